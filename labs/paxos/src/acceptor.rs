@@ -1,4 +1,4 @@
-//! The acceptor. It answers requests, and never calls anybody.
+//! The acceptor. It only responds to requests and never sends any of its own.
 
 use std::sync::Arc;
 
@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 
 /// One server of the store.
 pub struct Acceptor {
-    /// The disk has one file for each key, and is the acceptor's only state. A handler holds the lock from its read to
-    /// its sync, so no other handler acts on a write that a crash could still undo.
+    /// The acceptor's entire state, stored as one file per key. A handler holds the lock from reading a file until it
+    /// has synced its update, so no other handler can act on a write that a crash could still undo.
     disk: Mutex<Disk>,
 }
 
@@ -25,7 +25,7 @@ struct Register {
 }
 
 impl Acceptor {
-    /// Starts an acceptor from its disk.
+    /// Starts an acceptor with the state stored on `disk`.
     pub fn new(disk: Disk) -> Arc<Self> {
         Arc::new(Self { disk: Mutex::new(disk) })
     }
@@ -43,8 +43,8 @@ impl Acceptor {
     fn handle_prepare(&self, request: &Prepare) -> PrepareReply {
         let disk = self.disk.lock();
         let mut register = Register::load(&disk, &request.key);
-        // OneState: an equal ballot is refused too. So a clerk that restarts, and uses a ballot again, cannot win a
-        // second majority for that ballot.
+        // OneState: refuse an equal ballot too, so that a clerk that restarts and reuses a ballot cannot win a second
+        // majority for it.
         if request.ballot <= register.promised {
             return Err(Refusal::new(register.promised));
         }
@@ -60,7 +60,8 @@ impl Acceptor {
         if request.ballot < promised {
             return Err(Refusal::new(promised));
         }
-        // This acceptor may have missed the ballot's prepare. An older proposal must not replace this proposal later.
+        // Raise `promised` too, in case this acceptor missed the `Prepare`. Otherwise, an older proposal could later
+        // replace this one.
         let accepted = Some(Proposal::new(request.ballot, request.state));
         Register { promised: request.ballot, accepted }.save(&disk, &request.key);
         Ok(())
@@ -76,7 +77,7 @@ impl Register {
         labrpc::decode(&bytes).expect("only `save` writes to this disk, and a sync is atomic")
     }
 
-    /// Makes the register durable, which has to happen before the reply leaves (§2.5).
+    /// Makes the register durable. This must happen before the reply is sent (§2.5).
     fn save(&self, disk: &Disk, key: &str) {
         disk.replace(key, labrpc::encode(self));
         disk.sync();

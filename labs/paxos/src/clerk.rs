@@ -1,4 +1,4 @@
-//! The client of the store. A get and a put are both a function of a key's state, which CASPaxos calls a change.
+//! The store's client. Gets and puts are both expressed as functions on a key's state, which CASPaxos calls *changes*.
 
 use labrpc::ClientEnd;
 use labsim::disk::Disk;
@@ -12,7 +12,8 @@ pub struct Clerk {
 }
 
 impl Clerk {
-    /// Creates a clerk whose `id` no other running clerk has. It needs no disk, since no acceptor promises a ballot twice.
+    /// Creates a clerk. `id` must be unique among running clerks. The disk is not needed, because acceptors never
+    /// promise the same ballot twice.
     pub fn new(id: u64, acceptors: Vec<ClientEnd>, _disk: Disk) -> Self {
         Self { proposer: Proposer::new(id, acceptors) }
     }
@@ -31,7 +32,7 @@ impl KeyValue for Clerk {
                 was_proposed = true;
                 Ok(())
             }
-            // PutInDoubt: a rival may have completed the earlier proposal of this put, or may have stored its own value.
+            // PutInDoubt: another clerk may have either completed this put's earlier proposal or stored its own value.
             found if found > version && was_proposed => Err(PutError::Maybe),
             0 => Err(PutError::NoKey),
             _ => Err(PutError::WrongVersion),

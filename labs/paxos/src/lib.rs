@@ -1,21 +1,22 @@
-//! A linearizable key-value store without a leader, after Lamport, "Paxos Made Simple" (2001), and Rystsov, "CASPaxos:
-//! Replicated State Machines without logs" (2018). The sections and the rules in the comments are those of Lamport.
+//! A leaderless, linearizable key-value store, based on Lamport, "Paxos Made Simple" (2001), and Rystsov, "CASPaxos:
+//! Replicated State Machines without logs" (2018). Section and rule numbers in the comments refer to Lamport's paper.
 //!
-//! Each key is one instance of Paxos. A clerk gets a majority of acceptors to promise its ballot, takes the state with the
-//! highest accepted ballot, changes that state, and gets a majority to accept the result. Any two majorities share an
-//! acceptor, so each state that a majority has accepted is an ancestor of all later proposals. Plain Paxos is the special
-//! case in which no proposer changes a state that it finds.
+//! Each key is a separate Paxos instance. A clerk obtains promises for its ballot from a majority of the acceptors,
+//! takes the state with the highest accepted ballot, modifies it, and asks a majority to accept the result. Any two
+//! majorities overlap, so once a majority has accepted a state, all later proposals build on that state. Classic Paxos
+//! is the special case in which proposers never modify an existing state.
 //!
-//! | file | has | in §2.2 |
+//! | File | Contents | In §2.2 |
 //! |---|---|---|
-//! | `acceptor.rs` | promises and accepted proposals, on disk | phases 1b and 2b |
+//! | `acceptor.rs` | promises and accepted proposals, stored on disk | phases 1b and 2b |
 //! | `proposer.rs` | ballots, majorities and retries | phases 1a and 2a |
-//! | `clerk.rs` | gets and puts as changes of a state | |
+//! | `clerk.rs` | gets and puts, expressed as state changes | |
 //!
 //! # What is left out
 //!
-//! Keys are never deleted, and the acceptors never change. Each call takes two round trips, although a proposer could
-//! prepare its next ballot with its last accept. An acceptor syncs once for each yes, and shares no sync between keys.
+//! Keys are never deleted, and the set of acceptors is fixed. Each call takes two round trips, although a proposer
+//! could piggyback its next `Prepare` on the previous `Accept`. An acceptor syncs once for every request that it
+//! grants, and does not batch syncs across keys.
 
 mod acceptor;
 mod clerk;

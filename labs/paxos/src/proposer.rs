@@ -1,4 +1,4 @@
-//! The proposer, which repeats the two phases of Paxos until a majority has accepted its change of a key's state.
+//! The proposer, which repeats the two phases of Paxos until a majority has accepted its change to a key's state.
 
 use labrpc::{ClientEnd, Message};
 use labsim::time::{Duration, Instant};
@@ -7,16 +7,16 @@ use paxos_interface::{ACCEPT, Accept, Ballot, PREPARE, Prepare, Promise, Refusal
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// The time after which a phase is given up. A call to a dead acceptor takes much longer to fail.
+/// How long to wait for a majority in each phase. An RPC to a dead acceptor takes much longer than this to fail.
 const PHASE_TIMEOUT: Duration = Duration::from_millis(500);
-/// The limit of the random pause after a call's first failed round. It doubles with each further failure.
+/// The upper bound on the random delay after a call's first failed round. The bound doubles with each further failure.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 pub(crate) struct Proposer {
     id: u64,
     acceptors: Vec<ClientEnd>,
-    /// The highest round that this proposer has used or heard of, for any key.
+    /// The highest round number that this proposer has used or seen, for any key.
     round: u64,
 }
 
@@ -25,21 +25,21 @@ impl Proposer {
         Self { id, acceptors, round: 0 }
     }
 
-    /// Applies `change` to the state of a key, and returns its result once the new state is chosen. `change` is called
-    /// once for each proposal. A rival may find and complete a proposal that this proposer has given up.
+    /// Applies `change` to a key's state and returns its result once the new state is chosen. `change` is called once
+    /// per proposal. Even if this proposer abandons a proposal, another proposer may find and complete it.
     pub(crate) fn propose<T>(&mut self, key: &str, mut change: impl FnMut(&mut State) -> T) -> T {
         let mut backoff = BACKOFF_MIN;
         loop {
             if let Some(result) = self.run_round(key, &mut change) {
                 return result;
             }
-            // Termination: two proposers can outbid each other for ever (§2.4). Chance lets one of them finish.
+            // Termination: two proposers can outbid each other forever (§2.4). A random delay lets one of them finish.
             thread::sleep(rand::between(Duration::ZERO..backoff));
             backoff = BACKOFF_MAX.min(2 * backoff);
         }
     }
 
-    /// Tries both phases under one new ballot.
+    /// Runs both phases with a new ballot. Returns `None` if either phase fails.
     fn run_round<T>(&mut self, key: &str, change: &mut impl FnMut(&mut State) -> T) -> Option<T> {
         self.round += 1;
         let ballot = Ballot::new(self.round, self.id);
@@ -47,24 +47,25 @@ impl Proposer {
         // Phase 1a.
         let promises: Vec<Promise> = self.ask_majority(PREPARE, &Prepare::new(key, ballot))?;
 
-        // P2c: the proposal with the highest ballot descends from every state that can have been chosen.
+        // P2c: the proposal with the highest ballot builds on every state that may have been chosen.
         let reported = promises.into_iter().filter_map(|promise| promise.accepted);
         let mut state = reported.max_by_key(|proposal| proposal.ballot).and_then(|proposal| proposal.state);
         let result = change(&mut state);
 
-        // Phase 2a. Chosen: an unchanged state needs this phase too, since only a minority may have that state so far.
+        // Phase 2a. The Chosen rule requires this phase even if the state is unchanged, because only a minority may
+        // have accepted the state so far.
         self.ask_majority::<Accept, ()>(ACCEPT, &Accept::new(key, ballot, state))?;
         Some(result)
     }
 
-    /// Sends a request to all acceptors at once, and returns the replies of the first majority that says yes. Gives up
-    /// at the first refusal, and after [`PHASE_TIMEOUT`].
+    /// Sends a request to all acceptors in parallel and returns the replies as soon as a majority has granted it. Gives
+    /// up on the first refusal or after [`PHASE_TIMEOUT`].
     fn ask_majority<A, Yes>(&mut self, method: &'static str, request: &A) -> Option<Vec<Yes>>
     where
         A: Serialize + Message + Clone + Send,
         Yes: DeserializeOwned + Message + Send,
     {
-        // Each phase has its own channel, so a late reply cannot count for a later phase.
+        // Each phase has its own channel, so a late reply cannot be counted toward a later phase.
         let (reply_tx, reply_rx) = channel::unbounded::<Result<Yes, Refusal>>();
         for acceptor in &self.acceptors {
             let reply_tx = reply_tx.clone();
@@ -74,7 +75,7 @@ impl Proposer {
                 }
             });
         }
-        drop(reply_tx); // The wait below then ends as soon as all calls have ended.
+        drop(reply_tx); // Let the channel close as soon as all RPCs have finished.
 
         let deadline = Instant::now() + PHASE_TIMEOUT;
         let majority = self.acceptors.len() / 2 + 1;

@@ -1,7 +1,8 @@
 //! Checks the replies of one acceptor for one key against P1a and TruePromise, across all of the acceptor's crashes.
 //!
-//! Handlers overlap, so the order in which two replies leave proves nothing. A yes binds only the requests that arrive
-//! after that yes has left. A request that arrives twice is judged by its first arrival, so an acceptor may repeat a yes.
+//! A *grant* is a positive reply: either a promise or an acceptance. Handlers run concurrently, so replies may be sent
+//! in a different order than the requests were processed. A grant therefore constrains only the requests that arrive
+//! after it was sent. A duplicated request is checked as of its first arrival, so an acceptor may repeat a grant.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -13,23 +14,23 @@ use testbed::Finding;
 use crate::codes::{ACCEPT_BELOW_PROMISE, PROMISE_BELOW_PROMISE, PROMISE_HIDES_ACCEPT, PROMISE_INVENTS_ACCEPT};
 use crate::events::{Request, report_text, reported};
 
-/// A promise or an acceptance that has left the acceptor.
+/// A promise or an acceptance that the acceptor has sent.
 #[derive(Clone, Copy)]
-struct Yes {
+struct Grant {
     ballot: Ballot,
     verb: &'static str,
     at: Duration,
 }
 
-/// What one acceptor has been asked, and has said, about one key.
+/// The requests that one acceptor has received for one key, and the ones that it has granted.
 #[derive(Default)]
 pub(crate) struct AcceptorRules {
-    highest: Option<Yes>,
-    /// For each `Prepare` that has arrived, the highest yes before its arrival.
-    prepares: BTreeMap<Ballot, Option<Yes>>,
-    /// The same for each `Accept`, with its state.
-    accepts: BTreeMap<Ballot, (Option<Yes>, State)>,
-    /// The first report and the time of each promise.
+    highest: Option<Grant>,
+    /// For each `Prepare` received, the grant with the highest ballot that was sent before the request arrived.
+    prepares: BTreeMap<Ballot, Option<Grant>>,
+    /// Like `prepares`, but for `Accept` requests. Each entry also holds the proposed state.
+    accepts: BTreeMap<Ballot, (Option<Grant>, State)>,
+    /// For each promised ballot, the proposal that the first promise reported and the time at which it was sent.
     promised: BTreeMap<Ballot, (Proposal, Duration)>,
     accepted: BTreeMap<Ballot, Duration>,
 }
@@ -46,7 +47,7 @@ impl AcceptorRules {
         self.accepted.contains_key(&ballot)
     }
 
-    /// Judges a promise that leaves the acceptor `name` at the time `at`.
+    /// Checks a promise that the acceptor `name` sends at time `at`.
     pub(crate) fn check_promise(
         &mut self,
         name: &str,
@@ -55,14 +56,17 @@ impl AcceptorRules {
         at: Duration,
     ) -> Option<Finding> {
         let ballot = request.ballot;
-        self.raise(Yes { ballot, verb: "promised", at });
+        self.raise(Grant { ballot, verb: "promised", at });
         self.promised.entry(ballot).or_insert((report.clone(), at));
+
+        // P1a: the acceptor must not promise a ballot below one that it had already granted.
         let promises = || format!("{name} promised {}", request.ballot_text());
         if let Some(earlier) = self.prepares[&ballot].filter(|earlier| earlier.ballot > ballot) {
             let message = format!("{}, although it had already {} ballot {}", promises(), earlier.verb, earlier.ballot);
             return Some(PROMISE_BELOW_PROMISE.finding(message).evidence([earlier.at, at]));
         }
 
+        // The reported proposal must be one that the acceptor received and was allowed to accept.
         let reports = || format!("{} and reported {}", promises(), report_text(report));
         let last_accepted = self.accepted.range(..ballot).next_back();
         match self.accepts.get(&report.ballot).filter(|(_, state)| *state == report.state) {
@@ -80,15 +84,17 @@ impl AcceptorRules {
             Some(_) => {}
         }
 
+        // TruePromise: the acceptor must not report an older proposal than the latest one it accepted below
+        // this ballot.
         let (hidden, accepted_at) = last_accepted.filter(|(last, _)| **last > report.ballot)?;
         let message = format!("{}, although it had accepted ballot {hidden}", reports());
         Some(PROMISE_HIDES_ACCEPT.finding(message).evidence([*accepted_at, at]))
     }
 
-    /// Judges a yes to an `Accept` that leaves the acceptor `name` at the time `at`.
+    /// Checks a positive reply to an `Accept`, which the acceptor `name` sends at time `at`.
     pub(crate) fn check_acceptance(&mut self, name: &str, request: &Request, at: Duration) -> Option<Finding> {
         let ballot = request.ballot;
-        self.raise(Yes { ballot, verb: "accepted", at });
+        self.raise(Grant { ballot, verb: "accepted", at });
         self.accepted.entry(ballot).or_insert(at);
         let accepts = || format!("{name} accepted {}", request.ballot_text());
         if let Some(earlier) = self.accepts[&ballot].0.filter(|earlier| earlier.ballot > ballot) {
@@ -96,7 +102,8 @@ impl AcceptorRules {
             return Some(ACCEPT_BELOW_PROMISE.finding(message).evidence([earlier.at, at]));
         }
 
-        // Whichever handler came first, one of the two replies is wrong.
+        // If a promise for a higher ballot reported an older proposal than this one, then either that promise or this
+        // acceptance is wrong, regardless of which handler ran first.
         let mut higher_promises = self.promised.range((Excluded(ballot), Unbounded));
         let (higher, (report, promised_at)) = higher_promises.find(|(_, (report, _))| report.ballot < ballot)?;
         let message =
@@ -104,9 +111,9 @@ impl AcceptorRules {
         Some(PROMISE_HIDES_ACCEPT.finding(message).evidence([*promised_at, at]))
     }
 
-    fn raise(&mut self, yes: Yes) {
-        if self.highest.is_none_or(|highest| highest.ballot < yes.ballot) {
-            self.highest = Some(yes);
+    fn raise(&mut self, grant: Grant) {
+        if self.highest.is_none_or(|highest| highest.ballot < grant.ballot) {
+            self.highest = Some(grant);
         }
     }
 }
@@ -115,7 +122,8 @@ impl AcceptorRules {
 mod tests {
     use super::*;
 
-    /// What happens to a request, which is given by its round. A promise also has the round that it reports.
+    /// The arrival of a request, or a positive reply to it. The first field is the request's round. The second field of
+    /// `Promises` is the round of the reported proposal.
     enum Event {
         Prepare(u64),
         Accept(u64),
@@ -150,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn replies_that_no_order_of_the_handlers_explains_are_named() {
+    fn replies_inconsistent_with_every_handler_order_are_reported() {
         for (events, code) in [
             ([Prepare(2), Promises(2, 0), Prepare(1), Promises(1, 0)], "promise-below-promise"),
             ([Accept(2), Accepts(2), Accept(1), Accepts(1)], "accept-below-promise"),

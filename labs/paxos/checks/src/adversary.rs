@@ -1,4 +1,5 @@
-//! Draws a cluster, its clients and its faults from the seed. Each round gives the clients work, and adds one fault.
+//! The adversary test, which chooses its cluster size, clients and faults based on the seed. Each round starts some
+//! client calls and injects one fault.
 
 use labsim::channel;
 use labsim::decision::Kind;
@@ -10,7 +11,7 @@ use crate::client::Client;
 use crate::store::{GOOD_LINK, MS, Store};
 
 const ROUNDS: u32 = 10;
-/// The time after which a reply has left its node for good. A sync takes longer.
+/// How long to wait until a reply has left its node and can no longer be lost in a crash. A disk sync takes longer.
 const ESCAPE_TIME: Duration = Duration::from_micros(200);
 
 pub(crate) fn adversary_px(testbed: &Testbed) {
@@ -31,6 +32,8 @@ pub(crate) fn adversary_px(testbed: &Testbed) {
                 client.start(move |clerk| clerk.update(key, &value));
             }
         }
+
+        // Wait only briefly, so that the fault is likely to interrupt calls in progress.
         testbed.run_for(testbed.below(25) as u32 * MS);
         let victim = testbed.below(clients.len() as u64) as usize;
         add_fault(&store, &mut clients[victim]);
@@ -67,7 +70,8 @@ fn add_fault(store: &Store, client: &mut Client) {
     }
 }
 
-/// Crashes the next acceptor that replies, before a sync that comes after the reply can end.
+/// Reboots the next acceptor that sends a reply. If the acceptor replied before syncing, it crashes before
+/// the sync completes.
 fn reboot_after_next_reply(store: &Store) {
     let (acceptor_tx, acceptor_rx) = channel::unbounded();
     let unused = store.traps.lock().next_reply.replace(acceptor_tx);

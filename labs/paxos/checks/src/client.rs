@@ -1,4 +1,4 @@
-//! Runs a student's clerk on a node of its own, records its calls, and has each answer judged as it is given.
+//! Runs a student's clerk on its own node, records its calls, and checks each result as soon as the call returns.
 
 use std::collections::BTreeSet;
 
@@ -11,22 +11,22 @@ use testbed::{Actor, ClientHandle};
 
 use crate::codes::UNEXPECTED_ANSWER;
 use crate::proposer_rules::ProposerRules;
-use crate::store::{GOOD_LINK, LONE_PATIENCE, MS, PATIENCE, Store};
+use crate::store::{GOOD_LINK, MS, PROGRESS_TIMEOUT, Store, UNCONTENDED_TIMEOUT};
 use crate::traps::Stranding;
 
-/// The pause before each call, which gives the call another time than the return before it.
+/// The pause before each call, which ensures that its timestamp differs from that of the previous call's return.
 const CALL_GAP: Duration = Duration::from_micros(10);
-/// A time in which a request arrives on a good link, and is handled.
+/// Enough time for a request to cross a fault-free link and be handled.
 const SETTLING_TIME: Duration = Duration::from_millis(20);
 
-/// A machine on which one clerk after the other runs, each with the same id and disk.
+/// A client machine that runs one clerk at a time. After a reboot, the new clerk gets the same ID and disk.
 pub(crate) struct Client {
     store: Store,
     calls: testbed::Client<Call, Answer>,
     actor: Actor<RecordedClerk>,
 }
 
-/// A student's clerk whose calls are recorded and judged.
+/// A student's clerk whose calls are recorded and checked.
 pub(crate) struct RecordedClerk {
     store: Store,
     calls: testbed::Client<Call, Answer>,
@@ -46,7 +46,7 @@ pub(crate) fn found(value: &str, version: u64) -> Answer {
 }
 
 impl Store {
-    /// Adds a client that reaches all acceptors.
+    /// Adds a client that can reach all acceptors.
     pub(crate) fn client(&self) -> Client {
         let calls = self.clients.add();
         self.watcher.lock().clerks.insert(calls.host().node().id(), ProposerRules::new(self.count()));
@@ -54,7 +54,8 @@ impl Store {
         Client { store: self.clone(), actor: start_clerk(self, &calls), calls }
     }
 
-    /// Ends a test: gets each key once more, so that a put that was lost or denied shows, and judges the history.
+    /// Finishes a test by reading every key again and checking the history. The reads expose puts that were lost, or
+    /// that took effect despite reporting failure.
     pub(crate) fn conclude(&self) {
         self.judge_history();
         let keys = BTreeSet::from_iter(self.clients.history().iter().map(|operation| operation.call.key().to_owned()));
@@ -82,7 +83,7 @@ impl Client {
         self.actor.node()
     }
 
-    /// Gives the clerk a task, which begins when its earlier tasks are done.
+    /// Queues a task for the clerk. The task starts once all earlier tasks have finished.
     pub(crate) fn start<T: Send + 'static>(
         &self,
         task: impl FnOnce(&mut RecordedClerk) -> T + Send + 'static,
@@ -92,12 +93,13 @@ impl Client {
 
     /// Makes a call, and waits for its answer.
     pub(crate) fn call(&self, call: Call) -> Answer {
-        self.store.finish(self.start(|clerk| clerk.call(call)), PATIENCE)
+        self.store.finish(self.start(|clerk| clerk.call(call)), PROGRESS_TIMEOUT)
     }
 
-    /// Makes a call that has no rival and loses no message to a majority. It has to give this answer, and soon.
+    /// Makes a call and checks that it promptly returns `expected`. Use this only if no other proposer is competing and
+    /// the client can reach a majority without losing messages.
     pub(crate) fn expect(&self, call: Call, expected: &Answer) {
-        if self.store.finish(self.start(|clerk| clerk.call(call)), LONE_PATIENCE) == *expected {
+        if self.store.finish(self.start(|clerk| clerk.call(call)), UNCONTENDED_TIMEOUT) == *expected {
             return;
         }
         self.store.judge_history();
@@ -107,29 +109,30 @@ impl Client {
         self.store.end(finding.evidence(events.into_iter().chain([last.moment()])));
     }
 
-    /// Lets the client reach these acceptors and no others, and ends its other faults.
+    /// Connects the client to exactly these acceptors and clears any other faults that affect it.
     pub(crate) fn reach(&self, acceptors: &[usize]) {
         self.store.traps.lock().stranded.remove(&self.node().id());
         self.store.wire(self.node(), acceptors, &GOOD_LINK);
     }
 
-    /// Lets the client reach only a random majority, unless shrinking has left that fault out.
+    /// Connects the client to a random majority only, unless shrinking has removed this fault.
     pub(crate) fn reach_any_majority(&self) {
         let (majority, _) = self.store.any_split();
         let text = || format!("{} reaches only {}", self.node().name(), self.store.listed(majority.clone()));
         self.reach(&if self.store.keeps_fault(text) { majority } else { self.store.all() });
     }
 
-    /// Lets the clerk's next proposal reach only one acceptor. The clerk then gets no further until [`reach`](Self::reach).
+    /// Delivers the clerk's next proposal only to the acceptor `reached`. The clerk then cannot make progress until
+    /// [`reach`](Self::reach) is called.
     pub(crate) fn strand_next_proposal(&self, reached: usize) {
         self.store.traps.lock().stranded.insert(self.node().id(), Stranding { reached, has_begun: false });
     }
 
-    /// Begins a put, and waits until its proposal is stranded at one acceptor.
+    /// Starts a put and waits until its proposal has been delivered to the acceptor `reached` only.
     pub(crate) fn start_stranded(&self, put: Call, reached: usize) {
         self.strand_next_proposal(reached);
         let task = self.start(|clerk| clerk.call(put));
-        let deadline = labsim::elapsed() + LONE_PATIENCE;
+        let deadline = labsim::elapsed() + UNCONTENDED_TIMEOUT;
         let has_begun = || self.store.traps.lock().stranded[&self.node().id()].has_begun;
         while !has_begun() && !task.is_done() && labsim::elapsed() < deadline {
             self.store.run_for(10 * MS);
@@ -137,7 +140,8 @@ impl Client {
         self.store.run_for(SETTLING_TIME);
     }
 
-    /// Crashes the client and starts a new clerk, unless shrinking has left that fault out. An open call never returns.
+    /// Crashes the client and starts a new clerk, unless shrinking has removed this fault. Any call in
+    /// progress never returns.
     pub(crate) fn reboot(&mut self) {
         let node = self.node();
         if self.store.keeps_fault(|| format!("{} crashes", node.name())) {
@@ -148,9 +152,9 @@ impl Client {
         }
     }
 
-    /// Waits until the clerk has done all of its tasks.
+    /// Waits until the clerk has finished all of its queued tasks.
     pub(crate) fn drain(&self) {
-        self.store.finish(self.start(|_| ()), PATIENCE);
+        self.store.finish(self.start(|_| ()), PROGRESS_TIMEOUT);
     }
 }
 
@@ -175,8 +179,8 @@ impl RecordedClerk {
         answer
     }
 
-    /// Gets a key, and puts a value at the version that it has found. The checker of histories misses nothing only if
-    /// each put names a version that some call has shown.
+    /// Reads a key, then puts `value` at the version that was read. The linearizability checker is only guaranteed to
+    /// find every violation if each put uses a version that some call has observed.
     pub(crate) fn update(&mut self, key: &str, value: &str) {
         let version = version_in(&self.call(get(key)));
         self.call(put(key, value, version));
@@ -187,7 +191,7 @@ impl RecordedClerk {
     }
 }
 
-/// Returns the version that a get has found.
+/// Returns the version in the result of a get, or 0 if the key does not exist.
 pub(crate) fn version_in(answer: &Answer) -> u64 {
     if let Answer::Found(_, version) = answer { *version } else { 0 }
 }

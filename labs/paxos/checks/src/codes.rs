@@ -1,4 +1,4 @@
-//! Declares the codes that the tests of Paxos report. `docs/rules.md` explains their rules.
+//! Defines the finding codes that the Paxos tests report. `docs/rules.md` explains the corresponding rules.
 
 use testbed::CodeDefinition as Code;
 

@@ -1,5 +1,5 @@
-//! Scripts the situations that random faults reach too rarely. Each case has its own clients and its own key, so
-//! shrinking leaves the one case that fails.
+//! Scripted tests for situations that random faults rarely produce. Each case uses its own clients and key, so
+//! shrinking can remove all cases except the one that fails.
 
 use labsim::time::Duration;
 use paxos_interface::ACCEPT;
@@ -8,7 +8,7 @@ use testbed::{Fault, FaultRule, Messages, Testbed};
 use crate::client::{Client, get, put};
 use crate::store::{MS, Store};
 
-/// What happens in a case, and the function that plays it on a key.
+/// A description of a case, and the function that runs it on a given key.
 type Case = (&'static str, fn(&Store, &str));
 
 const CASES: [Case; 8] = [
@@ -32,7 +32,7 @@ pub(crate) fn corner_cases_px(testbed: &Testbed) {
     store.conclude();
 }
 
-/// S2 has missed the prepare of the newer proposal.
+/// S2 misses the `Prepare` for the newer proposal, and receives the newer `Accept` before the older one.
 fn proposals_in_the_wrong_order(store: &Store, key: &str) {
     let rival = store.rival();
     let older = rival.prepare(key, 1, &[0, 1, 2]);
@@ -55,7 +55,8 @@ fn missing_key_overrules_put(store: &Store, key: &str) {
     client.call(if store.chance(0.5) { get(key) } else { put(key, "y", 1) });
 }
 
-/// The third round of the put finds a ballot of its own clerk, under which the state may be a rival's.
+/// In its third round, the put finds a proposal with one of its own ballots, but the state in that proposal may have
+/// been written by another clerk.
 fn retry_is_stranded(store: &Store, key: &str) {
     let [writer, other] = [store.client(), store.client()];
     writer.start_stranded(put(key, "x", 0), 0);
@@ -94,7 +95,7 @@ fn clerk_crashes_while_proposing(store: &Store, key: &str) {
     client.call(put(key, "y", 0));
 }
 
-/// The yes of S2 to the first put arrives while the second put has only the yes of S0.
+/// S2's acceptance of the first put arrives late, when only S0 has accepted the second put.
 fn acceptance_arrives_late(store: &Store, key: &str) {
     let client = store.client();
     let reply = Messages::replies().method(ACCEPT).caller(client.node()).server(store.node(2));

@@ -1,31 +1,31 @@
-//! Puts states and proposals into words, and records what happens to each ballot.
+//! Formats states and proposals for reports, and records what happens to each ballot.
 //!
-//! The event `ballot` has the fields `key`, `ballot` as a text, `proposer`, and an `action`:
+//! A `ballot` event has the fields `key`, `ballot` (as a string), `proposer` and `action`:
 //!
-//! | action | on the node of | means |
+//! | Action | Node | Meaning |
 //! |---|---|---|
-//! | `prepare` | a clerk | the first `Prepare` of a round leaves |
-//! | `propose` | a clerk | the first `Accept` of a round leaves |
-//! | `promise`, `accept`, `refuse` | an acceptor | such a reply leaves |
-//! | `choose` | an acceptor | it accepts, and so completes a majority |
+//! | `prepare` | clerk | sends the first `Prepare` of a round |
+//! | `propose` | clerk | sends the first `Accept` of a round |
+//! | `promise`, `accept`, `refuse` | acceptor | sends the corresponding reply |
+//! | `choose` | acceptor | sends the acceptance that completes a majority |
 //!
-//! An event about a proposal also has the `state` in words, and its `version`.
+//! Events about a proposal also have the fields `state` (as a string) and `version`.
 
 use labsim::time::Duration;
 use linear::quoted;
 use paxos_interface::{Ballot, Proposal, State};
 
-/// What a request asks for.
+/// The contents of a `Prepare` or `Accept` request.
 #[derive(Clone)]
 pub(crate) struct Request {
     pub(crate) key: String,
     pub(crate) ballot: Ballot,
-    /// The state of an `Accept`, or `None` for a `Prepare`.
+    /// The state proposed by an `Accept`, or `None` for a `Prepare`.
     pub(crate) proposed: Option<State>,
 }
 
 impl Request {
-    /// Records an event about this request, and returns the time by which a finding cites that event.
+    /// Records an event about this request. Returns the event's timestamp, which findings use to refer to it.
     pub(crate) fn narrate(&self, action: &'static str, text: impl FnOnce() -> String) -> Duration {
         testbed::narrate_as("ballot", text, || {
             let mut fields = vec![
@@ -42,7 +42,7 @@ impl Request {
         })
     }
 
-    /// Names the ballot and the key, as in `ballot 3.1 for "k"`.
+    /// Formats the ballot and the key, as in `ballot 3.1 for "k"`.
     pub(crate) fn ballot_text(&self) -> String {
         format!("ballot {} for {}", self.ballot, quoted(&self.key))
     }
@@ -58,7 +58,8 @@ pub(crate) fn state_text(state: &State) -> String {
         .map_or_else(|| "None".to_owned(), |found| format!("{} at version {}", quoted(&found.value), found.version))
 }
 
-/// Returns the proposal that a promise reports. No proposal stands for the missing key under the lowest ballot.
+/// Returns the proposal that a promise reports. If the acceptor has not accepted anything, returns a placeholder with
+/// the lowest ballot and the state `None`.
 pub(crate) fn reported(accepted: Option<&Proposal>) -> Proposal {
     accepted.cloned().unwrap_or(Proposal::new(Ballot::default(), None))
 }

@@ -1,4 +1,5 @@
-//! The graded tests of Paxos. The watcher judges every message of each test, and each test ends with a check of its history.
+//! The graded Paxos tests. The watcher checks every message, and each test ends by checking that its
+//! history is linearizable.
 
 use grading::lab_test;
 use grading::suites::{LabTest, Setup};
@@ -27,7 +28,8 @@ pub(crate) const TESTS: &[LabTest] = &[
     lab_test!(PART, adversary_px, Setup::ADVERSARY_TESTBED).shows("the store is linearizable under random faults"),
 ];
 
-/// The time of a sync in the tests of crashes. A reply that leaves before its sync arrives sooner.
+/// The disk sync latency in tests with crashes. It exceeds the link delay, so a reply sent before a sync arrives before
+/// the sync completes.
 pub(crate) const SLOW_SYNC: Duration = Duration::from_millis(8);
 
 fn basic_px(testbed: &Testbed) {
@@ -61,13 +63,13 @@ fn minority_down_px(testbed: &Testbed) {
     store.conclude();
 }
 
-/// The outage is long enough to show a pause that grows without a limit, and a clerk that gives up.
+/// The outage lasts long enough to expose a clerk that gives up or whose backoff grows without bound.
 fn no_majority_px(testbed: &Testbed) {
     let store = Store::start(testbed, 3 + testbed.below(3) as usize);
     let clients = [store.client(), store.client()];
     clients[0].expect(put("k", "x", 0), &Stored);
 
-    // One acceptor of the majority goes down with the minority. Of four acceptors, exactly half are left.
+    // Crash a minority plus one more acceptor. In a cluster of four, this leaves exactly half of them running.
     let (majority, minority) = store.any_split();
     minority.iter().chain(&majority[..1]).for_each(|acceptor| store.crash(*acceptor));
     clients[0].start(|clerk| clerk.call(get("k")));
@@ -124,7 +126,8 @@ fn racing_puts_px(testbed: &Testbed) {
     store.conclude();
 }
 
-/// Each `Accept` is slow, so a rival that retries at once prepares a higher ballot before that `Accept` arrives.
+/// Every `Accept` is delayed, so a competing clerk that retries immediately prepares a higher ballot before the
+/// `Accept` arrives.
 fn duel_px(testbed: &Testbed) {
     let store = Store::start(testbed, 3);
     testbed.inject(FaultRule::on(Messages::requests().method(ACCEPT)).then(Fault::Delay(19 * MS..20 * MS)));
@@ -142,25 +145,29 @@ fn restarts_px(testbed: &Testbed) {
     let store = Store::with_sync_time(testbed, 3, SLOW_SYNC);
     let mut client = store.client();
     let rival = store.rival();
-    // The copy of a proposal arrives during the sync of the original, and must not get its yes sooner.
+    // A duplicate `Accept` arrives while the original is being synced. The acceptor must not acknowledge the duplicate
+    // before that sync completes.
     let proposals = Messages::requests().method(ACCEPT).caller(rival.node());
     testbed.inject(FaultRule::on(proposals).chance(0.5).then(Fault::Duplicate(MS..2 * MS)));
     for round in testbed.rounds(5) {
         let key = &format!("k{round}");
         let acceptor = store.any_server();
         match testbed.below(3) {
+            // A promise must survive a crash.
             0 => {
                 let older = rival.prepare(key, 1, &store.all());
                 rival.prepare(key, 2, &[acceptor]);
                 store.reboot(acceptor);
                 older.send_accept(acceptor, &rival.begin_put(key, "x", 0));
             }
+
+            // An accepted proposal must survive a crash.
             1 => {
                 rival.prepare(key, 1, &store.all()).accept(&rival.begin_put(key, "x", 0), &[acceptor]);
                 store.reboot(acceptor);
                 rival.prepare(key, 2, &[acceptor]);
             }
-            // A clerk that keeps nothing on its disk begins with the same ballot each time.
+            // A clerk that persists nothing starts with the same ballot after every reboot.
             _ => {
                 for (version, value) in [(0, "x"), (1, "y")] {
                     client.reboot();

@@ -1,22 +1,23 @@
-//! The tests of the store that runs Paxos for each key.
+//! The tests for the Paxos lab, a key-value store that runs Paxos separately for each key.
 //!
-//! The clerk is the proposer, so every message of Paxos crosses the network, where a watcher judges it. Each file uses only
-//! the files above it in this table.
+//! The clerk acts as the proposer, so every Paxos message crosses the network, where a watcher checks it. Each module
+//! depends only on those above it in this table.
 //!
-//! | file | has |
+//! | File | Contents |
 //! |---|---|
-//! | `codes.rs` | the ways to break a rule of `docs/rules.md` |
-//! | `events.rs` | ballots and states in words, and the events of a recorded run |
-//! | `acceptor_rules.rs` | P1a and TruePromise |
-//! | `proposer_rules.rs` | P2c, Chosen and PutInDoubt |
-//! | `watcher.rs` | the pairing of replies with their requests, and OneState |
-//! | `traps.rs` | faults that wait for a message |
-//! | `store.rs` | the acceptors of a run, the wait for calls, and the verdict on the history |
-//! | `client.rs` | a student's clerk on its node |
-//! | `rival.rs` | a proposer whose messages a test chooses |
+//! | `codes.rs` | finding codes for the rules in `docs/rules.md` |
+//! | `events.rs` | event recording, and formatting for ballots and states |
+//! | `acceptor_rules.rs` | the checks for P1a and TruePromise |
+//! | `proposer_rules.rs` | the checks for P2c, Chosen and PutInDoubt |
+//! | `watcher.rs` | matching replies to requests, and the check for OneState |
+//! | `traps.rs` | faults that are triggered by messages |
+//! | `store.rs` | the acceptors, call timeouts and the linearizability check |
+//! | `client.rs` | a node that runs a student's clerk |
+//! | `rival.rs` | a proposer that is scripted by the test |
 //! | `adversary.rs`, `corner_cases.rs`, `graded.rs`, `steps.rs` | the tests |
 //!
-//! Boundary: sees messages and the results of calls. Knows neither the state of an acceptor nor the format of its disk.
+//! Boundary: observes only messages and call results. Does not depend on an acceptor's internal state or
+//! on-disk format.
 
 mod acceptor_rules;
 mod adversary;

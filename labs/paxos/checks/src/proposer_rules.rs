@@ -1,7 +1,7 @@
-//! Checks the proposals and the answers of one clerk against P2c, Chosen and PutInDoubt.
+//! Checks one clerk's proposals and results against the rules P2c, Chosen and PutInDoubt.
 //!
-//! A clerk may use any of the replies that have reached it. So each check passes if some majority among these replies
-//! justifies what the clerk does.
+//! A clerk may act on any of the replies that it has received, so each check passes if the replies from some majority
+//! justify the clerk's action.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,29 +13,30 @@ use testbed::{Finding, Operation, WrongFact};
 use crate::codes::{ANSWER_NOT_CHOSEN, GROUNDLESS_MAYBE, TOO_FEW_PROMISES, UNEXPECTED_ANSWER, WRONG_PROPOSAL};
 use crate::events::{Request, report_text, state_text, version_of};
 
-/// A reply which says that an acceptor has accepted a proposal: a promise that reports it, or a yes to its `Accept`.
+/// A reply showing that an acceptor has accepted a proposal. This is either a promise that reports the proposal or a
+/// positive reply to its `Accept`.
 #[derive(Clone)]
 pub(crate) struct Vote {
     pub(crate) acceptor: usize,
     pub(crate) proposal: Proposal,
-    /// When the reply has left the acceptor.
+    /// When the acceptor sent the reply.
     pub(crate) at: Duration,
 }
 
-/// What one clerk can know.
+/// Tracks the information available to one clerk.
 pub(crate) struct ProposerRules {
     acceptors: usize,
-    /// The promises that have reached the clerk, by their key and ballot.
+    /// The promises that the clerk has received, indexed by key and ballot.
     promises: BTreeMap<(String, Ballot), Vec<Vote>>,
     /// The key and the ballot of the clerk's latest `Prepare`.
     round: Option<(String, Ballot)>,
-    /// The promises for earlier rounds that have arrived during that round, with their requests.
+    /// Promises for earlier rounds that arrived during the current round, each paired with its request.
     late_promises: Vec<(Request, Vote)>,
     /// The clerk's latest call.
     call: Option<Call>,
-    /// The replies about that call's key that have arrived since the call began.
+    /// The votes for the latest call's key that have arrived since the call began.
     votes: Vec<Vote>,
-    /// When that call, if it is a put, first proposed its own change.
+    /// If the latest call is a put, the time at which it first proposed its new value.
     pub(crate) proposed_at: Option<Duration>,
 }
 
@@ -58,13 +59,13 @@ impl ProposerRules {
         self.proposed_at = None;
     }
 
-    /// Notes the first `Prepare` of a round.
+    /// Records the first `Prepare` of a round.
     pub(crate) fn begin_round(&mut self, request: &Request) {
         self.round = Some((request.key.clone(), request.ballot));
         self.late_promises.clear();
     }
 
-    /// Notes a yes to `request` that reaches the clerk.
+    /// Records that the clerk has received a positive reply to `request`.
     pub(crate) fn note_vote(&mut self, request: &Request, vote: Vote) {
         if request.proposed.is_none() {
             if self.round.as_ref().is_some_and(|(key, ballot)| *key != request.key || *ballot != request.ballot) {
@@ -77,18 +78,21 @@ impl ProposerRules {
         }
     }
 
-    /// Notes an `Accept` that leaves the clerk. `at` is the event of its proposal.
+    /// Records that the clerk has sent an `Accept`. `at` is the time of the corresponding `propose` event.
     pub(crate) fn note_proposal(&mut self, key: &str, state: &State, at: Duration) {
         if self.call.as_ref().is_some_and(|call| call.key() == key && is_written_by(state, call)) {
             self.proposed_at.get_or_insert(at);
         }
     }
 
-    /// Judges the first `Accept` of a ballot, which leaves the clerk `name` at the time `at`.
+    /// Checks the first `Accept` for a ballot, which the clerk `name` sends at time `at`.
     pub(crate) fn check_proposal(&self, name: &str, request: &Request, state: &State, at: Duration) -> Option<Finding> {
         let promises = self.promises_for(request);
         let proposes = || format!("{name} proposed {} in {}", state_text(state), request.ballot_text());
         let evidence = || promises.iter().map(|promise| promise.at).chain([at]);
+
+        // A proposal needs promises from a majority. If promises for earlier rounds would make up the difference, the
+        // clerk probably counted them, so mention that in the report.
         let promisers = count_acceptors(promises.iter());
         if !self.is_majority(promisers) {
             let message = format!("{} with promises from only {promisers} of {} acceptors", proposes(), self.acceptors);
@@ -105,6 +109,8 @@ impl ProposerRules {
             return Some(finding.evidence(evidence().chain([late.at])).notes(vec![note]));
         }
 
+        // P2c: the proposal must build on the state with the highest ballot in some majority of the promises. It may
+        // either repeat that state or apply the clerk's own put to it.
         let is_highest_of_a_majority = |report: &&Proposal| {
             self.is_majority(count_acceptors(promises.iter().filter(|other| other.proposal.ballot <= report.ballot)))
         };
@@ -125,7 +131,7 @@ impl ProposerRules {
         )
     }
 
-    /// Judges the clerk's latest call as it returns.
+    /// Checks the result of the clerk's latest call.
     pub(crate) fn check_answer(&self, operation: &Operation<Call, Answer>) -> Option<Finding> {
         Some(self.objection_to(operation)?.wrong(WrongFact::Result(operation.moment())))
     }
@@ -134,25 +140,35 @@ impl ProposerRules {
     fn objection_to(&self, operation: &Operation<Call, Answer>) -> Option<Finding> {
         let answer = operation.reply()?;
         let evidence = || self.votes.iter().rev().take(self.acceptors).map(|vote| vote.at).chain([operation.moment()]);
+
+        // PutInDoubt: the outcome of a put is uncertain only if the clerk has proposed its change.
         if *answer == Answer::Maybe {
             let message = || format!("{operation}, although the clerk never sent this change in an Accept");
             return self.proposed_at.is_none().then(|| GROUNDLESS_MAYBE.finding(message()).evidence(evidence()));
         }
 
-        let support = |vote: &Vote| count_acceptors(self.votes.iter().filter(|other| other.proposal == vote.proposal));
-        let fitting = || self.votes.iter().rev().filter(|vote| explains(&vote.proposal.state, &operation.call, answer));
-        if fitting().any(|vote| self.is_majority(support(vote))) {
+        // Chosen: any other result must follow from a proposal that a majority has accepted.
+        let count_supporters =
+            |vote: &Vote| count_acceptors(self.votes.iter().filter(|other| other.proposal == vote.proposal));
+        let justifying_votes =
+            || self.votes.iter().rev().filter(|vote| explains(&vote.proposal.state, &operation.call, answer));
+        if justifying_votes().any(|vote| self.is_majority(count_supporters(vote))) {
             return None;
         }
-        let other_refusal = match answer {
+
+        // The result is unjustified. Give a more specific message if the clerk only mixed up the two error variants.
+        let other_rejection = match answer {
             Answer::NoKey => Some(Answer::WrongVersion),
             Answer::WrongVersion => Some(Answer::NoKey),
             _ => None,
         };
-        let chosen =
-            self.votes.iter().filter(|vote| self.is_majority(support(vote))).max_by_key(|vote| vote.proposal.ballot);
-        if let Some((right, chosen)) = other_refusal.zip(chosen)
-            && fitting().next().is_none()
+        let chosen = self
+            .votes
+            .iter()
+            .filter(|vote| self.is_majority(count_supporters(vote)))
+            .max_by_key(|vote| vote.proposal.ballot);
+        if let Some((right, chosen)) = other_rejection.zip(chosen)
+            && justifying_votes().next().is_none()
             && explains(&chosen.proposal.state, &operation.call, &right)
         {
             let message = format!(
@@ -161,12 +177,12 @@ impl ProposerRules {
             );
             return Some(UNEXPECTED_ANSWER.finding(message).evidence(evidence()));
         }
-        let reason = match fitting().max_by_key(|vote| support(vote)) {
+        let reason = match justifying_votes().max_by_key(|vote| count_supporters(vote)) {
             Some(best) => {
                 let state = state_text(&best.proposal.state);
                 format!(
                     "the clerk saw only {} of {} acceptors confirm {state} under the same ballot",
-                    support(best),
+                    count_supporters(best),
                     self.acceptors
                 )
             }
@@ -175,7 +191,7 @@ impl ProposerRules {
         Some(ANSWER_NOT_CHOSEN.finding(format!("{operation}, but {reason}")).evidence(evidence()))
     }
 
-    /// Returns the times of the last two promises that the clerk has got for the ballot of a request.
+    /// Returns the send times of the last two promises that the clerk received for the request's ballot.
     pub(crate) fn last_promises(&self, request: &Request) -> impl Iterator<Item = Duration> {
         self.promises_for(request).iter().rev().take(2).map(|promise| promise.at)
     }
@@ -193,7 +209,7 @@ fn count_acceptors<'a>(votes: impl Iterator<Item = &'a Vote>) -> usize {
     BTreeSet::from_iter(votes.map(|vote| vote.acceptor)).len()
 }
 
-/// True if `call` is a put that leads to this state when it takes effect.
+/// Returns true if `call` is a put that produces `state` when it takes effect.
 fn is_written_by(state: &State, call: &Call) -> bool {
     match (state, call) {
         (Some(state), Call::Put { value, version, .. }) => state.value == *value && state.version == version + 1,
@@ -201,7 +217,7 @@ fn is_written_by(state: &State, call: &Call) -> bool {
     }
 }
 
-/// True if a call that leaves its key in this state may give this answer.
+/// Returns true if `answer` is a valid result for a `call` that leaves its key in `state`.
 fn explains(state: &State, call: &Call, answer: &Answer) -> bool {
     match (answer, state) {
         (Answer::Found(value, version), Some(Versioned { value: stored, version: current })) => {

@@ -1,6 +1,8 @@
-//! A proposer whose messages a test chooses one by one, to examine an acceptor or to prepare a situation for a clerk.
+//! A scripted proposer. Tests send its messages one at a time to probe an acceptor or to set up a situation
+//! for a clerk.
 //!
-//! The tests send only what a correct proposer could send, if the network lost and delayed its other messages.
+//! The tests send only message sequences that a correct proposer could produce on a network that loses and
+//! delays messages.
 
 use labrpc::Message;
 use labsim::node::Node;
@@ -11,15 +13,15 @@ use serde::de::DeserializeOwned;
 
 use crate::client::put;
 use crate::codes::UNEXPECTED_REPLY;
-use crate::store::{GOOD_LINK, LONE_PATIENCE, Store};
+use crate::store::{GOOD_LINK, Store, UNCONTENDED_TIMEOUT};
 
-/// A client that the test plays itself.
+/// A client that is controlled directly by the test.
 pub(crate) struct Rival {
     store: Store,
     calls: testbed::Client<Call, Answer>,
 }
 
-/// One ballot of the rival, for one key.
+/// A Paxos round that the rival runs for one key, with one ballot.
 pub(crate) struct Round<'a> {
     rival: &'a Rival,
     key: &'a str,
@@ -39,7 +41,8 @@ impl Rival {
         self.calls.host().node()
     }
 
-    /// Gets these acceptors to promise a ballot, which has to be higher than all ballots that they have seen for the key.
+    /// Obtains promises for a ballot from `acceptors`. The ballot must be higher than any that they have
+    /// seen for the key.
     pub(crate) fn prepare<'a>(&'a self, key: &'a str, round: u64, acceptors: &[usize]) -> Round<'a> {
         let round = Round { rival: self, key, ballot: Ballot::new(round, self.calls.number()) };
         for acceptor in acceptors {
@@ -48,20 +51,24 @@ impl Rival {
         round
     }
 
-    /// Adds a put that never returns to the history, and returns the state that this put proposes.
+    /// Records a put in the history as a call that never returns. Returns the state that the put would propose.
     pub(crate) fn begin_put(&self, key: &str, value: &str, version: u64) -> State {
         self.store.clients.history().begin(self.calls.number(), put(key, value, version));
         Some(Versioned { value: value.to_owned(), version: version + 1 })
     }
 
-    /// Makes one RPC, and returns the refusal if the reply is a refusal.
-    fn send<A, Yes>(&self, acceptor: usize, method: &'static str, request: A) -> Option<Refusal>
+    /// Sends one RPC. Returns the acceptor's refusal, or `None` if the request was granted.
+    fn send<A, Grant>(&self, acceptor: usize, method: &'static str, request: A) -> Option<Refusal>
     where
         A: Serialize + Message + Send,
-        Yes: DeserializeOwned + Message + Send,
+        Grant: DeserializeOwned + Message + Send,
     {
         let task = self.calls.spawn(move |calls| {
-            calls.host().ends("")[acceptor].call_timeout::<A, Result<Yes, Refusal>>(method, &request, LONE_PATIENCE)
+            calls.host().ends("")[acceptor].call_timeout::<A, Result<Grant, Refusal>>(
+                method,
+                &request,
+                UNCONTENDED_TIMEOUT,
+            )
         });
         let Ok(reply) = self.store.join_client(task) else {
             let message = format!("S{acceptor} did not reply to a {method:?} request, although no message was lost");
@@ -72,24 +79,25 @@ impl Rival {
 }
 
 impl Round<'_> {
-    /// Gets these acceptors to accept a state. They have seen no higher ballot for the key.
+    /// Sends an `Accept` to `acceptors` and checks that they accept it. They must not have seen a higher
+    /// ballot for the key.
     pub(crate) fn accept(&self, state: &State, acceptors: &[usize]) {
         for acceptor in acceptors {
             self.expect(*acceptor, ACCEPT, self.send_accept(*acceptor, state), None);
         }
     }
 
-    /// Sends a `Prepare` to an acceptor that has to refuse it because of the `higher` round.
+    /// Sends a `Prepare` and checks that the acceptor refuses it because of the `higher` round.
     pub(crate) fn prepare_too_late(&self, acceptor: usize, higher: &Self) {
         self.expect(acceptor, PREPARE, self.send_prepare(acceptor), Some(higher.ballot));
     }
 
-    /// Sends an `Accept` to an acceptor that has to refuse it because of the `higher` round.
+    /// Sends an `Accept` and checks that the acceptor refuses it because of the `higher` round.
     pub(crate) fn accept_too_late(&self, state: &State, acceptor: usize, higher: &Self) {
         self.expect(acceptor, ACCEPT, self.send_accept(acceptor, state), Some(higher.ballot));
     }
 
-    /// Sends an `Accept`, whose reply only the watcher judges.
+    /// Sends an `Accept` without expecting a particular reply. The watcher still checks the reply.
     pub(crate) fn send_accept(&self, acceptor: usize, state: &State) -> Option<Refusal> {
         self.rival.send::<_, ()>(acceptor, ACCEPT, Accept::new(self.key, self.ballot, state.clone()))
     }
@@ -98,8 +106,8 @@ impl Round<'_> {
         self.rival.send::<_, Promise>(acceptor, PREPARE, Prepare::new(self.key, self.ballot))
     }
 
-    /// Ends the run unless the reply is a refusal that names the `higher` ballot, or a yes if there is no such ballot.
-    /// The watcher has reported a wrong yes already.
+    /// Fails the run if the acceptor refused a request although `higher` is `None`, or if its refusal reports a ballot
+    /// other than `higher`. If the acceptor wrongly granted the request, the watcher has already reported that.
     fn expect(&self, acceptor: usize, method: &str, refusal: Option<Refusal>, higher: Option<Ballot>) {
         let Some(Refusal { promised, .. }) = refusal.filter(|refusal| Some(refusal.promised) != higher) else { return };
         let reason = match higher {

@@ -1,4 +1,4 @@
-//! The steps of the handout. In the first four steps the test is the only proposer, so they need no clerk.
+//! The handout steps. In the first four steps, the test is the only proposer, so they do not need a working clerk.
 
 use grading::lab_step;
 use grading::suites::HandoutStep;
@@ -224,7 +224,8 @@ fn step_maybe_px(testbed: &Testbed) {
         writer.reach(&store.all());
         writer.drain();
     }
-    // A new clerk is refused at first. It retries without having proposed its change, so its answer is certain.
+    // A new clerk's first `Prepare` is refused. It has not proposed its change when it retries, so it must
+    // not return `Maybe`.
     store.client().call(put("b", "y", 0));
     store.conclude();
 }

@@ -1,4 +1,4 @@
-//! Starts the student's acceptors, waits for the calls of clients, and judges their history.
+//! Starts the student's acceptors, waits for client calls, and checks the resulting history.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -15,26 +15,27 @@ use crate::codes::{DENIED_PUT, NO_CALL_RETURNS, PUT_CLAIMED_TWICE};
 use crate::traps::Traps;
 use crate::watcher::Watcher;
 
-/// The time within which some call has to return, while all clerks reach a majority. The handout states it.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
-/// The same time for a clerk without rivals and lost messages.
-pub(crate) const LONE_PATIENCE: Duration = Duration::from_secs(3);
-/// The limit on the length of a run. A clerk may take seconds for each call.
+/// While all clerks can reach a majority, at least one call must return within this time. The handout
+/// states this limit.
+pub(crate) const PROGRESS_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time limit for a call when no other proposer is competing and no messages are lost.
+pub(crate) const UNCONTENDED_TIMEOUT: Duration = Duration::from_secs(3);
+/// The time limit for a run. It is generous because each of a clerk's calls may take several seconds.
 pub(crate) const RUN_TIME_MAX: Duration = Duration::from_secs(600);
 pub(crate) const MS: Duration = Duration::from_millis(1);
 /// A link without faults.
 pub(crate) const GOOD_LINK: Link = Link { delay: MS..Duration::from_millis(3), ..Link::PERFECT };
-/// The number of events that the story of a call that does not return shows.
+/// The maximum number of ballot events to cite when reporting a call that does not return.
 const EVENTS_CITED: usize = 6;
 
-/// The acceptors of a run, with all that watches them. Clones refer to the same store.
+/// The acceptors in a run, together with the test state that monitors them. Clones refer to the same store.
 #[derive(Clone)]
 pub(crate) struct Store {
     acceptors: Group,
     pub(crate) clients: Clients<Call, Answer>,
     pub(crate) watcher: Arc<Mutex<Watcher>>,
     pub(crate) traps: Arc<Mutex<Traps>>,
-    /// For each put that has proposed its change, by its index in the history, the time of that proposal.
+    /// The time at which each put first proposed its change, keyed by the put's index in the history.
     pub(crate) proposed_puts: Arc<Mutex<BTreeMap<usize, Duration>>>,
 }
 
@@ -76,7 +77,7 @@ impl Store {
         (0..self.count()).collect()
     }
 
-    /// Draws a smallest majority, and returns it together with the other acceptors.
+    /// Randomly splits the acceptors into a bare majority and the remaining minority.
     pub(crate) fn any_split(&self) -> (Vec<usize>, Vec<usize>) {
         let mut majority = self.all();
         majority.sort_by_cached_key(|_| self.below(1000));
@@ -85,7 +86,7 @@ impl Store {
         (majority, minority)
     }
 
-    /// Gives a client this link to and from each of the `reached` acceptors, and cuts its other links.
+    /// Configures the client's links to and from the `reached` acceptors as `link`, and disconnects it from the others.
     pub(crate) fn wire(&self, client: Node, reached: &[usize], link: &Link) {
         for acceptor in 0..self.count() {
             let set = |old: &mut Link| *old = Link { up: reached.contains(&acceptor), ..link.clone() };
@@ -94,37 +95,39 @@ impl Store {
         }
     }
 
-    /// Crashes an acceptor, and starts it again at once.
+    /// Crashes an acceptor and restarts it immediately.
     pub(crate) fn reboot(&self, acceptor: usize) {
         self.crash(acceptor);
         self.restart(acceptor);
     }
 
-    /// Waits for the task of a client that reaches a majority. Fails if no call of any client returns for `patience`.
-    pub(crate) fn finish<T>(&self, task: ClientHandle<T>, patience: Duration) -> T {
+    /// Waits for a task on a client that can reach a majority. Fails the run if `timeout` elapses without any client
+    /// completing a call.
+    pub(crate) fn finish<T>(&self, task: ClientHandle<T>, timeout: Duration) -> T {
         let begun = labsim::elapsed();
         let client = task.node();
         self.wait_for(task, || {
             let last_return = self.clients.history().iter().filter_map(|call| Some(call.returned.as_ref()?.at)).max();
             let since = begun.max(last_return.unwrap_or_default());
-            if labsim::elapsed() >= since + patience {
-                self.end(self.explain_standstill(client, since, patience));
+            if labsim::elapsed() >= since + timeout {
+                self.end(self.explain_stall(client, since, timeout));
             }
         })
     }
 
-    fn explain_standstill(&self, client: Node, since: Duration, patience: Duration) -> Finding {
+    fn explain_stall(&self, client: Node, since: Duration, timeout: Duration) -> Finding {
         let reached =
             (0..self.count()).filter(|acceptor| self.is_up(*acceptor) && links::is_up(client, self.node(*acceptor)));
         let reached = self.listed(reached);
         let number = self.client_number(client).expect("the task runs on a client");
         let open = self.clients.history().open_call(number as u64).cloned();
         let call = open.as_ref().map_or_else(|| "`Clerk::new`".to_owned(), |open| open.call.to_string());
-        let seconds = patience.as_secs();
+        let seconds = timeout.as_secs();
         let message = format!(
             "no call returned for {seconds} s, although C{number} was waiting in {call} and could reach {reached}"
         );
 
+        // Summarize the activity during the wait, which distinguishes dueling proposers from a blocked clerk.
         let watcher = self.watcher.lock();
         let events = &watcher.timeline[watcher.timeline.partition_point(|(at, _)| *at < since)..];
         let count = |wanted| events.iter().filter(|(_, action)| *action == wanted).count();
@@ -132,7 +135,8 @@ impl Store {
         let note = format!(
             "ballots in that time: {prepared} prepared, {proposed} proposed, {chosen} chosen; refusals: {refusals}"
         );
-        // The acceptors mostly say the same, so the last of several equal actions stands for all of them.
+        // The acceptors usually send the same reply. If space is short, cite only the last of several consecutive
+        // events with the same action.
         let distinct = events.chunk_by(|one, next| one.1 == next.1 && events.len() > EVENTS_CITED);
         let cited = distinct.rev().take(EVENTS_CITED).filter_map(|same| Some(same.last()?.0));
         let finding = NO_CALL_RETURNS.finding(message).notes(vec![note]);
@@ -147,22 +151,25 @@ impl Store {
             return testbed::events::checks(|| format!("{} calls are linearizable", history.len()));
         };
         let proposed = self.proposed_puts.lock().clone();
-        // With equal values, a put may also have proposed the state of a rival. The earliest proposal has made that state.
+        // Look for a put that reported failure but took effect. If several puts proposed the same state, the earliest
+        // proposal created it, and the others may only have written it back.
         let denied = breach
             .refused_writers
             .iter()
             .copied()
             .filter(|put| proposed.contains_key(put))
             .min_by_key(|put| proposed[put]);
-        let is_twin = |other: usize| {
+        let is_same_successful_put = |other: usize| {
             history[other].call == history[breach.bad].call
                 && [other, breach.bad].iter().all(|put| history[*put].answer() == Some(&Answer::Stored))
         };
         let finding = match denied {
             Some(put) => DENIED_PUT.finding(format!("{}, although its own proposal took effect", history[put])),
-            None if breach.other.is_some_and(is_twin) => PUT_CLAIMED_TWICE.finding(breach.message),
+            None if breach.other.is_some_and(is_same_successful_put) => PUT_CLAIMED_TWICE.finding(breach.message),
             None => Finding::quoting(Code::NotLinearizable, breach.message),
         };
+
+        // Cite the conflicting calls, along with the events in which their changes were proposed and chosen.
         let cited = [Some(breach.bad), denied.or(breach.other)].into_iter().flatten();
         let chosen_at = |call: usize| match &calls[call].call {
             Call::Put { key, version, .. } => self.watcher.lock().chosen_at.get(&(key.clone(), version + 1)).copied(),
@@ -171,7 +178,8 @@ impl Store {
         let moments = cited
             .flat_map(|call| [Some(calls[call].moment()), proposed.get(&call).copied(), chosen_at(call)])
             .flatten();
-        // The watcher has accepted every reply of the acceptors, so the clerk drew the wrong conclusion.
+        // The watcher found nothing wrong with the acceptors' replies, so the clerk must have drawn the
+        // wrong conclusion.
         let wrong = WrongFact::Result(calls[denied.unwrap_or(breach.bad)].moment());
         self.end_in_any_case(finding.evidence(moments).wrong(wrong));
     }

@@ -1,4 +1,4 @@
-//! Has the faults that wait for a message, and lets the handlers of an acceptor overlap.
+//! Injects faults that are triggered by messages, and batches requests so that an acceptor's handlers run concurrently.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,13 +15,14 @@ use crate::watcher::acceptor_of;
 
 #[derive(Default)]
 pub(crate) struct Traps {
-    /// The clerks whose next proposal gets stranded.
+    /// The clerks whose next proposal will reach only one acceptor.
     pub(crate) stranded: BTreeMap<NodeId, Stranding>,
-    /// A channel that gets the number of the next acceptor that replies.
+    /// A channel that receives the index of the next acceptor to send a reply.
     pub(crate) next_reply: Option<Sender<usize>>,
 }
 
-/// Lets a proposal reach only one acceptor, and from then on keeps its clerk from beginning another round.
+/// A fault that delivers a clerk's proposal to only one acceptor and then drops the clerk's `Prepare` requests, so that
+/// it cannot start another round.
 pub(crate) struct Stranding {
     pub(crate) reached: usize,
     pub(crate) has_begun: bool,

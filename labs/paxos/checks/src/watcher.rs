@@ -1,5 +1,5 @@
-//! Reads each message, pairs a reply with its request, and passes both on to the rules. It checks OneState itself, since
-//! that rule spans all clerks.
+//! Inspects every message, matches replies to their requests, and passes both to the rule checkers. The OneState rule
+//! is checked here, because it involves all clerks.
 
 use std::collections::BTreeMap;
 
@@ -14,23 +14,23 @@ use crate::codes::{TWO_STATES, UNKNOWN_MESSAGE};
 use crate::events::{Request, report_text, reported, state_text, version_of};
 use crate::proposer_rules::{ProposerRules, Vote};
 
-/// All that the messages of a run have shown.
+/// The protocol state reconstructed from a run's messages.
 #[derive(Default)]
 pub(crate) struct Watcher {
     acceptor_count: usize,
-    /// The request of each RPC, by the number of that RPC.
+    /// The request of each RPC, indexed by call ID.
     requests: BTreeMap<u64, Request>,
-    /// When the first yes to each RPC has left.
+    /// When the first positive reply to each RPC was sent.
     granted_at: BTreeMap<u64, Duration>,
-    /// For each key, the record of each acceptor.
+    /// For each key, one rule checker per acceptor.
     acceptors: BTreeMap<String, Vec<AcceptorRules>>,
     /// The state and the time of each ballot's first `Accept`.
     proposals: BTreeMap<(String, Ballot), (State, Duration)>,
-    /// The event by which each version of each key was first chosen.
+    /// When each version of each key was first chosen.
     pub(crate) chosen_at: BTreeMap<(String, u64), Duration>,
     /// The key and the ballot of each proposer's latest `Prepare`.
     rounds: BTreeMap<NodeId, (String, Ballot)>,
-    /// The student's clerks. The proposers that a test scripts are not among them.
+    /// The rule checkers for the student's clerks. Proposers scripted by the test are not included.
     pub(crate) clerks: BTreeMap<NodeId, ProposerRules>,
     /// The time and the action of each event so far, for the report on a call that does not return.
     pub(crate) timeline: Vec<(Duration, &'static str)>,
@@ -59,6 +59,8 @@ impl Watcher {
         if message.moment == CallPhase::ReplyLeaves {
             return self.check_reply(message, &request, reply);
         }
+
+        // The reply has now arrived, so the clerk may rely on it.
         let vote = Vote { acceptor: acceptor_of(message), proposal: reply.ok()?, at: self.granted_at[&message.call] };
         self.clerks.get_mut(&message.caller.id())?.note_vote(&request, vote);
         None
@@ -69,7 +71,8 @@ impl Watcher {
         self.timeline.iter().rev().take(4).map(|(at, _)| *at).collect()
     }
 
-    /// Forgets the round of a clerk that has crashed, so that a ballot that it uses again gets a new event.
+    /// Forgets a crashed clerk's current round, so that a new event is recorded even if the clerk reuses
+    /// the same ballot.
     pub(crate) fn note_restart(&mut self, clerk: NodeId) {
         self.rounds.remove(&clerk);
     }
@@ -78,12 +81,16 @@ impl Watcher {
         let name = message.caller.name();
         let round = (request.key.clone(), request.ballot);
         let Some(state) = &request.proposed else {
-            if self.rounds.insert(message.caller.id(), round.clone()) != Some(round) {
+            // A `Prepare` goes to several acceptors, but only the first copy starts a round.
+            let previous_round = self.rounds.insert(message.caller.id(), round.clone());
+            if previous_round != Some(round) {
                 self.narrate(request, "prepare", || format!("{name} prepares {}", request.ballot_text()));
                 self.clerks.get_mut(&message.caller.id())?.begin_round(request);
             }
             return None;
         };
+
+        // All copies of the same `Accept` share one event.
         let proposes = || format!("{name} proposes {} in {}", state_text(state), request.ballot_text());
         let first = self.proposals.get(&round).cloned();
         let at = match &first {
@@ -91,6 +98,8 @@ impl Watcher {
             _ => self.narrate(request, "propose", proposes),
         };
         self.proposals.entry(round).or_insert((state.clone(), at));
+
+        // A ballot's first `Accept` must satisfy P2c, and later ones must propose the same state (OneState).
         let clerk = self.clerks.get_mut(&message.caller.id())?;
         clerk.note_proposal(&request.key, state, at);
         let Some((first_state, first_at)) = first else { return clerk.check_proposal(&name, request, state, at) };
@@ -101,7 +110,7 @@ impl Watcher {
                 request.ballot_text(),
                 state_text(&first_state)
             );
-            // Either side may be responsible for keeping ballots unique.
+            // Depending on the design, either the clerk or the acceptors are responsible for keeping ballots unique.
             let advice = "check that a clerk never reuses a ballot, or that acceptors never promise one twice";
             let evidence = [first_at, at].into_iter().chain(clerk.last_promises(request));
             TWO_STATES.finding(message).evidence(evidence).origin(None, advice)
@@ -128,6 +137,8 @@ impl Watcher {
             self.granted_at.entry(message.call).or_insert(at);
             return self.records_of(&request.key)[acceptor].check_promise(&name, request, &proposal, at);
         }
+
+        // The reply is an acceptance. If it completes a majority, the proposal is now chosen.
         let records = self.records_of(&request.key);
         let earlier = records.iter().filter(|record| record.has_accepted(ballot)).count();
         let completes_majority = !records[acceptor].has_accepted(ballot) && earlier == records.len() / 2;
@@ -153,10 +164,11 @@ impl Watcher {
     }
 }
 
-/// The proposal that a promise reports or that an acceptor accepts, or else a refusal.
+/// An acceptor's reply in either phase. `Ok` holds the proposal that was reported (phase 1) or accepted (phase 2).
 type Reply = Result<Proposal, Refusal>;
 
-/// Returns the number of the acceptor that a call goes to. The acceptors are the first nodes of a run.
+/// Returns the index of the acceptor that an RPC is addressed to. The acceptors are created first, so their indexes
+/// equal their node IDs.
 pub(crate) fn acceptor_of(message: &ObservedMessage<'_>) -> usize {
     message.server.id().0 as usize
 }

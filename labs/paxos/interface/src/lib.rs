@@ -1,7 +1,7 @@
-//! What acceptors and clerks are given. `interface.rs` has the calls of a client, which are those of part 1A.
-//! `message.rs` has the messages of Paxos, which the tests read on the network.
+//! The types provided to acceptors and clerks. `interface.rs` defines the client operations, which are the same as in
+//! part 1A. `message.rs` defines the Paxos messages, which the tests inspect on the network.
 //!
-//! Boundary: types only. Decides nothing.
+//! Boundary: contains only types and traits, and no protocol logic.
 
 mod interface;
 mod message;

@@ -1,4 +1,5 @@
-//! The two calls of Paxos (section 2.2 of "Paxos Made Simple"). Build each message with its `new`, and read its fields.
+//! The two Paxos RPCs (section 2.2 of "Paxos Made Simple"). Construct messages with `new`, and read their
+//! fields directly.
 
 use std::fmt;
 
@@ -6,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::interface::Versioned;
 
-/// The method of phase 1. Its request is a [`Prepare`], and its reply is a [`PrepareReply`].
+/// The RPC method for phase 1. Its request is a [`Prepare`], and its reply is a [`PrepareReply`].
 pub const PREPARE: &str = "Prepare";
-/// The method of phase 2. Its request is an [`Accept`], and its reply is an [`AcceptReply`].
+/// The RPC method for phase 2. Its request is an [`Accept`], and its reply is an [`AcceptReply`].
 pub const ACCEPT: &str = "Accept";
 
 /// The state of one key. `None` means that the key does not exist.
@@ -18,14 +19,14 @@ pub type PrepareReply = Result<Promise, Refusal>;
 /// An acceptor's answer in phase 2. `Ok` means that the proposal is accepted.
 pub type AcceptReply = Result<(), Refusal>;
 
-/// The number of a proposal. Ballots are ordered by their rounds, and then by their proposers. The default is the lowest
-/// ballot. A ballot is printed as `round.proposer`.
+/// A proposal number. Ballots are ordered by round, then by proposer. The default value is the lowest ballot. A ballot
+/// is displayed as `round.proposer`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Ballot {
     /// The proposer's counter, which begins at 1.
     pub round: u64,
-    /// The id of the clerk, which makes the ballots of two clerks differ.
+    /// The clerk's ID, which ensures that different clerks never use the same ballot.
     pub proposer: u64,
 }
 
@@ -39,7 +40,7 @@ pub struct Proposal {
     pub state: State,
 }
 
-/// Asks an acceptor to accept no lower ballot for a key from now on.
+/// Asks an acceptor to promise that it will not accept any lower ballot for a key.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Prepare {
@@ -61,7 +62,7 @@ pub struct Accept {
     pub state: State,
 }
 
-/// An acceptor's yes to a [`Prepare`].
+/// An acceptor's positive reply to a [`Prepare`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Promise {
@@ -69,7 +70,7 @@ pub struct Promise {
     pub accepted: Option<Proposal>,
 }
 
-/// An acceptor's no to either request.
+/// An acceptor's negative reply to a [`Prepare`] or an [`Accept`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Refusal {
@@ -78,7 +79,7 @@ pub struct Refusal {
 }
 
 impl Ballot {
-    /// Creates the ballot of a proposer's round.
+    /// Creates a ballot from a round number and a proposer ID.
     pub const fn new(round: u64, proposer: u64) -> Self {
         Self { round, proposer }
     }
@@ -92,14 +93,14 @@ impl Proposal {
 }
 
 impl Prepare {
-    /// Creates a request of phase 1.
+    /// Creates a phase 1 request.
     pub fn new(key: impl Into<String>, ballot: Ballot) -> Self {
         Self { key: key.into(), ballot }
     }
 }
 
 impl Accept {
-    /// Creates a request of phase 2.
+    /// Creates a phase 2 request.
     pub fn new(key: impl Into<String>, ballot: Ballot, state: State) -> Self {
         Self { key: key.into(), ballot, state }
     }
@@ -113,7 +114,7 @@ impl Promise {
 }
 
 impl Refusal {
-    /// Creates a refusal that names the ballot to beat.
+    /// Creates a refusal that reports the ballot that the proposer must exceed.
     pub const fn new(promised: Ballot) -> Self {
         Self { promised }
     }

@@ -1,9 +1,10 @@
-//! Runs the Paxos store and the Raft service of this workspace under the same faults, and prints what each costs.
+//! Runs this workspace's Paxos store and Raft service under the same faults, and prints a performance comparison.
 //!
-//! `protocol.rs` hides the differences between the two stores, `trial.rs` simulates one run, and `table.rs` sums the runs
-//! up. All times are virtual, so the table depends on the seeds and on the code, and not on the machine.
+//! `protocol.rs` hides the differences between the two stores, `trial.rs` simulates one run, and `table.rs` summarizes
+//! the results. All times are virtual, so the results depend only on the seeds and the code, not on the machine.
 //!
-//! Boundary: measures, and judges no answer. Uses only what the tests use of a student's crates.
+//! Boundary: measures performance without checking correctness. Uses the student's crates only through the
+//! same API as the tests.
 
 mod protocol;
 mod table;
@@ -17,7 +18,7 @@ use clap::Parser;
 use self::protocol::Protocol;
 use self::table::{Column, SECTIONS};
 
-// A student's HashMap and `rand::rng()` obey the seed too.
+// Make any `HashMap` or `rand::rng()` in the student's code deterministic for a given seed.
 labsim::interpose!();
 
 /// Compare this workspace's Paxos store with its Raft service
@@ -53,7 +54,8 @@ fn run(seeds: u64) -> Result<(), String> {
     }
 }
 
-/// Runs all scenarios under all seeds. Paxos takes for its leader the server that has led in the same run of `raft`.
+/// Runs every scenario with every seed. Paxos has no leader, so its runs treat the leader from the corresponding `raft`
+/// run as the leader.
 fn measure(protocol: Protocol, seeds: u64, raft: Option<&Column>) -> Result<Column, String> {
     let mut column = Column::new();
     for (index, section) in SECTIONS.iter().enumerate() {

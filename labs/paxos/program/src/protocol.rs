@@ -1,4 +1,4 @@
-//! Gives the two stores one interface: start a server, and write a key.
+//! A common interface to both stores, for starting a server and writing a key.
 
 use std::sync::Arc;
 
@@ -13,9 +13,9 @@ pub(crate) enum Protocol {
     Raft,
 }
 
-/// A client that writes one key again and again.
+/// A client that repeatedly writes one key.
 pub(crate) enum Writer {
-    /// The clerk, and the version that the client has last seen.
+    /// A Paxos clerk and the latest version of the key that it has seen.
     Paxos(Box<paxos::Clerk>, Version),
     Raft(Box<kvraft::Clerk>),
 }
@@ -29,7 +29,8 @@ impl Protocol {
         }
     }
 
-    /// Starts a server on the calling thread's node. Also returns a Raft server, which can be asked whether it leads.
+    /// Starts a server on the calling thread's node and returns its RPC service. For Raft, also returns the server, so
+    /// that the caller can check whether it is the leader.
     pub(crate) fn start_server(
         self,
         number: u32,
@@ -54,8 +55,8 @@ impl Protocol {
 }
 
 impl Writer {
-    /// Stores a value that no other write has. Returns how many puts were refused or in doubt, each of which costs a get.
-    /// Raft's put names no version, so it is never refused.
+    /// Stores `value`, which must be unique to this write. Returns the number of puts that were rejected or had an
+    /// unknown outcome, each of which requires an extra get. Raft's puts are unconditional, so they are never rejected.
     pub(crate) fn write(&mut self, key: &str, value: &str) -> u64 {
         match self {
             Self::Raft(clerk) => {

@@ -1,32 +1,32 @@
-//! Lists the scenarios with their figures, and prints each figure's median and 99th percentile over the seeds.
+//! Defines the scenarios and their metrics, and formats each metric's median and 99th percentile across all seeds.
 
 use std::fmt::Write;
 use std::time::Duration;
 
 use crate::trial::{Sample, Scenario, Victim};
 
-/// The runs of one protocol: for each section, one sample for each seed.
+/// The samples for one protocol, indexed by section and then by seed.
 pub(crate) type Column = Vec<Vec<Sample>>;
 
-/// A scenario, and the figures that the table shows of it.
+/// A scenario and the metrics that the table shows for it.
 pub(crate) struct Section {
     pub(crate) title: &'static str,
     pub(crate) scenario: Scenario,
-    figures: &'static [Figure],
+    metrics: &'static [Metric],
 }
 
-/// The label of a row, and the function that computes its figure for one run.
-type Figure = (&'static str, fn(&Sample) -> f64);
+/// A row label and the function that computes the row's value for one run.
+type Metric = (&'static str, fn(&Sample) -> f64);
 
-const PAUSE: Figure = ("longest pause between writes, ms", |sample| {
+const PAUSE: Metric = ("longest pause between writes, ms", |sample| {
     millis(sample.writes.windows(2).map(|pair| pair[1].end - pair[0].end).max().unwrap_or_default())
 });
-const MESSAGES: Figure = ("messages per write", |sample| per_write(sample, sample.messages));
-const SYNCS: Figure = ("syncs per write", |sample| per_write(sample, sample.syncs));
-const FAILED_PUTS: Figure = ("failed puts per 100 writes", |sample| per_write(sample, 100 * sample.failed_puts));
-const WRITES: Figure = ("writes started per second", |sample| sample.writes.len() as f64);
-const MEDIAN_WRITE: Figure = ("median write, ms", |sample| percentile(write_times(sample), 50));
-const SLOWEST_WRITE: Figure = ("slowest write, ms", |sample| percentile(write_times(sample), 100));
+const MESSAGES: Metric = ("messages per write", |sample| per_write(sample, sample.messages));
+const SYNCS: Metric = ("syncs per write", |sample| per_write(sample, sample.syncs));
+const FAILED_PUTS: Metric = ("failed puts per 100 writes", |sample| per_write(sample, 100 * sample.failed_puts));
+const WRITES: Metric = ("writes started per second", |sample| sample.writes.len() as f64);
+const MEDIAN_WRITE: Metric = ("median write, ms", |sample| percentile(write_times(sample), 50));
+const SLOWEST_WRITE: Metric = ("slowest write, ms", |sample| percentile(write_times(sample), 100));
 
 const ALONE: Scenario = Scenario { clients: 1, shares_key: false, crash: None };
 const OWN_KEYS: Scenario = Scenario { clients: 8, ..ALONE };
@@ -35,23 +35,23 @@ pub(crate) const SECTIONS: &[Section] = &[
     Section {
         title: "eight clients, the leader crashes",
         scenario: Scenario { crash: Some(Victim::Leader), ..OWN_KEYS },
-        figures: &[PAUSE],
+        metrics: &[PAUSE],
     },
     Section {
         title: "eight clients, a follower crashes",
         scenario: Scenario { crash: Some(Victim::Follower), ..OWN_KEYS },
-        figures: &[PAUSE],
+        metrics: &[PAUSE],
     },
-    Section { title: "one client", scenario: ALONE, figures: &[MESSAGES, SYNCS, MEDIAN_WRITE] },
+    Section { title: "one client", scenario: ALONE, metrics: &[MESSAGES, SYNCS, MEDIAN_WRITE] },
     Section {
         title: "eight clients, separate keys",
         scenario: OWN_KEYS,
-        figures: &[MESSAGES, SYNCS, WRITES, SLOWEST_WRITE],
+        metrics: &[MESSAGES, SYNCS, WRITES, SLOWEST_WRITE],
     },
     Section {
         title: "eight clients, one key",
         scenario: Scenario { shares_key: true, ..OWN_KEYS },
-        figures: &[MESSAGES, SYNCS, WRITES, SLOWEST_WRITE, FAILED_PUTS],
+        metrics: &[MESSAGES, SYNCS, WRITES, SLOWEST_WRITE, FAILED_PUTS],
     },
 ];
 
@@ -64,9 +64,9 @@ pub(crate) fn render(seeds: u64, paxos: &Column, raft: Option<&Column>) -> Strin
     row("", ["Paxos", "Raft"]);
     for (index, section) in SECTIONS.iter().enumerate() {
         row(section.title, ["", ""]);
-        for (label, figure) in section.figures {
+        for (label, metric) in section.metrics {
             let cell = |column: &Column| {
-                let [median, tail] = [50, 99].map(|rank| rounded(percentile(column[index].iter().map(figure), rank)));
+                let [median, tail] = [50, 99].map(|rank| rounded(percentile(column[index].iter().map(metric), rank)));
                 format!("{median} ({tail})")
             };
             row(&format!("  {label}"), [&cell(paxos), &raft.map_or_else(|| "-".to_owned(), cell)]);
@@ -87,13 +87,13 @@ fn write_times(sample: &Sample) -> impl Iterator<Item = f64> {
     sample.writes.iter().map(|write| millis(write.end - write.start))
 }
 
-/// Returns the lowest value that is at least as high as `rank` per cent of the values. There is at least one value.
+/// Returns the smallest value that is greater than or equal to `rank` percent of `values`, which must not be empty.
 fn percentile(values: impl Iterator<Item = f64>, rank: usize) -> f64 {
     let mut values = Vec::from_iter(values);
     values.sort_by(f64::total_cmp);
     values[(values.len() * rank).div_ceil(100) - 1]
 }
 
-fn rounded(figure: f64) -> String {
-    format!("{figure:.*}", usize::from(figure < 20.0))
+fn rounded(metric: f64) -> String {
+    format!("{metric:.*}", usize::from(metric < 20.0))
 }

@@ -1,7 +1,8 @@
-//! Simulates one store under one scenario and one seed.
+//! Simulates one store with a given scenario and seed.
 //!
-//! First the servers get time to elect a leader, and each client writes once, which finds that leader. Then the
-//! measurement begins. At its end each client finishes its open write, so that a starved write counts too.
+//! Before measurement begins, the servers are given time to elect a leader, and each client writes once to
+//! find that leader. When the measurement window ends, each client finishes its current write, so that
+//! starved writes are counted too.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -20,9 +21,9 @@ const SERVERS: usize = 3;
 const LINK_DELAY: Range<Duration> = Duration::from_micros(950)..Duration::from_micros(1050);
 const SYNC_TIME: Range<Duration> = Duration::from_micros(1950)..Duration::from_micros(2050);
 const ELECTION_TIME: Duration = Duration::from_secs(2);
-/// The time in which clients begin new writes. A server crashes in the middle of it.
+/// The period during which clients start new writes. If the scenario includes a crash, it occurs halfway through.
 const WINDOW: Duration = Duration::from_secs(1);
-/// A time in which the slowest server handles the last request of a write.
+/// Enough time for the slowest server to handle the last request of a write.
 const SETTLING_TIME: Duration = Duration::from_millis(20);
 
 #[derive(Clone, Copy)]
@@ -38,22 +39,22 @@ pub(crate) enum Victim {
     Follower,
 }
 
-/// What one run has measured.
+/// The measurements from one run.
 #[derive(Default)]
 pub(crate) struct Sample {
-    /// The start and the end of each write, in the order of the ends. Each client writes at least once.
+    /// The start and end time of each write, in order of completion. Each client writes at least once.
     pub(crate) writes: Vec<Range<Duration>>,
-    /// The requests and the replies of all nodes, with Raft's heartbeats.
+    /// The number of requests and replies sent by all nodes, including Raft's heartbeats.
     pub(crate) messages: u64,
     pub(crate) syncs: u64,
     pub(crate) failed_puts: u64,
-    /// The server that counted as the leader in the middle of the run.
+    /// The server that was considered the leader halfway through the measurement.
     pub(crate) leader: usize,
 }
 
-/// Simulates one run. `leader` counts as the leader if no server says that it leads.
+/// Simulates one run. If no server claims to be the leader, the server `leader` is treated as the leader.
 pub(crate) fn run(protocol: Protocol, scenario: Scenario, seed: u64, leader: usize) -> Result<Sample, String> {
-    // The tests only warn of a wait under a lock, so it must not end the experiment.
+    // Blocking while holding a lock is only a warning in the lab tests, so it must not abort the experiment either.
     let config = Config { rules: Config::lenient(seed).rules, stuck_after: Duration::MAX, ..Config::seed(seed) };
     let outcome = labsim::simulate(config, move || play(protocol, scenario, leader));
     outcome.result.map_err(|failure| failure.message)
@@ -64,6 +65,7 @@ fn play(protocol: Protocol, scenario: Scenario, leader: usize) -> Sample {
     let rafts = cluster.start_servers(protocol);
     thread::sleep(ELECTION_TIME);
 
+    // Each client performs one warm-up write, then waits for the others so that they all start together.
     let sample = Arc::<Mutex<Sample>>::default();
     let barrier = Arc::new(Barrier::new(scenario.clients + 1));
     let mut writers = Vec::new();
@@ -80,6 +82,8 @@ fn play(protocol: Protocol, scenario: Scenario, leader: usize) -> Sample {
             run_writer(&mut writer, id, &key, &sample);
         }));
     }
+
+    // Let the warm-up traffic finish before counting messages and syncs.
     barrier.wait();
     thread::sleep(SETTLING_TIME);
     count_costs(&cluster.network, &sample);

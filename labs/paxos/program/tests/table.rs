@@ -1,4 +1,4 @@
-//! Holds the table of the experiment against what follows from the two protocols.
+//! Checks that the experiment's results match the expected behavior of the two protocols.
 
 use std::process::Command;
 
@@ -9,7 +9,7 @@ fn table() -> String {
 }
 
 #[test]
-fn the_figures_follow_from_the_protocols_and_repeat() {
+fn results_match_the_protocols_and_are_reproducible() {
     let text = table();
     let medians = |section: &str, label: &str| -> [f64; 2] {
         let row = text.split_once(section).unwrap().1.split_once(label).unwrap().1.lines().next().unwrap();

@@ -28,7 +28,9 @@ impl Clerk {
     fn send_prepares(&self, request: &Prepare) -> Receiver<PrepareReply> {
         let (reply_tx, reply_rx) = channel::unbounded();
         for acceptor in &self.acceptors {
-            let (acceptor, request, reply_tx) = (acceptor.clone(), request.clone(), reply_tx.clone());
+            let acceptor = acceptor.clone();
+            let request = request.clone();
+            let reply_tx = reply_tx.clone();
             thread::spawn("prepare", move || {
                 if let Ok(reply) = acceptor.call::<Prepare, PrepareReply>(PREPARE, &request) {
                     let _ = reply_tx.send(reply); // The clerk may have stopped listening.

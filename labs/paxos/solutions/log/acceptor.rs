@@ -1,4 +1,4 @@
-//! An acceptor with an append-only log and a lock for each key. It promises an equal ballot again.
+//! An acceptor with an append-only log and a lock per key. It grants repeated `Prepare` requests for the same ballot.
 
 use labrpc::Service;
 use labsim::{disk::Disk, sync::Mutex};
@@ -14,7 +14,7 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    /// Replays the log.
+    /// Starts an acceptor, recovering its state by replaying the log on `disk`.
     pub fn new(disk: Disk) -> Arc<Self> {
         let log = disk.read("log");
         let mut rest = &log[..];
@@ -30,7 +30,8 @@ impl Acceptor {
 
     /// Returns the methods that clerks call.
     pub fn service(self: &Arc<Self>) -> Service {
-        let (for_prepare, for_accept) = (Arc::clone(self), Arc::clone(self));
+        let for_prepare = Arc::clone(self);
+        let for_accept = Arc::clone(self);
         Service::new()
             .method(PREPARE, move |request: Prepare| for_prepare.vote(&request.key, request.ballot, None))
             .method(ACCEPT, move |request: Accept| {
@@ -38,6 +39,7 @@ impl Acceptor {
             })
     }
 
+    /// Handles an `Accept` if `state` is given, and a `Prepare` otherwise.
     fn vote(&self, key: &str, ballot: Ballot, state: Option<State>) -> Result<Promise, Refusal> {
         let slot = Arc::clone(self.keys.lock().entry(key.to_owned()).or_default());
         let mut register = slot.lock();

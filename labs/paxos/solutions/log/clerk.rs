@@ -1,4 +1,4 @@
-//! A clerk that reserves rounds on its disk, skips phase 2 where it may, and recognises its own ballots.
+//! A clerk that reserves round numbers on disk, skips phase 2 when that is safe, and recognizes its own ballots.
 
 use labrpc::{ClientEnd, Message};
 use labsim::{
@@ -24,12 +24,14 @@ pub struct Clerk {
 }
 
 impl Clerk {
-    /// Creates a clerk that begins above all rounds of its earlier lives.
+    /// Creates a clerk whose round numbers are higher than any used by its earlier incarnations.
     pub fn new(id: u64, acceptors: Vec<ClientEnd>, disk: Disk) -> Self {
         let round = labrpc::decode(&disk.read("round")).unwrap_or(0);
         Self { id, acceptors, disk, round, reserved: round }
     }
 
+    /// Sends `request` to all acceptors. Returns the positive replies once they form a majority, or `None` once a
+    /// majority is no longer possible.
     fn phase<A: Message + Send + Serialize + Clone, R: Message + Send + DeserializeOwned>(
         &mut self,
         method: &'static str,
@@ -38,7 +40,9 @@ impl Clerk {
         let tally = Arc::new((Mutex::new((Vec::new(), Vec::new())), Condvar::new()));
         let count = self.acceptors.len();
         for end in self.acceptors.iter().rev() {
-            let (end, request, tally) = (end.clone(), request.clone(), Arc::clone(&tally));
+            let end = end.clone();
+            let request = request.clone();
+            let tally = Arc::clone(&tally);
             thread::spawn("call", move || {
                 let reply = end.call_timeout::<A, Result<R, Refusal>>(method, &request, Duration::from_millis(400));
                 let mut votes = tally.0.lock();
@@ -56,10 +60,12 @@ impl Clerk {
         (votes.0.len() > count / 2).then(|| std::mem::take(&mut votes.0))
     }
 
+    /// Runs rounds until the call completes, and returns the chosen state and the result. `put` is `None` for a get.
     fn run(&mut self, key: &str, put: Option<(&str, Version)>) -> (State, Result<(), PutError>) {
         let mut mine = Vec::new();
         let mut limit = Duration::from_millis(25);
         loop {
+            // A ballot must not be reused after a crash. Reserving rounds in batches avoids a sync for every round.
             self.round += 1;
             if self.round > self.reserved {
                 self.reserved = self.round + 100;
@@ -93,6 +99,8 @@ impl Clerk {
                     _ if found == 0 => Err(PutError::NoKey),
                     _ => Err(PutError::WrongVersion),
                 };
+
+                // Phase 2 is unnecessary if the promises show that a majority has already accepted this state.
                 if chosen || self.phase::<_, ()>(ACCEPT, &Accept::new(key, ballot, state.clone())).is_some() {
                     return (state, result);
                 }

@@ -1,5 +1,5 @@
-//! A second store, which was written from the handout alone, and differs from it where the rules allow that. The tests
-//! must give it all points.
+//! An alternative solution that was written using only the handout, and deviates from the handout where the rules
+//! allow. It must receive a full score.
 
 mod acceptor;
 mod clerk;
