@@ -15,7 +15,8 @@
 //!
 //! # What is left out
 //!
-//! Gets go through the log. The servers remember nothing about clients, so a retried put may end in doubt.
+//! Gets go through the log, with no read optimization. The servers keep no per-client state, so the outcome of a
+//! retried put may be unknown.
 
 mod clerk;
 mod message;

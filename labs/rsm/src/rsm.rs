@@ -1,4 +1,5 @@
-//! The replicated state machine. `kvraft/replica/src/replica.rs` does the work, as it does for labs 3 and 4.
+//! The replicated state machine. This is a thin wrapper around `kvraft/replica/src/replica.rs`, which labs
+//! 3 and 4 also use.
 
 use std::sync::Arc;
 
@@ -13,8 +14,8 @@ pub struct Rsm<M: Machine> {
 }
 
 impl<M: Machine> Rsm<M> {
-    /// Starts to apply the commands that `raft` sends on `apply` to `machine`. Takes a snapshot whenever the log
-    /// reaches about `max_raft_state` bytes, or never if that is `None`.
+    /// Starts receiving commands from `raft` on the `apply` channel and applying them to `machine`. Takes a snapshot
+    /// whenever the log reaches about `max_raft_state` bytes, or never if that is `None`.
     pub fn new(raft: Arc<Raft>, apply: Receiver<ApplyMsg>, machine: M, max_raft_state: Option<usize>) -> Arc<Self> {
         Arc::new(Self { replica: Replica::new(raft, apply, Adapted(machine), max_raft_state) })
     }
@@ -39,7 +40,7 @@ impl<M: Machine> Rsm<M> {
     }
 }
 
-/// A machine of this lab, with the methods that `replica` calls.
+/// Adapts this lab's `Machine` trait to the trait that the `replica` crate expects.
 struct Adapted<M>(M);
 
 impl<M: Machine> replica::Machine for Adapted<M> {

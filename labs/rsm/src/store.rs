@@ -16,7 +16,7 @@ pub(crate) enum Command {
     Put(PutArgs),
 }
 
-/// The result of the command with the same name.
+/// The result of a command. Each variant corresponds to the `Command` variant with the same name.
 #[derive(Clone, Debug)]
 pub(crate) enum Output {
     Get(Option<Versioned>),

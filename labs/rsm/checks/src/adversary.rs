@@ -1,5 +1,5 @@
-//! The adversary of both parts. Each round provokes one of the races of a replicated state machine, then repairs all
-//! faults and checks that the service has recovered.
+//! The adversary shared by both parts. Each round provokes a race that a replicated state machine must handle, then
+//! repairs all faults and checks that the service has recovered.
 //!
 //! Shrinking may remove any fault, so no round assumes that one has happened.
 
@@ -15,10 +15,10 @@ use crate::servers::{MS, SECOND, heal_from_successor, leader};
 
 pub(crate) const ROUNDS: u32 = 6;
 
-/// A log limit that a few commands exceed, so that most rounds include snapshots.
+/// A log size limit that is exceeded after only a few commands, so that most rounds involve snapshots.
 pub(crate) const SMALL_LOG: Option<usize> = Some(250);
 
-/// The number of successful calls that exceed [`SMALL_LOG`] in either part.
+/// The number of successful calls needed to grow the log beyond [`SMALL_LOG`] in either part.
 const CALLS_PER_SNAPSHOT: u64 = 12;
 
 /// The calls that the adversary makes, which differ between the parts.
@@ -39,12 +39,12 @@ pub(crate) trait Workload {
     fn settle(&mut self);
 }
 
-/// Draws the number of servers for a run.
+/// Randomly chooses the number of servers for a run.
 pub(crate) fn draw_servers(testbed: &Testbed) -> usize {
     if testbed.chance(0.75) { 3 } else { 5 }
 }
 
-/// Plays random rounds against `group`.
+/// Runs a series of randomly chosen rounds against `group`.
 pub(crate) fn play(group: &RaftGroup, workload: &mut dyn Workload) {
     let trap = SnapshotTrap::install(group);
     for _ in group.rounds(ROUNDS) {
@@ -62,8 +62,8 @@ pub(crate) fn play(group: &RaftGroup, workload: &mut dyn Workload) {
     }
 }
 
-/// Calls wait at a deposed leader while its successor commits `commands` others at the same indexes. If those are many,
-/// the old leader receives a snapshot that covers the waiting calls.
+/// Leaves calls waiting at a deposed leader while its successor commits other commands at the same indexes. If
+/// `commands` is large enough, the old leader receives a snapshot that covers the waiting calls.
 fn replace_entries(group: &RaftGroup, workload: &mut dyn Workload, commands: u64) {
     let old = leader(group);
     group.disconnect(old);
@@ -91,7 +91,7 @@ fn replace_and_reelect(group: &RaftGroup, workload: &mut dyn Workload) {
     workload.start_calls(successor, 1);
     group.run_for(30 * MS);
 
-    // Only the old leader receives the successor's entry. No reply returns, so the entry is not committed.
+    // Only the old leader receives the successor's entry. Its reply is lost, so the entry is not committed.
     group.change_link(successor, old, |link| link.up = true);
     group.run_for(2 * raft::HEARTBEAT_INTERVAL);
 
@@ -160,7 +160,7 @@ struct SnapshotTrap(Arc<Mutex<Option<Victim>>>);
 struct Victim {
     server: usize,
     is_saving: bool,
-    /// The number of writes and syncs that the server completes before the one at which it crashes.
+    /// The number of writes and syncs to let through before crashing the server.
     writes_left: u64,
 }
 

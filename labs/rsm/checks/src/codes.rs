@@ -1,4 +1,4 @@
-//! Declares the codes that the tests of this lab report. `docs/rules.md` explains their rules.
+//! Defines the finding codes that this lab's tests report. `docs/rules.md` explains the corresponding rules.
 
 use testbed::CodeDefinition as Code;
 

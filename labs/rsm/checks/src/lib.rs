@@ -1,16 +1,18 @@
-//! The tests of the replicated state machine (RSM) and of the versioned store that runs on it (VKV).
+//! The tests for the replicated state machine (RSM) and the versioned store that runs on it (VKV).
 //!
-//! Each run has one Raft group, with all of Raft's watchers. Each module uses only the modules above it in this table.
+//! Each run uses one Raft group, with all Raft watchers enabled. Each module depends only on those above it
+//! in this table.
 //!
-//! | module | contents |
+//! | Module | Contents |
 //! |---|---|
-//! | `codes.rs` | the ways to violate a rule of `docs/rules.md` |
-//! | `servers.rs` | what both parts do with a Raft group: start it, find its leader, and wait |
-//! | `adversary.rs` | the races that the adversary test of each part provokes |
+//! | `codes.rs` | finding codes for the rules in `docs/rules.md` |
+//! | `servers.rs` | shared helpers for starting Raft, finding the leader and waiting for conditions |
+//! | `adversary.rs` | the races that each part's adversary test provokes |
 //! | `machine/` | part RSM: a counter that reports every call, the rules for those calls, the tests and the steps |
-//! | `store/` | part VKV: recorded clerks, faults of their messages, the tests and the steps |
+//! | `store/` | part VKV: recorded clerks, message faults, the tests and the steps |
 //!
-//! Boundary: sees the calls to a machine and the results of clerks. Never decodes a student's commands or messages.
+//! Boundary: observes calls to the state machine and the results that clerks return. Never decodes a
+//! student's commands or messages.
 
 mod adversary;
 mod codes;

@@ -1,4 +1,4 @@
-//! Starts a student's Raft under a service, and provides the waits that the tests of both parts share.
+//! Starts the student's Raft for use by a service, and provides waiting helpers that both parts share.
 
 use std::sync::Arc;
 
@@ -13,17 +13,18 @@ use testbed::Finding;
 pub(crate) const MS: Duration = Duration::from_millis(1);
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
 
-/// The longest run. It leaves room for a Raft with the longest election timeout that the handouts allow.
+/// The time limit for a run. It is sufficient even for a Raft with the longest election timeout that the
+/// handouts allow.
 pub(crate) const RUN_TIME_MAX: Duration = Duration::from_secs(300);
 
 /// The log size at which a service takes a snapshot in the scripted tests.
 pub(crate) const MAX_RAFT_STATE: Option<usize> = Some(1000);
 
-/// The interval at which a test checks a condition that it waits for.
+/// How often a waiting test checks its condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Returns how long a call may take once nothing prevents it from returning. The handouts state this limit.
-pub(crate) fn patience() -> Duration {
+pub(crate) fn call_timeout() -> Duration {
     Duration::from_millis(for_declared_timeouts(10_000))
 }
 
@@ -50,18 +51,19 @@ pub(crate) fn wait_until(limit: Duration, mut is_done: impl FnMut() -> bool) -> 
 pub(crate) fn leader(group: &RaftGroup) -> usize {
     let begun = labsim::elapsed();
     let mut leader = None;
-    wait_until(patience(), || {
+    wait_until(call_timeout(), || {
         leader = group.connected_leaders().into_iter().max();
         leader.is_some()
     });
     let Some((_, leader)) = leader else {
-        let message = format!("no connected server became leader within {} s", patience().as_secs());
+        let message = format!("no connected server became leader within {} s", call_timeout().as_secs());
         group.fail_waiting("NoLeader", begun, &group.connected(), &message)
     };
     leader
 }
 
-/// Waits for a leader that no election is about to replace. It keeps its role for as long as no message is lost.
+/// Waits for a leader whose term all connected servers have reached. It remains the leader as long as no
+/// messages are lost.
 pub(crate) fn stable_leader(group: &RaftGroup) -> usize {
     loop {
         let leader = leader(group);
@@ -76,8 +78,9 @@ pub(crate) fn stable_leader(group: &RaftGroup) -> usize {
 
 /// Heals the network after the former leader `old` was disconnected, beginning with the link from its successor.
 ///
-/// So `old` learns of the new term together with the entries that replace its own. A service that only polls Raft's
-/// status would otherwise often end its calls first, which hides how it matches results.
+/// This ensures that `old` learns of the new term together with the entries that replace its own.
+/// Otherwise, a service that polls Raft's status would often fail its waiting calls first, hiding any bugs
+/// in how it matches results to calls.
 pub(crate) fn heal_from_successor(group: &RaftGroup, old: usize) {
     let successor = leader(group);
     if successor != old {
@@ -94,7 +97,8 @@ pub(crate) fn outage(group: &RaftGroup) {
     group.heal();
 }
 
-/// Marks the line at which a thread has been blocked since before `since`, if `is_wanted` accepts its server and name.
+/// Points `finding` at the source line where a thread has been blocked since before `since`. Only considers threads
+/// whose server and name satisfy `is_wanted`.
 pub(crate) fn at_blocked_thread(
     finding: Finding,
     group: &RaftGroup,

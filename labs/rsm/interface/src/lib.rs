@@ -1,5 +1,5 @@
-//! The provided types of this lab. `machine.rs` defines a state machine, and `interface.rs` defines the store's client
-//! operations, which are the same as in part 1A.
+//! The types provided for this lab. `machine.rs` defines the state machine trait, and `interface.rs` defines the
+//! store's client operations, which are the same as in part 1A.
 //!
 //! Boundary: contains only types and traits.
 

@@ -23,8 +23,8 @@ struct State<M: Machine> {
 }
 
 impl<M: Machine> Rsm<M> {
-    /// Starts to apply the commands that `raft` sends on `apply` to `machine`. Takes a snapshot whenever the log
-    /// reaches about `max_raft_state` bytes, or never if that is `None`.
+    /// Starts receiving commands from `raft` on the `apply` channel and applying them to `machine`. Takes a snapshot
+    /// whenever the log reaches about `max_raft_state` bytes, or never if that is `None`.
     ///
     /// The tests call this whenever a server starts or restarts, always with a machine in its initial state.
     pub fn new(raft: Arc<Raft>, apply: Receiver<ApplyMsg>, machine: M, max_raft_state: Option<usize>) -> Arc<Self> {

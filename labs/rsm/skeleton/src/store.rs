@@ -19,7 +19,7 @@ pub(crate) enum Command {
     Get(GetArgs),
 }
 
-/// The result of the command with the same name.
+/// The result of a command. Each variant corresponds to the `Command` variant with the same name.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Output {
     Get(Option<Versioned>),

@@ -41,8 +41,8 @@ impl<M: Machine> State<M> {
 }
 
 impl<M: Machine> Rsm<M> {
-    /// Starts to apply the commands that `raft` sends on `apply` to `machine`. Takes a snapshot whenever the log
-    /// reaches about `max_raft_state` bytes, or never if that is `None`.
+    /// Starts receiving commands from `raft` on the `apply` channel and applying them to `machine`. Takes a snapshot
+    /// whenever the log reaches about `max_raft_state` bytes, or never if that is `None`.
     ///
     /// `machine` must be in its initial state, even after a restart, because Raft delivers its snapshot and log again.
     pub fn new(raft: Arc<Raft>, apply: Receiver<ApplyMsg>, machine: M, max_raft_state: Option<usize>) -> Arc<Self> {

@@ -20,7 +20,7 @@ pub(crate) enum Command {
     Put(PutArgs),
 }
 
-/// The result of the command with the same name.
+/// The result of a command. Each variant corresponds to the `Command` variant with the same name.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Output {
     Get(Option<Versioned>),
@@ -28,7 +28,7 @@ pub(crate) enum Output {
 }
 
 impl Store {
-    /// Stores the value and increments the key's version, provided that the put names the current version.
+    /// Stores the value and increments the key's version, provided that `version` matches the current version.
     fn put(&mut self, PutArgs { key, value, version }: PutArgs) -> Result<(), PutError> {
         match self.entries.get(&key) {
             Some(current) if current.version != version => Err(PutError::WrongVersion),

@@ -16,7 +16,7 @@ use testbed::{Testbed, narrate};
 use super::counter::{Counter, Increment, end_run};
 use super::ledger::{Call, Label, Ledger};
 use crate::codes::{NO_SUBMIT_SUCCEEDS, REPLICA_BEHIND, RESULT_LOST, SUBMIT_NEVER_RETURNS};
-use crate::servers::{MS, SECOND, at_blocked_thread, leader, patience, start_raft, wait_until};
+use crate::servers::{MS, SECOND, at_blocked_thread, call_timeout, leader, start_raft, wait_until};
 
 /// The name of the threads on which the test calls `submit`.
 pub(super) const SUBMIT_THREAD: &str = "submit";
@@ -34,16 +34,16 @@ pub(super) struct Cluster {
     state: Arc<Mutex<State>>,
 }
 
-/// The lock around this state is never held during a call to a student's code.
+/// The cluster's mutable state. Its lock is never held during a call into the student's code.
 #[derive(Default)]
 struct State {
     /// Each server's current `Rsm`. The group owns it, and drops it when the server crashes.
     servers: BTreeMap<usize, Weak<Rsm<Counter>>>,
     submissions: Vec<Submission>,
     last_label: Label,
-    /// The highest term in which a call that returned a result was made.
+    /// The highest term in which a successful call was started.
     committed_term: Option<u64>,
-    /// The time until which a leader may return `NoResult` without a reason that the test can see.
+    /// Until this time, a leader may return `NoResult` for no apparent reason.
     may_give_up_until: Duration,
     /// The time at which the test last killed each server.
     killed_at: BTreeMap<usize, Duration>,
@@ -98,14 +98,14 @@ impl Cluster {
         Self { group, ledger, state }
     }
 
-    /// Returns a label that no command has had.
+    /// Returns a label that has not been used before.
     pub(super) fn new_label(&self) -> Label {
         let mut state = self.state.lock();
         state.last_label.0 += 1;
         state.last_label
     }
 
-    /// Accepts `NoResult` from a leader during the next `duration`.
+    /// Allows a leader to return `NoResult` for calls that start within the next `duration`.
     pub(super) fn allow_giving_up(&self, duration: Duration) {
         self.state.lock().may_give_up_until = labsim::elapsed() + duration;
     }
@@ -115,7 +115,7 @@ impl Cluster {
         (0..count).for_each(|_| _ = self.start_call(server, self.new_label()));
     }
 
-    /// Calls `submit` on a new thread of `server`, and returns the number of the call.
+    /// Calls `submit` on a new thread on `server`, and returns the call's index.
     pub(super) fn start_call(&self, server: usize, label: Label) -> usize {
         let node = self.node(server);
         let submission = Submission { server, incarnation: node.incarnation(), call: None, has_result: None };
@@ -193,10 +193,11 @@ impl Cluster {
     pub(super) fn commit_labeled(&self, mut next_label: impl FnMut() -> Label) {
         let begun = labsim::elapsed();
         let mut attempts = Vec::new();
-        while labsim::elapsed() < begun + patience() {
+        while labsim::elapsed() < begun + call_timeout() {
             let number = self.start_call(leader(self), next_label());
             attempts.push(number);
-            // The leader may be deposed meanwhile, and its `submit` may need another command to notice that.
+            // Limit the wait: the leader may be deposed, and `submit` may not notice until another command
+            // is committed.
             wait_until(2 * SECOND, || self.is_over(&self.state.lock().submissions[number]));
             if self.state.lock().submissions[number].has_result == Some(true) {
                 return;
@@ -204,16 +205,18 @@ impl Cluster {
             self.run_for(50 * MS);
         }
 
+        // No attempt succeeded. If the first call is still blocked, report that as the more specific problem.
         self.check_calls_returned(attempts[..1].iter().copied(), begun, "its server could reach a majority");
         let last_call = attempts.iter().rev().find_map(|number| self.state.lock().submissions[*number].call);
         let message = format!("none of {} calls to `submit` on a leader returned a result", attempts.len());
         self.end(NO_SUBMIT_SUCCEEDS.finding(message).evidence(last_call.map(|call| call.at)).waited_since(begun));
     }
 
-    /// Waits until all calls have returned. `reason` says why they must, as in "its server was killed".
+    /// Waits until all calls have returned. `reason` appears in the failure message and explains why a call should have
+    /// returned, as in "its server was killed".
     pub(super) fn finish_calls(&self, reason: &str) {
         let begun = labsim::elapsed();
-        wait_until(patience(), || self.state.lock().submissions.iter().all(|submission| self.is_over(submission)));
+        wait_until(call_timeout(), || self.state.lock().submissions.iter().all(|submission| self.is_over(submission)));
         let count = self.state.lock().submissions.len();
         self.check_calls_returned(0..count, begun, reason);
     }
@@ -228,12 +231,14 @@ impl Cluster {
         let Call { server, label, at, .. } = call;
         let applied_at = self.ledger.lock().applied_at(&call);
         let reason = if applied_at.is_some() { "its server had applied the command" } else { reason };
-        let message =
-            format!("submit({label}) on S{server} did not return within {} s, although {reason}", patience().as_secs());
+        let message = format!(
+            "submit({label}) on S{server} did not return within {} s, although {reason}",
+            call_timeout().as_secs()
+        );
         let finding =
             SUBMIT_NEVER_RETURNS.finding(message).evidence([at].into_iter().chain(applied_at).chain(killed_at));
         let mut finding = finding.waited_since(begun).on_node(Some(self.node(server).id()));
-        // The run is about to end, so this command is never applied.
+        // Check whether the killed Raft still accepts commands. The run is about to end, so the probe is never applied.
         if killed_at.is_some() && self.group.start(server, "probe").is_some() {
             let note = "Raft's `start` still accepts commands; after `kill`, it must return `StartError::Killed`";
             finding = finding.notes(vec![note.to_owned()]);
@@ -250,7 +255,7 @@ impl Cluster {
             let ledger = self.ledger.lock();
             self.connected().into_iter().find_map(|server| Some((server, ledger.next_for(server)?)))
         };
-        wait_until(patience(), || {
+        wait_until(call_timeout(), || {
             // A new leader cannot tell which entries are committed until it commits one of its own (§5.4.2).
             if lagging().is_some() && self.has_new_leader() {
                 self.commit();
@@ -259,7 +264,7 @@ impl Cluster {
         });
         let Some((server, (label, applied_at))) = lagging() else { return };
         let message =
-            format!("S{server} did not apply {label} within {} s, although it was committed", patience().as_secs());
+            format!("S{server} did not apply {label} within {} s, although it was committed", call_timeout().as_secs());
         let finding = REPLICA_BEHIND.finding(message).evidence([applied_at]).waited_since(begun);
         self.end(finding.on_node(Some(self.node(server).id())));
     }
@@ -270,7 +275,8 @@ impl Cluster {
         self.connected_leaders().into_iter().any(|(term, _)| term > committed_term)
     }
 
-    /// Commits one more command, then checks that all calls return and all machines agree. No faults may remain.
+    /// Commits one more command, then checks that all calls return and all machines agree. Repair all
+    /// faults before calling this.
     pub(super) fn settle(&self) {
         self.commit();
         self.finish_calls("the network had healed and a later command was committed");
@@ -281,9 +287,9 @@ impl Cluster {
     pub(super) fn kill_all(&self) {
         self.allow_giving_up(SECOND);
         for server in 0..self.count() {
-            // A killed Raft may stop sending messages and may give any reply, so nothing must observe it.
+            // A killed Raft may stop sending messages or reply arbitrarily, so isolate it and relax the timing checks.
             (0..server).for_each(|peer| self.join(server, peer, false));
-            self.allow_delays(server, 3 * patience());
+            self.allow_delays(server, 3 * call_timeout());
         }
         for server in 0..self.count() {
             let cluster = self.clone();

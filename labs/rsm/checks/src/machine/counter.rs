@@ -1,4 +1,4 @@
-//! The machine that the tests replicate: a counter whose state is in the ledger.
+//! The state machine that the tests replicate: a counter whose state is stored in the ledger.
 
 use std::panic::Location;
 use std::sync::Arc;
@@ -11,7 +11,7 @@ use testbed::Finding;
 
 use super::ledger::{Label, Ledger, Output};
 
-/// The size of a command. A hundred commands are then more than a log with snapshots may hold.
+/// The size of a command. It is chosen so that 100 commands exceed the maximum log size when snapshots are enabled.
 pub(super) const COMMAND_BYTES: usize = 100;
 
 /// A command that adds one to the counter.
@@ -27,7 +27,7 @@ impl Increment {
     }
 }
 
-/// The machine of one server.
+/// One server's copy of the state machine.
 pub(super) struct Counter {
     server: usize,
     ledger: Arc<Mutex<Ledger>>,
@@ -62,7 +62,7 @@ impl Machine for Counter {
     }
 }
 
-/// Fails the run because of the server on which the current thread runs.
+/// Fails the run, attributing the finding to the server on which the current thread is running.
 pub(super) fn end_run(finding: Finding) -> ! {
     testbed::finding_log::end_run(finding.on_node(Node::current().map(Node::id)));
     unreachable!("the run is over")

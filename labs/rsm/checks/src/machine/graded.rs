@@ -1,5 +1,5 @@
-//! The graded tests of part RSM. The ledger checks every call to a machine and every result, so a test only has to
-//! create a situation. Each scripted test corresponds to the test with the same name in MIT's lab 4A.
+//! The graded tests for part RSM. The ledger checks every state machine call and every result, so a test only has to
+//! set up a situation. Each scripted test corresponds to the test with the same name in MIT's lab 4A.
 
 use grading::lab_test;
 use grading::suites::{LabTest, Setup};
@@ -93,7 +93,8 @@ fn shutdown_rsm(testbed: &Testbed) {
     shut_down(&Cluster::start(testbed, 3, None));
 }
 
-/// Kills the servers while 100 calls are under way. Half of them cannot commit, so they are sure to be waiting.
+/// Kills the servers while 100 calls are in progress. Half of the calls cannot commit, which guarantees that they are
+/// still waiting.
 fn shut_down(cluster: &Cluster) {
     let leader = stable_leader(cluster);
     cluster.start_calls(leader, 50);

@@ -28,7 +28,7 @@ impl fmt::Display for Label {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Output {
     label: Label,
-    /// The counter after the command.
+    /// The counter's value after the command was applied.
     value: usize,
 }
 
@@ -38,13 +38,14 @@ pub(super) struct Call {
     pub(super) server: usize,
     pub(super) label: Label,
     pub(super) at: Duration,
-    /// The highest counter of any machine when the call began.
+    /// The highest counter value that any machine had reached when the call began.
     highest_before: usize,
 }
 
 #[derive(Default)]
 pub(super) struct Ledger {
-    /// The commands in the order in which they were first applied. The command at position `n` produces `n + 1`.
+    /// The commands in the order in which they were first applied. The command at position `n` raises the
+    /// counter to `n + 1`.
     order: Vec<Applied>,
     /// For each label, the number of submitted commands that are not in `order` yet.
     unapplied: BTreeMap<Label, u64>,
@@ -53,7 +54,7 @@ pub(super) struct Ledger {
     /// The machine of each server's current incarnation.
     machines: BTreeMap<usize, MachineState>,
     snapshots: BTreeMap<Vec<u8>, Snapshot>,
-    /// For each value that `submit` has returned, the call and the time of its return.
+    /// For each value that `submit` has returned, the call that returned it and when.
     returned: BTreeMap<usize, (Call, Duration)>,
 }
 
@@ -69,7 +70,7 @@ struct MachineState {
     value: usize,
     /// The snapshot that the machine has restored since its last command, with the time of the restore.
     restored: Option<(Snapshot, Duration)>,
-    /// For each value that the machine has reached by applying a command, the time at which it did.
+    /// When the machine reached each counter value by applying a command.
     applied_at: BTreeMap<usize, Duration>,
 }
 
@@ -80,7 +81,7 @@ struct Snapshot {
 }
 
 impl Ledger {
-    /// Returns the highest counter that any machine has reached.
+    /// Returns the highest counter value that any machine has reached.
     pub(super) fn highest(&self) -> usize {
         self.order.len()
     }
@@ -89,7 +90,8 @@ impl Ledger {
         self.machines[&server].value
     }
 
-    /// Returns the label of the first command that `server` lacks, and the time at which another server applied it.
+    /// Returns the label of the first command that `server` has yet to apply, and the time at which it was
+    /// first applied.
     pub(super) fn next_for(&self, server: usize) -> Option<(Label, Duration)> {
         self.order.get(self.value_of(server)).map(|next| (next.label, next.at))
     }
@@ -98,9 +100,9 @@ impl Ledger {
         self.snapshots.len()
     }
 
-    /// Returns when the server of `call` last applied a command that could be the call's.
+    /// Returns when the call's server applied the latest command with the call's label, if that can be determined.
     pub(super) fn applied_at(&self, call: &Call) -> Option<Duration> {
-        // With equal commands, the test cannot tell which one belongs to the call.
+        // If any command with this label is still unapplied, it may be the one that this call submitted.
         if self.unapplied[&call.label] > 0 {
             return None;
         }
@@ -143,7 +145,7 @@ impl Ledger {
         Err(Box::new(finding.evidence(evidence).wrong(WrongFact::Result(now))))
     }
 
-    /// Applies a command to the machine of `server`. `place` is the line that called the machine.
+    /// Applies a command to the state machine on `server`. `place` is the source location of the caller.
     pub(super) fn apply(
         &mut self,
         server: usize,
@@ -155,6 +157,7 @@ impl Ledger {
         let at = narrate_at(place, || format!("S{server} applies {label}, so its counter is {value}"));
         let applied = Applied { label, server, at };
 
+        // The first machine to reach a position determines its command, and all other machines must match it.
         let unapplied = self.unapplied.entry(label).or_default();
         if position == self.order.len() && *unapplied > 0 {
             *unapplied -= 1;
@@ -171,13 +174,14 @@ impl Ledger {
         Ok(Output { label, value })
     }
 
-    /// Describes a command that is not the next one for its machine.
+    /// Builds the finding for a machine that applied a command out of sequence.
     fn explain_wrong_command(&self, Applied { label, server, at }: Applied) -> Finding {
         let machine = &self.machines[&server];
         let expected = self.order.get(machine.value);
         let earlier = self.order[..machine.value].iter().rfind(|applied| applied.label == label);
         let repeated = earlier.filter(|_| self.unapplied[&label] == 0);
 
+        // A wrong command immediately after a restore suggests that the snapshot does not match its log index.
         if let Some((snapshot, restored_at)) = machine.restored {
             let problem = match (repeated, expected) {
                 (None, Some(next)) => format!("but the next command after that snapshot is {}", next.label),

@@ -1,4 +1,4 @@
-//! The tests of part RSM. They give the student's `Rsm` a machine of their own, so they see every call to it.
+//! The tests for part RSM. They supply the state machine for the student's `Rsm`, so they can observe every call to it.
 //!
 //! | file | contents |
 //! |---|---|

@@ -11,13 +11,14 @@ use super::counter::COMMAND_BYTES;
 use super::graded::commit_many;
 use crate::codes::REPLICA_BEHIND;
 use crate::servers::{
-    MAX_RAFT_STATE, MS, RUN_TIME_MAX, SECOND, heal_from_successor, leader, outage, patience, stable_leader, wait_until,
+    MAX_RAFT_STATE, MS, RUN_TIME_MAX, SECOND, call_timeout, heal_from_successor, leader, outage, stable_leader,
+    wait_until,
 };
 
-/// The number of commands that exceed the largest log that a service with snapshots may keep.
+/// Enough commands to exceed the maximum log size for a service that takes snapshots.
 const LONG_LOG: u64 = 90;
 
-/// A step's expectations may depend on its faults.
+/// A setup in which shrinking cannot remove faults, because a step's expectations may depend on them.
 const SCRIPTED: Setup = Setup::empty();
 
 pub(crate) const STEPS: &[HandoutStep] = &[
@@ -100,7 +101,7 @@ fn apply(testbed: &Testbed) {
     cluster.start_calls((leader + 1) % cluster.count(), 1);
     cluster.start_calls(leader, COMMANDS as u64);
 
-    if !wait_until(patience(), || cluster.ledger.lock().highest() >= COMMANDS) {
+    if !wait_until(call_timeout(), || cluster.ledger.lock().highest() >= COMMANDS) {
         let applied = cluster.ledger.lock().highest();
         let message = format!("the leader S{leader} received {COMMANDS} commands, but only {applied} were applied");
         cluster.end(REPLICA_BEHIND.finding(message).waited_since(begun));

@@ -10,7 +10,8 @@ use testbed::{ClientHandle, WrongFact, narrate};
 use super::cluster::Cluster;
 use crate::codes::{MAYBE_WITHOUT_RETRY, STORE_NOT_LINEARIZABLE};
 
-/// The pause before each call. A report cites a call by its time, so the call must not begin when the last one returns.
+/// The pause before each call. Reports identify calls by timestamp, so a call must not start at the same instant that
+/// the previous one returns.
 const CALL_GAP: Duration = Duration::from_micros(10);
 
 /// The node of one client, which runs one task at a time.
@@ -83,14 +84,14 @@ impl RecordedClerk {
         self.call(&Call::Put { key: key.to_owned(), value: value.to_owned(), version })
     }
 
-    /// Puts `value` at the latest version of `key` that any call has returned. A put at a later version could take
-    /// effect through a duplicate, long after its call has failed.
+    /// Puts `value` at the latest version of `key` that any call has returned. If the put used a future version, a
+    /// duplicate of its request could take effect long after the call had failed.
     pub(super) fn update(&mut self, key: &str, value: &str) -> Answer {
         let version = self.cluster.versions.lock().get(key).copied().unwrap_or_default();
         self.put(key, value, version)
     }
 
-    /// Writes a key that no other client writes, and reads it back if the put ends in doubt.
+    /// Writes a key that no other client writes, and reads it back unless the put reports success.
     pub(super) fn write(&mut self, key: &str, value: &str) {
         if self.update(key, value) != Answer::Stored {
             self.get(key);
@@ -114,6 +115,8 @@ impl RecordedClerk {
         labsim::thread::sleep(CALL_GAP);
         cluster.traffic.lock().begin_call(calls.number());
         let (index, answer) = calls.indexed_call(call.clone(), || send(clerk, call));
+
+        // FirstAttempt: a put may return `Maybe` only if the clerk retried it.
         let last_retry = cluster.traffic.lock().last_retry_of(calls.number());
 
         if let Some(retried_at) = last_retry {
@@ -125,6 +128,7 @@ impl RecordedClerk {
             cluster.end_in_any_case(finding.wrong(WrongFact::Result(put.moment())));
         }
 
+        // Remember the highest version seen, which `update` uses for later puts.
         let shown = match (call, &answer) {
             (_, Answer::Found(_, version)) => *version,
             (Call::Put { version, .. }, Answer::Stored) => version + 1,

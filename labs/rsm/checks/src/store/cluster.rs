@@ -14,7 +14,7 @@ use testbed::{ClientHandle, Clients, Code, FaultRule, Finding, Leg, Operation, T
 
 use super::traffic::Traffic;
 use crate::codes::{APPLIED_PUT_DENIED, CLERK_NEVER_RETURNS, STORE_NOT_LINEARIZABLE};
-use crate::servers::{at_blocked_thread, patience, start_raft};
+use crate::servers::{at_blocked_thread, call_timeout, start_raft};
 
 /// The servers and clients of one run. Clones refer to the same run.
 #[derive(Clone)]
@@ -22,7 +22,7 @@ pub(super) struct Cluster {
     group: RaftGroup,
     pub(super) clients: Clients<Call, Answer>,
     pub(super) traffic: Arc<Mutex<Traffic>>,
-    /// The history's indexes of the calls that a clerk retried, each with the time of its last retry.
+    /// The time of the last retry of each retried call, keyed by the call's index in the history.
     pub(super) retried_calls: Arc<Mutex<BTreeMap<usize, Duration>>>,
     /// The highest version of each key that a call has returned.
     pub(super) versions: Arc<Mutex<BTreeMap<String, u64>>>,
@@ -51,6 +51,7 @@ impl Cluster {
             grading::server_on_raft!(server)
         });
 
+        // Observe only the clients' RPCs, so that Raft's messages are neither counted nor affected by client faults.
         let traffic = Arc::<Mutex<Traffic>>::default();
         let observed = Arc::clone(&traffic);
         let weak_group = group.downgrade();
@@ -66,7 +67,7 @@ impl Cluster {
         Self { group, clients: Clients::new(testbed), traffic, retried_calls: Arc::default(), versions: Arc::default() }
     }
 
-    /// Replaces the faults that hit the clients' messages.
+    /// Replaces the fault rules that apply to client messages.
     pub(super) fn set_faults(&self, faults: impl IntoIterator<Item = FaultRule<Leg>>) {
         self.traffic.lock().faults = faults.into_iter().collect();
     }
@@ -78,20 +79,20 @@ impl Cluster {
         let client = self.client_number(task.node()).expect("the task runs on a client") as u64;
         self.wait_for(task, || {
             let open = self.clients.history().open_call(client).cloned();
-            if let Some(open) = open.filter(|open| labsim::elapsed() >= open.called_at.max(begun) + patience()) {
+            if let Some(open) = open.filter(|open| labsim::elapsed() >= open.called_at.max(begun) + call_timeout()) {
                 self.report_stuck_call(&open);
             }
         })
     }
 
     fn report_stuck_call(&self, call: &Operation<Call, Answer>) -> ! {
-        self.judge_history(); // A wrong result is the more useful report.
-        let message = format!("{call} after {} s", patience().as_secs());
+        self.judge_history(); // Prefer to report a wrong result, if there is one.
+        let message = format!("{call} after {} s", call_timeout().as_secs());
         let finding = CLERK_NEVER_RETURNS.finding(message).evidence([call.called_at]).waited_since(call.called_at);
         let finding = finding.wrong(WrongFact::StuckCall(call.called_at));
-        // The thread of an RPC handler has the name of its method.
+        // An RPC handler's thread is named after its method.
         let handlers = self.traffic.lock().methods.clone();
-        let since = labsim::elapsed() - patience() / 2;
+        let since = labsim::elapsed() - call_timeout() / 2;
         self.end(at_blocked_thread(finding, self, since, |_, name| handlers.contains(name)))
     }
 
@@ -101,6 +102,8 @@ impl Cluster {
         let Some(breach) = versioned::check(&history) else {
             return testbed::events::checks(|| format!("{} calls are linearizable", history.len()));
         };
+
+        // If a retried put reported failure but took effect, blame the clerk rather than the store.
         let denied = breach.refused_writers.iter().copied().find(|put| self.retried_calls.lock().contains_key(put));
         let moment = |call: usize| self.clients.history()[call].moment();
         let finding = match denied {
@@ -125,7 +128,7 @@ fn for_checker(operation: &Operation<Call, Answer>) -> versioned::Operation {
     }
 }
 
-/// Ends the run if a request names a method that the servers lack. The clerk would otherwise retry forever.
+/// Fails the run if a clerk calls a method that the servers do not provide. The clerk would otherwise retry forever.
 fn check_method(testbed: &Testbed, message: &ObservedMessage<'_>, methods: &[&str]) {
     if message.moment == CallPhase::RequestLeaves && !methods.contains(&message.method) {
         let provided = methods.join("`, `");

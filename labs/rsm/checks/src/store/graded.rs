@@ -1,4 +1,4 @@
-//! The graded tests of part VKV. Each scripted test corresponds to a test of MIT's labs 4B and 4C, in the same order.
+//! The graded tests for part VKV. The scripted tests correspond to those in MIT's labs 4B and 4C, in the same order.
 //!
 //! MIT's clients stop just as the partitions begin. Here they keep calling during the partitions.
 
@@ -91,7 +91,7 @@ pub(super) fn check_versions(cluster: &Cluster, first: usize) {
         clerk.expect_rejection("k", 9, &Answer::WrongVersion);
         clerk.get("k");
 
-        // An empty value is a value like any other.
+        // An empty value must be treated like any other value.
         clerk.write("k", "");
         clerk.write("other", "one");
         clerk.get("k");
@@ -99,7 +99,7 @@ pub(super) fn check_versions(cluster: &Cluster, first: usize) {
     });
 }
 
-/// Checks that successive puts take a third of a heartbeat interval on average.
+/// Checks that successive puts take at most a third of a heartbeat interval on average.
 pub(super) fn speed(testbed: &Testbed, puts: u32, max_raft_state: Option<usize>) {
     const PUT_TIME_MAX: Duration = Duration::from_micros(33_300);
 
@@ -136,10 +136,11 @@ fn one_partition_vkv(testbed: &Testbed) {
     cluster.split(&minority);
     steady.reach(&majority).run(majority[0], |clerk| clerk.write("k", "14"));
 
+    // The minority cannot commit anything, so neither call may return yet.
     let put = cluster.client().reach(&minority).start(old, |clerk| clerk.update("k", "15"));
     let get = cluster.client().reach(&minority).start(old, |clerk| clerk.get("k"));
     cluster.run_for(SECOND);
-    cluster.judge_history(); // A wrong result is the more useful report.
+    cluster.judge_history(); // Prefer to report a wrong result, if there is one.
     if put.is_done() || get.is_done() {
         let reached = cluster.listed(minority);
         let message = format!("a call returned although its client could reach only {reached}, which is a minority");
@@ -154,7 +155,8 @@ fn one_partition_vkv(testbed: &Testbed) {
     read_all(&cluster, &steady);
 }
 
-/// S2 misses puts that the other servers then keep only in their snapshots. Later, it is the leader that serves reads.
+/// S2 misses some puts, which the other servers then compact into snapshots. Later, S2 becomes the leader
+/// and serves reads.
 pub(super) fn snapshot_rpc_vkv(testbed: &Testbed) {
     const KEYS: u64 = 50;
 

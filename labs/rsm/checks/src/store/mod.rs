@@ -1,11 +1,12 @@
-//! The tests of part VKV. Students design the messages, so the tests see only the clerks' results and count requests.
+//! The tests for part VKV. Students design their own messages, so the tests only check the clerks' results
+//! and count requests.
 //!
-//! | file | contents |
+//! | File | Contents |
 //! |---|---|
-//! | `traffic.rs` | the requests of each call, and the faults that hit clients' messages |
-//! | `cluster.rs` | the servers of a run, and the check of the clients' history |
+//! | `traffic.rs` | request counting and fault injection for client messages |
+//! | `cluster.rs` | the servers and the linearizability check |
 //! | `client.rs` | a student's clerk whose calls are recorded |
-//! | `workload.rs` | clients that race to update keys, in the scripted tests and for the adversary |
+//! | `workload.rs` | clients that race to update keys, for the scripted tests and the adversary |
 //! | `graded.rs`, `steps.rs` | the tests |
 
 mod client;

@@ -12,7 +12,7 @@ use super::graded::{check_versions, snapshot_rpc_vkv, speed};
 use super::workload::{put_during_election, read_all};
 use crate::servers::{MS, stable_leader};
 
-/// A step's expectations may depend on its faults.
+/// A setup in which shrinking cannot remove faults, because a step's expectations may depend on them.
 const SCRIPTED: Setup = Setup::empty();
 
 pub(crate) const STEPS: &[HandoutStep] = &[
@@ -87,7 +87,7 @@ fn get(testbed: &Testbed) {
     let client = cluster.client();
     client.run(leader, |clerk| clerk.get("k"));
 
-    // The step ends before the leader may give up, because the clerk does not handle that yet.
+    // End the step before the leader is allowed to return `NoResult`, which the clerk does not handle yet.
     cluster.disconnect(leader);
     let get = client.start(leader, |clerk| clerk.get("k"));
     cluster.run_for(100 * MS);
@@ -111,7 +111,7 @@ fn put(testbed: &Testbed) {
     }
 }
 
-/// No attempt takes effect without a reply, so this step does not depend on `Maybe`.
+/// Every attempt that takes effect also gets a reply, so the clerk does not need to support `Maybe` for this step.
 fn retry(testbed: &Testbed) {
     let cluster = Cluster::start(testbed, 3, None);
     let old = stable_leader(&cluster);

@@ -8,12 +8,12 @@ use testbed::{FaultRule, Leg, MessageId, narrate};
 
 #[derive(Default)]
 pub(super) struct Traffic {
-    /// The faults that hit the messages of all clients.
+    /// The fault rules that apply to all clients' messages.
     pub(super) faults: Vec<FaultRule<Leg>>,
     /// The RPC methods that clerks have called.
     pub(super) methods: BTreeSet<&'static str>,
     clients: BTreeMap<u64, Counts>,
-    /// For each RPC that has no reply yet, how often its request has arrived.
+    /// For each RPC that has no reply yet, the number of times that its request has been delivered.
     arrivals: BTreeMap<u64, u32>,
 }
 
@@ -23,7 +23,7 @@ struct Counts {
     replies: u64,
     /// The number of requests since the client's latest call began.
     attempts: u64,
-    /// The time of the last of those requests, if there were several.
+    /// When the latest call was last retried, if at all.
     last_retry: Option<Duration>,
 }
 
@@ -44,7 +44,7 @@ impl Traffic {
         self.clients.get(&client)?.last_retry
     }
 
-    /// Records a message of an RPC that `client` makes, and returns the fault that hits the message, if any.
+    /// Records a request from `client` or a reply to it. Returns the fault to apply to the message, if any.
     pub(super) fn observe(&mut self, client: u64, message: &ObservedMessage<'_>) -> Option<Diversion> {
         let counts = self.clients.entry(client).or_default();
         match message.moment {

@@ -1,4 +1,4 @@
-//! The clients of most tests. They race to update a few keys while faults are injected.
+//! The client workloads that most tests use. The clients race to update a few keys while faults are injected.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,9 +14,10 @@ use crate::adversary::Workload;
 use crate::servers::{MS, SECOND, outage};
 
 const ROUNDS: u32 = 3;
-/// The number of partitions in each round of a test that has them.
+/// The number of network partitions per round, if partitions are enabled.
 const PARTITIONS: u32 = 2;
-/// The longest pause between a client's turns, per client. More calls would make a run slower, and find nothing more.
+/// Multiplied by the number of clients, this gives the maximum pause between a client's turns. More frequent calls
+/// would slow down the run without finding more bugs.
 const PAUSE_PER_CLIENT: Duration = Duration::from_millis(60);
 
 /// A test in which clients repeatedly put a key at its latest version and then read it.
@@ -48,6 +49,8 @@ impl Race {
             } else {
                 cluster.run_for(SECOND);
             }
+
+            // Stop starting new turns. Calls in progress must still finish once the faults are repaired.
             is_over.store(true, Ordering::Relaxed);
             if self.has_crashes {
                 outage(&cluster);
@@ -61,7 +64,7 @@ impl Race {
     }
 
     fn race(self, clerk: &mut RecordedClerk, round: u64, is_over: &AtomicBool) {
-        /// More turns than a client can take in a round, so that each turn has its own number.
+        /// An upper bound on a client's turns per round, used to give each turn a unique number.
         const TURNS_MAX: u64 = 10_000;
 
         if !clerk.calls.takes_part() {
@@ -89,14 +92,15 @@ fn split_repeatedly(cluster: &Cluster) {
     }
 }
 
-/// Reads every key that a call has used, which exposes a lost or denied put. Then checks the history.
+/// Reads every key that has been used, then checks the history. The reads expose puts that were lost, or that took
+/// effect despite reporting failure.
 pub(super) fn read_all(cluster: &Cluster, client: &Client) {
     let keys = Vec::from_iter(cluster.versions.lock().keys().cloned());
     client.run(0, move |clerk| keys.iter().for_each(|key| _ = clerk.get(key)));
 }
 
-/// Creates `key` while all servers restart, and duplicates every request. The duplicate of a request that a follower has
-/// rejected then often reaches the new leader before the clerk's next attempt does.
+/// Creates `key` while all servers restart, and duplicates every request. If a follower rejects a request and then
+/// becomes the leader, the duplicate often reaches it before the clerk's next attempt does.
 pub(super) fn put_during_election(cluster: &Cluster, client: &Client, key: String) {
     cluster.restart_all();
     cluster.set_faults([FaultRule::on(Leg::Request).then(Fault::Duplicate(50 * MS..300 * MS))]);
@@ -134,7 +138,7 @@ impl AdversaryCalls {
         Self { cluster: cluster.clone(), racers, steady, keys: 1 + cluster.below(4), calls_made: 0 }
     }
 
-    /// Draws a get or a put, and returns it as a task. Returns `None` if shrinking has removed the call.
+    /// Generates a random get or put and returns it as a task. Returns `None` if shrinking has removed the call.
     fn draw_call(&mut self) -> Option<impl FnOnce(&mut RecordedClerk) + Send + use<>> {
         self.calls_made += 1;
         let key = format!("k{}", self.cluster.below(self.keys));
