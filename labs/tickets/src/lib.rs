@@ -1,5 +1,5 @@
 //! A server that hands out numbered tickets, and a clerk that fetches them. Each ticket is higher than all earlier
-//! tickets, also after the server has crashed.
+//! tickets, even across server crashes.
 
 mod interface;
 
@@ -9,10 +9,10 @@ use labsim::sync::Mutex;
 
 pub use self::interface::{TAKE, Ticket};
 
-/// The file that has one byte for each ticket.
+/// The file to which the server appends one byte for each ticket issued.
 const FILE: &str = "tickets";
 
-/// Starts a server from its disk, and returns its methods.
+/// Starts a server from the contents of its disk and returns its RPC methods.
 pub fn server(disk: Disk) -> Service {
     let last_ticket = Mutex::new(disk.len(FILE) as Ticket);
     Service::new().method(TAKE, move |(): ()| {
@@ -24,7 +24,7 @@ pub fn server(disk: Disk) -> Service {
     })
 }
 
-/// Fetches one ticket from the server. A ticket whose reply is lost is never used.
+/// Fetches one ticket from the server. If a reply is lost, the ticket that it contained is never used.
 pub fn take(server: &ClientEnd) -> Ticket {
     loop {
         match server.call(TAKE, &()) {

@@ -9,10 +9,10 @@ use tickets::Ticket;
 
 use crate::{STALE_TICKET, TAKE_STUCK};
 
-/// How long a call may take while the server and the network work. The handout states it.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// How long a call may take while the server and the network are healthy. The handout states this limit.
+const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The server of a run, and its clients.
+/// The server and clients of one run.
 pub(crate) struct Desk {
     pub(crate) server: Group,
     clients: Clients<&'static str, Ticket>,
@@ -39,16 +39,16 @@ impl Desk {
         })
     }
 
-    /// Waits for the clients, and judges their calls.
+    /// Waits for the clients and checks that their calls are linearizable.
     pub(crate) fn finish(&self, clients: impl IntoIterator<Item = ClientHandle<()>>) {
         for client in clients {
-            self.clients.finish(client, PATIENCE, TAKE_STUCK);
+            self.clients.finish(client, CALL_TIMEOUT, TAKE_STUCK);
         }
         self.clients.judge(LastTicket(0), STALE_TICKET);
     }
 }
 
-/// Reports a ticket that leaves the server for the second time. `handed_out` has the time of each earlier ticket.
+/// Returns a finding if the server issues a ticket twice. `handed_out` records when each earlier ticket was issued.
 fn check_reply(handed_out: &mut BTreeMap<Ticket, Duration>, message: &ObservedMessage<'_>) -> Option<Finding> {
     let ticket: Ticket = *message.value.downcast_ref().filter(|_| Leg::leaving(message) == Some(Leg::Reply))?;
     let now = testbed::narrate(|| format!("S0 hands out ticket {ticket} to {}", message.caller.name()));
@@ -56,7 +56,7 @@ fn check_reply(handed_out: &mut BTreeMap<Ticket, Duration>, message: &ObservedMe
     Some(STALE_TICKET.finding(format!("S0 handed out ticket {ticket} twice")).evidence([first, now]))
 }
 
-/// A model of a correct server. It may skip tickets, since replies get lost.
+/// A model of a correct server. Clients may see gaps in the ticket numbers, because replies can be lost.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct LastTicket(Ticket);
 

@@ -1,6 +1,7 @@
-//! The tests of the ticket server.
+//! The tests for the ticket server.
 //!
-//! This file registers the lab and has its tests. `desk.rs` starts the student's server, watches it, and runs its clients.
+//! This file registers the lab and defines its tests. `desk.rs` runs the student's server and clients and
+//! checks their behavior.
 
 mod desk;
 
