@@ -42,7 +42,7 @@ pub struct Clerk {
     servers: Vec<ClientEnd>,
     /// The index in `servers` of the last known leader, which the clerk tries first.
     leader: usize,
-    /// The longest time that a call may take, if there is a limit.
+    /// The timeout for each call, or `None` if calls never time out.
     patience: Option<Duration>,
     /// The clerk's session. The first write opens it.
     session: Option<Session>,
@@ -55,8 +55,7 @@ struct Session {
     next_number: u64,
 }
 
-/// The final result of a request that the clerk has tried on one server after another: the answer, or the reason for
-/// giving up.
+/// The final result of a request after all retries: either the answer or the reason for giving up.
 struct Outcome<R> {
     answer: Result<R, Cause>,
     /// True if the request may take effect even though the clerk got no result, because an RPC was lost or timed out on
@@ -77,8 +76,8 @@ impl Clerk {
         Self { servers, leader: 0, patience: None, session: None }
     }
 
-    /// Makes each call of the clerk give up after the time `patience`. An RPC that is already in flight is still
-    /// awaited, which may take another 7 seconds on a bad network.
+    /// Sets a timeout of `patience` for each of the clerk's calls. The clerk still waits for an RPC that is already in
+    /// flight, which can take another 7 seconds on an unreliable network.
     #[must_use]
     pub fn with_patience(self, patience: Duration) -> Self {
         Self { patience: Some(patience), ..self }
@@ -88,7 +87,7 @@ impl Clerk {
     ///
     /// # Errors
     ///
-    /// Always [`ClerkError::NotExecuted`], since a read changes nothing.
+    /// The error is always [`ClerkError::NotExecuted`], since a read changes nothing.
     pub fn get(&mut self, key: impl Into<String>) -> Result<String, ClerkError> {
         Ok(self.try_get(key)?)
     }
@@ -97,17 +96,17 @@ impl Clerk {
     ///
     /// # Errors
     ///
-    /// See [`ClerkError`]. A clerk without a timeout fails only if its session has expired, or if the command exceeds a
-    /// server's limit. Only [`try_write`](Self::try_write) can name that limit as the cause.
+    /// See [`ClerkError`]. A clerk without a timeout fails only if its session has expired or the command exceeds a
+    /// server's limit. Use [`try_write`](Self::try_write) to find out whether a limit was the cause.
     pub fn put(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
         Ok(self.try_write(key, Write::Put(value.into()))?)
     }
 
-    /// Adds a text to the end of a key's value.
+    /// Appends `value` to the key's current value.
     ///
     /// # Errors
     ///
-    /// The errors of [`put`](Self::put).
+    /// Returns the same errors as [`put`](Self::put).
     pub fn append(&mut self, key: impl Into<String>, value: impl Into<String>) -> Result<(), ClerkError> {
         Ok(self.try_write(key, Write::Append(value.into()))?)
     }
@@ -134,7 +133,7 @@ impl Clerk {
             Some(session) => session,
             None => self.open_session(deadline).map_err(|cause| CallFailure { cause, maybe_executed: false })?,
         };
-        // All tries carry the same number, so that the store can tell a retry from a new call.
+        // Every attempt uses the same sequence number, so the store can distinguish a retry from a new call.
         let request = Request { session: session.id, number: session.next_number, key: key.into(), write };
         self.session = Some(Session { next_number: request.number + 1, ..session });
 
@@ -161,7 +160,7 @@ impl Clerk {
         self.patience.map(|patience| Instant::now() + patience)
     }
 
-    /// Sends a request to one server after the other, beginning with the last known leader, until a server answers.
+    /// Sends a request to each server in turn, starting with the last known leader, until one returns a result.
     fn call_leader<A, R>(
         &mut self,
         method: &'static str,
@@ -177,7 +176,7 @@ impl Clerk {
         let (mut tries, mut maybe_executed) = (0_usize, false);
         let answer = loop {
             let server = &self.servers[self.leader];
-            // A small request is sent at once. A large request first waits until the server has room for it.
+            // A small request is sent immediately. A large request first waits until the server has room for it.
             match preflight.send_when_admitted(server, || server.call::<A, Result<R, Refusal>>(method, args)) {
                 Ok(Ok(answer)) => break Ok(answer),
                 Ok(Err(refusal)) => maybe_executed |= !refusal.is_certain(),
@@ -190,7 +189,7 @@ impl Clerk {
             }
             tries += 1;
             if tries.is_multiple_of(self.servers.len()) {
-                backoff.sleep(); // Every server was asked in vain, so an election may be under way.
+                backoff.sleep(); // No server returned a result, so an election may be in progress.
             }
         };
         Outcome { answer, maybe_executed }

@@ -21,7 +21,7 @@ impl Default for Settings {
     }
 }
 
-/// The way in which a server serves a Get, with or without a log entry. Both ways are linearizable.
+/// How a server handles a Get: with or without a log entry. Both modes are linearizable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Reads {
     /// The Get goes through the log, like a write.
@@ -32,21 +32,21 @@ pub enum Reads {
     Index,
 }
 
-/// The reason why a clerk has given a call up.
+/// The reason why a clerk gave up on a call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Why {
-    /// The clerk has stopped trying before any server gave it the result.
+    /// The clerk stopped retrying before any server returned a result.
     OutOfPatience,
-    /// The store has evicted this clerk's session, because too many other clerks were active since its last call. The
+    /// The store evicted this clerk's session because too many other clerks have been active since its last call. The
     /// clerk's next write opens a new session.
     SessionExpired,
 }
 
-/// The error of a clerk's call, which says whether the command may still have been executed.
+/// The error returned by a clerk's call. It indicates whether the command may have been executed anyway.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum ClerkError {
-    /// The call has not been executed, and never will be. It is safe to call again, on a
-    /// network that does not duplicate requests.
+    /// The command was not executed and never will be. It is safe to retry, provided that the network does not
+    /// duplicate requests.
     NotExecuted(Why),
     /// The command may have been executed, or may still be executed, but at most once. If you call again, it may take
     /// effect twice.

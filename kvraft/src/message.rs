@@ -1,4 +1,4 @@
-//! The requests and replies between clerks and servers, and the commands in the log.
+//! The messages that clerks and servers exchange, and the commands stored in the log.
 //!
 //! `store.rs` defines what each command does.
 
@@ -10,9 +10,9 @@ use serde::{Deserialize, Serialize};
 /// A change to the value of a key.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Write {
-    /// Replaces the key's value by this text.
+    /// Replaces the key's value with this string.
     Put(String),
-    /// Adds this text to the end of the key's value.
+    /// Appends this string to the key's value.
     Append(String),
 }
 
@@ -29,7 +29,7 @@ pub struct Request {
     pub write: Write,
 }
 
-/// A command for the store, as it is kept in an entry of the log.
+/// A state machine command, as stored in a log entry.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Command {
     /// Opens a session for a new clerk.
@@ -46,17 +46,17 @@ pub enum Command {
 /// The result of a write that was committed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum WriteOutcome {
-    /// The write was executed, by this attempt or by an earlier attempt of the same request.
+    /// The write was executed, either by this request or by an earlier attempt.
     Done,
-    /// The store has evicted the session, so it did not execute this attempt of the write. It no longer knows whether
-    /// it executed an earlier attempt.
+    /// The session was evicted, so this attempt was not executed. The store can no longer tell whether an earlier
+    /// attempt was.
     SessionExpired,
 }
 
-/// The reason why a server has no result for a request.
+/// The reason why a server could not return a result for a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Refusal {
-    /// The server is not the leader. It has not executed this attempt of the request, and never will.
+    /// The server is not the leader. This attempt was not executed and never will be.
     NotLeader,
     /// The command was not executed on this attempt, and will not be. Another leader's entry has replaced it in the
     /// log, or it exceeds the server's [limits](raft_config::Limits).
@@ -66,7 +66,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// Returns true if the refused request certainly was not executed and never will be.
+    /// Returns true if the rejected request definitely was not executed and never will be.
     pub fn is_certain(self) -> bool {
         self != Self::TimedOut
     }

@@ -1,6 +1,6 @@
 //! The RPC handlers of a key-value server. Each turns a request into a command, and the command's result into a reply.
 //!
-//! No handler waits. It leaves a callback with the [`Replica`], and the callback sends the reply.
+//! Handlers never wait for a result. Each registers a callback with the [`Replica`], and the callback sends the reply.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::interface::{Reads, Settings};
 use crate::message::{Command, Refusal, Request, WriteOutcome};
 use crate::store::{Answer, Store};
 
-/// A handle for sending the reply to one request of a clerk.
+/// A handle for replying to a clerk's request.
 type Reply<T> = Responder<Result<T, Refusal>>;
 
 /// One server of the key-value service.
@@ -30,8 +30,8 @@ pub struct KvServer {
 impl KvServer {
     /// Starts server `me` from the state on `disk`. `ends` are the RPC endpoints of the cluster's servers.
     ///
-    /// The caller has to offer [`service`](Self::service) to the other servers and to the clients. The server's
-    /// threads belong to the node of the calling thread.
+    /// The caller must expose [`service`](Self::service) to the other servers and to clients. The server's threads
+    /// belong to the calling thread's node.
     ///
     /// # Panics
     ///
@@ -45,7 +45,7 @@ impl KvServer {
         Arc::new(Self { replica, reads: settings.reads, admission })
     }
 
-    /// Returns the RPC methods of this server, both Raft's for the other servers and the key-value methods for clerks.
+    /// Returns this server's RPC methods: Raft's own, plus the key-value methods that clerks call.
     pub fn service(self: &Arc<Self>) -> Service {
         let [opener, reader, writer, admitter] = std::array::from_fn(|_| Arc::clone(self));
         self.raft()
@@ -61,7 +61,7 @@ impl KvServer {
         self.replica.raft()
     }
 
-    /// Tells this server's threads to end. Later requests of clerks are refused.
+    /// Tells this server's threads to exit. Any later requests from clerks are rejected.
     pub fn kill(&self) {
         self.raft().kill();
     }
@@ -96,7 +96,7 @@ impl KvServer {
 
     /// Answers a Get from the store, without an entry in the log (§8).
     fn get_by_read_index(self: &Arc<Self>, key: String, reply: Reply<String>) {
-        // The server owns the callback, so a strong reference would be a cycle.
+        // The server owns the callback, so a strong reference would create a cycle.
         let (server, key_to_read) = (Arc::downgrade(self), key.clone());
         let send_reply = move |result| match (result, server.upgrade()) {
             (Ok(value), _) => reply.send(Ok(value)),

@@ -1,4 +1,4 @@
-//! The state machine of the service: keys with their values, and the sessions of the clerks.
+//! The service's state machine, which holds the key-value pairs and the clerks' sessions.
 //!
 //! The store is deterministic. The same commands in the same order lead to the same store and the same answers, on
 //! every server and after every restart.
@@ -21,8 +21,7 @@ pub enum Answer {
     Written(WriteOutcome),
 }
 
-/// The key-value state machine. It holds the keys with their values, and the client sessions that detect duplicate
-/// writes.
+/// The key-value state machine. It holds the key-value pairs, and the client sessions used to detect duplicate writes.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Store {
     /// A map from keys to values that is cheap to clone for a snapshot.
@@ -41,7 +40,7 @@ impl Store {
         self.values.get(key).cloned().unwrap_or_default()
     }
 
-    /// Executes a write, unless an earlier entry of the log held the same request (§8).
+    /// Executes a write, unless an earlier log entry contained the same request (§8).
     fn write_once(&mut self, index: Index, request: Request) -> WriteOutcome {
         match self.sessions.use_number(request.session, request.number, index) {
             Freshness::New => {
@@ -83,7 +82,7 @@ impl Machine for Store {
     }
 
     fn restore(&mut self, snapshot: &[u8]) {
-        self.values = CowMap::default(); // Frees the old values first, so that two stores are never in memory.
+        self.values = CowMap::default(); // Free the old values first, to avoid holding two stores in memory.
         *self = labrpc::decode(snapshot).expect("a store has encoded the snapshot");
     }
 }

@@ -1,9 +1,9 @@
 //! Tests the results and errors of a clerk's calls, and what they imply about whether a command was executed.
 //!
-//! A clerk's timeout and the eviction of sessions are optional, so their tests run only when you ask for them: `cargo
-//! test -p kvraft --test clerk -- --ignored`.
+//! Clerk timeouts and session eviction are optional, so their tests are ignored by default. Run them with
+//! `cargo test -p kvraft --test clerk -- --ignored`.
 //!
-//! The crate `tests` checks whole histories for linearizability.
+//! The `tests` crate checks whole histories for linearizability.
 
 mod cluster;
 
@@ -50,7 +50,7 @@ fn a_call_that_no_server_takes_is_not_executed_3a() {
 }
 
 /// If the leader accepts a write but cannot commit it before the clerk's timeout, the clerk returns `MaybeExecuted`.
-/// The write then takes effect once or never.
+/// The write then takes effect at most once.
 #[test]
 #[ignore = "a clerk's patience is optional"]
 fn a_call_that_was_taken_and_not_answered_is_in_doubt_3a() {
@@ -65,7 +65,7 @@ fn a_call_that_was_taken_and_not_answered_is_in_doubt_3a() {
             cluster_of().set_joined(true);
             thread::sleep(Duration::from_secs(1));
             let mut clerk = clerk.with_patience(Duration::from_secs(10));
-            // The next call settles it: the one before is executed now, or never.
+            // Once the next write succeeds, the timed-out write has either been executed or never will be.
             clerk.append("k", "c").unwrap();
             let value = clerk.get("k").unwrap();
             assert!(["abc", "ac"].contains(&value.as_str()), "{value}");

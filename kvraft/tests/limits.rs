@@ -15,10 +15,9 @@ use self::cluster::Cluster;
 const SEEDS: u64 = 5;
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
-/// The size in bytes of a small test value, which a clerk sends without first asking whether the server would accept
-/// it.
+/// The size in bytes of a small test value, which a clerk sends without calling `Admit` first.
 const SMALL: usize = 10_000;
-/// The size in bytes of a large test value, for which a clerk first asks whether the server would accept it.
+/// The size in bytes of a large test value, for which a clerk calls `Admit` first.
 const LARGE: usize = 70_000;
 const UNLIMITED: usize = usize::MAX;
 
@@ -44,8 +43,8 @@ fn leader(cluster: &Cluster) -> usize {
     statuses.filter(|(_, (_, is_leader))| *is_leader).max_by_key(|(_, (term, _))| *term).expect("a server leads").0
 }
 
-/// A test client, which is a clerk on a simulated node of its own. It has made one write, so it already has a session
-/// and knows the leader.
+/// A test client: a clerk on its own simulated node. It has already performed one write, so it has a session and knows
+/// the leader.
 struct Client {
     node: Node,
     clerk: Clerk,
@@ -73,7 +72,7 @@ impl Client {
     }
 }
 
-/// Waits for the appends to finish, and returns the length of the value of the key `k`.
+/// Waits for the appends to finish, and returns the length of the value stored under `k`.
 fn length_after(cluster: &Cluster, appends: Vec<JoinHandle<()>>) -> usize {
     appends.into_iter().for_each(|append| append.join().unwrap());
     cluster.client("reader", |ends| Clerk::new(ends).get("k")).unwrap().len()
@@ -91,7 +90,7 @@ fn values_taken_without_a_majority(cluster: &Cluster, count: usize, bytes: usize
     thread::sleep(3 * SECOND);
     let taken = (node.disk().written_bytes() - before) as usize / bytes;
 
-    // Of these two servers, only the server with the longer log can win.
+    // Reconnect the old leader to one follower. The old leader has the longer log, so only it can win the election.
     let follower = cluster.nodes[(alone + 1) % 3];
     links::change(node, follower, |link| link.up = true);
     links::change(follower, node, |link| link.up = true);
@@ -156,7 +155,8 @@ fn a_write_that_commits_slowly_is_appended_once_3a() {
         let slow = cluster.nodes[leader(cluster)];
         for other in cluster.nodes.iter().filter(|node| **node != slow) {
             links::change(*other, slow, |link| link.delay = 600 * MS..601 * MS);
-            // The entry is applied while the clerk asks the followers.
+            // Delay the clerk's RPCs to the followers, so that the entry is applied before the clerk retries the
+            // leader.
             links::change(client.node, *other, |link| link.delay = 200 * MS..201 * MS);
         }
         let before = slow.disk().written_bytes();
@@ -165,9 +165,9 @@ fn a_write_that_commits_slowly_is_appended_once_3a() {
     });
 }
 
-/// A leader that has lost its majority stops appending when it reaches its limit on uncommitted bytes, and accepts
-/// commands again once it is re-elected. It must, since entries of its earlier term commit only together with a new
-/// one.
+/// A leader that has lost its majority stops appending when it reaches its limit on uncommitted bytes. Once re-elected,
+/// it must accept commands again, because entries from its earlier term can be committed only together with a new
+/// entry.
 #[test]
 fn a_leader_without_a_majority_stops_at_its_budget_and_recovers_3a() {
     for bytes in [SMALL, LARGE] {
@@ -234,7 +234,7 @@ fn under_overload_each_large_value_is_sent_once_and_small_calls_go_on_3a() {
     });
 }
 
-/// Runs `body` with an RPC endpoint of a mock server, and returns its result and the number of RPCs made.
+/// Runs `body` with an RPC endpoint connected to a mock server. Returns the result and the number of RPCs made.
 fn with_mock<T: Send + 'static>(
     seed: u64,
     service: impl FnOnce() -> Service + Send + 'static,
@@ -249,7 +249,7 @@ fn with_mock<T: Send + 'static>(
     simulate(Config::seed(seed).time_limit(60 * SECOND), run).result.unwrap()
 }
 
-/// Returns how long a Get takes, and how many attempts it needs, if there is no leader for the time `outage`.
+/// Returns how long a Get takes, and how many attempts it needs, when there is no leader for the duration `outage`.
 fn get_during(outage: Duration, seed: u64) -> (Duration, u64) {
     let service = move || {
         let end = Instant::now() + outage;
@@ -276,8 +276,8 @@ fn a_clerk_retries_soon_at_first_and_seldom_later_3a() {
     assert!(numbers_of_tries.iter().any(|tries| *tries != numbers_of_tries[0]), "the pauses have no jitter");
 }
 
-/// A clerk does not retry a large request that the transport refuses. The mock server produces that refusal by having
-/// no `Write` method. Like a server without limits, it has no `Admit` either.
+/// A clerk does not retry a large request that the transport rejects. The mock server simulates the rejection by
+/// omitting the `Write` method. Like a server without limits, it also has no `Admit` method.
 #[test]
 fn a_large_request_that_the_transport_refuses_is_not_retried_3a() {
     let service = || Service::new().method("OpenSession", |()| Ok::<_, Refusal>(SessionId(1)));

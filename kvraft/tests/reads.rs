@@ -9,7 +9,7 @@ use labsim::time::{Duration, Instant};
 
 use self::cluster::on_each_seed;
 
-/// How long `read_index` may take to confirm the leadership.
+/// How long `read_index` may take to confirm leadership.
 const PATIENCE: Duration = Duration::from_millis(1500);
 
 #[test]

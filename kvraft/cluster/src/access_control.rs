@@ -1,14 +1,15 @@
 //! Decides which processes may connect to a server, and which RPC methods each may call.
 //!
-//! Two servers compare what they know of the cluster when a connection opens, and each saves what it has learned. Only
-//! then do Raft's calls travel. A server that learns more later tells its peers before its next call to them. So a
-//! server whose data folder was wiped gets no vote or acknowledgment through to a server that knew its former folder.
+//! When a connection opens between two servers, they compare cluster ids, and each saves any new data folder tokens
+//! (see `cluster_id.rs`). Raft RPCs are allowed only after this handshake. A server that learns more tokens later sends
+//! them to each peer before its next RPC to that peer. As a result, a server whose data folder was wiped cannot deliver
+//! a vote or an acknowledgment to any server that knew its previous folder.
 //!
-//! | caller | may call |
+//! | Caller | Allowed methods |
 //! |---|---|
-//! | a server of this cluster; under TLS with a server's certificate | everything |
-//! | any other caller; under TLS with a server's certificate | all but the methods of Raft |
-//! | a caller with a client's certificate | all but the methods of Raft, and those that change the members |
+//! | a server in this cluster (with a server certificate, if TLS is on) | all |
+//! | any other caller (with a server certificate, if TLS is on) | all except Raft RPCs |
+//! | a caller with a client certificate | all except Raft RPCs and membership changes |
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
@@ -31,27 +32,28 @@ pub(crate) struct ServerGate {
     id: u32,
     stored: Arc<StoredIdentity>,
     raft_methods: OnceLock<Arc<[&'static str]>>,
-    /// The term in which this server is the leader, or `None` if it is not the leader. The server tells its peers this
-    /// in the connection handshake. `leads_changes` counts the changes to it.
+    /// The term in which this server is the leader, or `None` if it is not the leader. This value is sent to peers in
+    /// the connection handshake, and `leads_changes` counts how often it has changed.
     leads: Mutex<Option<u64>>,
     leads_changes: AtomicU64,
-    /// This server's Raft, once it runs. The reference is weak, since Raft's connections own this gate.
+    /// This server's Raft instance, once it has started. The reference is weak because Raft's connections own this
+    /// gate.
     raft: OnceLock<Weak<Raft>>,
     heard: Arc<Mutex<Option<LeaderContact>>>,
-    /// How long after a leader's last call this server still reports that it follows that leader.
+    /// How long this server continues to report a leader after the last RPC from that leader.
     election_timeout: Duration,
-    /// The error with which this server has to exit, once it finds that it has lost its data. That shows when a peer
-    /// remembers a different data folder for this server's id.
+    /// The error that this server must exit with. It is set when a peer remembers a different data folder for this
+    /// server's id, which means that this server has lost its data.
     verdict: OnceLock<String>,
 }
 
-/// The latest RPC that this server has received from a peer that claims to be the leader. The server's status uses it
-/// to say which leader it follows.
+/// The latest RPC that this server received from a peer claiming to be the leader. It determines which leader the
+/// server reports in its status.
 struct LeaderContact {
     leader: u32,
     term: u64,
     at: Instant,
-    /// Tells whether the leader's connection to this server is still open. The connection holds the only strong
+    /// Tracks whether the leader's connection to this server is still open. The connection holds the only strong
     /// reference.
     connection: Weak<()>,
 }
@@ -71,14 +73,14 @@ impl ServerGate {
         }
     }
 
-    /// Restricts the RPC methods of `raft` to the servers of this cluster. Call it before the server listens.
+    /// Restricts Raft's RPC methods to servers in this cluster. Call this before the server starts listening.
     pub(crate) fn protect(&self, raft: &Arc<Raft>) {
         self.raft_methods.get_or_init(|| raft.service().names().collect());
         self.raft.get_or_init(|| Arc::downgrade(raft));
     }
 
-    /// Records Raft's current term and whether this server is the leader, for the connection handshake. After a change
-    /// of leadership, each peer is told before the next RPC to it.
+    /// Records Raft's current term and whether this server is the leader, for use in the connection handshake. After a
+    /// leadership change, each peer is notified before it is sent another RPC.
     pub(crate) fn set_status(&self, (term, is_leader): (u64, bool)) {
         let term = is_leader.then_some(term);
         if std::mem::replace(&mut *self.leads.lock(), term) != term {
@@ -94,21 +96,21 @@ impl ServerGate {
         self.heard.lock().as_ref().filter(is_current).map(|heard| heard.leader).filter(|leader| *leader != self.id)
     }
 
-    /// Returns an error if this server has to exit because it has lost its data. That shows when a peer remembers a
-    /// different data folder for this server's id.
+    /// Returns an error if this server must exit because it has lost its data, as detected by
+    /// [`hear_of`](Self::hear_of).
     pub(crate) fn check(&self) -> Result<(), String> {
         self.verdict.get().map_or(Ok(()), |verdict| Err(verdict.clone()))
     }
 
-    /// Checks whether this server has lost its data, and if so marks it for exit. The sign is that `other`, the cluster
-    /// id that `peer` has sent, records a different data folder for this server's id.
+    /// Checks whether this server has lost its data. That is the case if `other`, the cluster id sent by `peer`,
+    /// records a different data folder for this server's id.
     ///
-    /// If so, this server exits, unless a majority of the first servers has accepted its folder and an election has
-    /// begun. In that case there are two clusters, and only the operator knows which is meant, so both keep running
-    /// separately.
+    /// If so, the server is marked for exit, unless a majority of the initial servers have accepted its folder and an
+    /// election has started. In that case there are two clusters. Only the operator knows which is the right one, so
+    /// both keep running separately.
     pub(crate) fn hear_of(&self, peer: u32, other: &ClusterId) {
         let (id, own) = (self.id, self.stored.get().cluster());
-        // Raft itself is asked: `set_status` lags, and the server may have acknowledged writes meanwhile.
+        // Query Raft directly, because `set_status` lags and the server may have acknowledged writes in the meantime.
         let has_term = || self.raft.get().and_then(Weak::upgrade).is_some_and(|raft| raft.status().0 > 0);
         if own.first == other.first && own.disputed(other).contains(&id) && !(own.is_formed() && has_term()) {
             let _ = self.verdict.set(format!(
@@ -118,8 +120,8 @@ impl ServerGate {
         }
     }
 
-    /// Checks that a connecting peer belongs to this cluster, by comparing its cluster id `other` with this server's.
-    /// Each data folder has a random id, and this saves those that only the peer knew.
+    /// Checks that a peer belongs to this cluster by comparing its cluster id, `other`, with this server's. Saves any
+    /// data folder tokens that this server did not already know.
     fn meet(&self, peer: u32, other: &ClusterId) -> Result<(), String> {
         self.hear_of(peer, other);
         let id = self.id;
@@ -161,7 +163,8 @@ impl ServerGate {
     fn client_pass(&self, pinned: Option<ClusterId>, may_change: bool) -> Result<Pass, String> {
         let raft_methods = Arc::clone(self.raft_methods.get().expect("`protect` was called"));
         let (stored, mut compared) = (Arc::clone(&self.stored), None);
-        // A server that had met nobody when the connection opened may have become part of another cluster since.
+        // Repeat the comparison whenever the identity changes. A server that had not contacted any peer when the
+        // connection opened may since have joined a different cluster.
         let mut compare = move || {
             let (Some(pinned), revision) = (&pinned, stored.revision()) else { return Ok(()) };
             if compared.replace(revision) == Some(revision) {

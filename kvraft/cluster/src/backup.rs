@@ -1,7 +1,8 @@
 //! The `backup` subcommand, which copies a running server's data to a file, including all writes acknowledged so far.
 //!
-//! The copy is the disk as one of its syncs left it. It is complete if its log is at least as up-to-date (§5.4.1) as the
-//! current term and the leader's commit index. Until that is so, the disk is copied again.
+//! A copy reflects the state of the disk after one of its syncs. The copy is complete if its last log entry is at least
+//! as up-to-date (§5.4.1) as the leader's current term and commit index. Copying is repeated until this condition
+//! holds.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -28,8 +29,8 @@ pub(crate) struct Backup {
 }
 
 impl Backup {
-    /// Runs the `backup` subcommand, which copies a running server's data into a file. Reaching the server, asking the
-    /// leader for its commit index and copying are each retried for the time `patience`.
+    /// Runs the `backup` subcommand, which copies a running server's data into a file. It contacts the server, asks the
+    /// leader for its commit index, and copies the data. Each phase is retried until the timeout `patience` expires.
     pub(crate) fn run(self, patience: Duration) -> Result<()> {
         let shown = self.file.display();
         ensure!(!self.file.exists(), "{shown} already exists; choose a different name for the backup");
@@ -59,7 +60,8 @@ impl Backup {
         Ok(files)
     }
 
-    /// Writes the backup file, which gets its name only when it is complete and durable. Only its owner can read it.
+    /// Writes the backup to a temporary file, and renames the file once it is complete and synced. Only the file's
+    /// owner can read it.
     fn save(&self, files: &Files) -> Result<()> {
         let folder = parent(&self.file)?;
         let mut file = tempfile::Builder::new().prefix(".backup-").tempfile_in(&folder)?;
@@ -70,7 +72,7 @@ impl Backup {
     }
 }
 
-/// Fails unless the server that `identity` describes responds to this client.
+/// Checks that the server described by `identity` responds to this client.
 fn reach(identity: &Identity) -> Result<()> {
     let Identity { id, address, .. } = identity;
     match discovery::probe(&[identity.named_address()]).pop() {
@@ -84,7 +86,7 @@ fn reach(identity: &Identity) -> Result<()> {
 /// `None` if the Raft implementation does not publish its state.
 fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
     let own = [identity.named_address()];
-    // A new leader has no entry of its term until a client calls.
+    // Send a read first, because a new leader has no entry from its own term until it receives a client request.
     Clerk::new(Survey::all(&own)?.ends())
         .with_patience(ANSWER_TIME)
         .get("")
@@ -92,7 +94,7 @@ fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
         .context("the cluster is not responding to client requests")?;
     let survey = Survey::all(&own)?;
     let leader = &survey.leader().context("there is no leader")?.figures;
-    // If a majority knows no later term, no later leader has acknowledged anything.
+    // If a majority of the servers have not seen a later term, no newer leader can have acknowledged a write.
     let is_current = survey.answers.iter().all(|status| status.figures.term <= leader.term)
         && survey.configuration().voters().all(|voters| survey.has_majority_of(voters));
     ensure!(is_current, "the leader does not have the support of a majority");

@@ -4,8 +4,8 @@
 //! archive = "RAFTLAB BACKUP " version "\n"  list "\n"  contents..  crc:u32
 //! ```
 //!
-//! The version is a decimal number. The list is JSON, with the name and the length of each file, and the contents follow
-//! in its order. The CRC-32 is little-endian, and covers all bytes before it.
+//! The version is a decimal number. The list is a JSON array of each file's name and length, and the file contents
+//! follow in the same order. The CRC-32 is little-endian and covers all preceding bytes.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
@@ -16,7 +16,7 @@ const MAGIC: &str = "RAFTLAB BACKUP ";
 /// The version of the backup format that this release writes. It can also read all earlier versions.
 const VERSION: u32 = 1;
 
-/// The contents of the files of a server's disk, keyed by file name.
+/// The contents of each file on a server's disk, keyed by file name.
 pub(crate) type Files = BTreeMap<String, Vec<u8>>;
 
 pub(crate) fn write(files: &Files, mut to: impl Write) -> io::Result<()> {

@@ -1,13 +1,13 @@
 //! The `certs` subcommand, which creates a folder of TLS certificates, and the `--tls` flag, which reads that folder.
 //!
-//! | file | is |
+//! | File | Purpose |
 //! |---|---|
 //! | `ca.pem` | the authority's certificate, which every process needs |
 //! | `ca.key` | the authority's key, which only `certs` needs |
 //! | `server.pem`, `server.key` | for `serve`, `up` and `member` |
 //! | `client.pem`, `client.key` | for the other commands |
 //!
-//! TLS itself is labrpc's, and is compiled only with the cargo feature `tls`.
+//! TLS itself is implemented in labrpc, and is compiled only when the `tls` Cargo feature is enabled.
 
 use std::path::{Path, PathBuf};
 
@@ -38,7 +38,8 @@ impl Certs {
     }
 }
 
-/// Returns the connection settings for a server or client process. If `tls` names a folder, they use its certificates.
+/// Returns the connection settings for a server or client process, using the certificates in the folder `tls` if one is
+/// given.
 pub(crate) fn host(tls: Option<&Path>, role: Role) -> Result<Host> {
     tls.map_or_else(|| Ok(Host::default()), |dir| folder::read(dir, role))
 }
@@ -82,7 +83,7 @@ mod folder {
 
     pub(super) fn read(dir: &Path, role: Role) -> Result<Host> {
         let shown = dir.display();
-        // A server's certificate has a client's rights too.
+        // A client can fall back to a server certificate, which also grants client permissions.
         let own = [role, Role::Server].map(|role| dir.join(stem(role)).with_extension("pem"));
         let own = own.into_iter().find(|path| path.exists()).with_context(|| {
             let needs = if role == Role::Server { "`serve`, `up` and `member` need" } else { "a client needs" };
@@ -148,7 +149,7 @@ mod folder {
         files.keys().try_for_each(|path| say(format!("created {}", path.display())))
     }
 
-    /// Creates a file, which must not exist yet. Only its owner can read a key file.
+    /// Creates a file, which must not exist yet. Key files are readable only by their owner.
     fn create(path: &Path, text: &str) -> std::io::Result<()> {
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
         let mut options = File::options();

@@ -18,7 +18,7 @@ use crate::membership_commands::Member;
 use crate::value_argument::Value;
 use crate::{say, status};
 
-/// The maximum size of the key and the value of one call together. A larger log entry would delay heartbeats.
+/// The maximum combined size of a call's key and value. A larger log entry would delay heartbeats.
 pub(crate) const BYTES_MAX: usize = 4 << 20;
 /// How long a client uses its cached list of the cluster's members before it asks the servers again.
 const FRESH: Duration = Duration::from_millis(500);
@@ -123,7 +123,7 @@ impl Client {
         Self { shared: Arc::clone(&self.shared), clerk: None }
     }
 
-    /// Replaces the server addresses that this client uses with `given`, and forgets the members that it had found.
+    /// Replaces this client's server addresses with `given`, and clears its cached member list.
     pub(crate) fn move_to(&mut self, given: Vec<String>) {
         *self.shared.known.lock() = ClusterAddresses { given, ..ClusterAddresses::default() };
         self.clerk = None;
@@ -137,14 +137,15 @@ impl Client {
         self.shared.history.is_on()
     }
 
-    /// Returns an RPC endpoint for each member of the cluster, and looks the members up again if the cached list is
-    /// old. It can fail only until a lookup has succeeded once.
+    /// Returns an RPC endpoint for each cluster member, refreshing the cached list if it is stale. Never fails once a
+    /// lookup has succeeded.
     pub(crate) fn ends(&self) -> Result<Vec<ClientEnd>> {
         let mut known = self.shared.known.lock();
         let begun = Instant::now();
         while known.since.is_none_or(|since| since.elapsed() > FRESH) {
             match Survey::until(&known.addresses(), |status| status.figures.is_leader) {
-                // Such servers answer no call, and could still become part of any cluster.
+                // Wait for the cluster to form. Until then, its servers cannot serve requests and could still join any
+                // cluster.
                 Ok(survey) if known.ends.is_empty() && !survey.is_formed() => {
                     ensure!(
                         begun.elapsed() < self.shared.timeout,
@@ -168,8 +169,9 @@ impl Client {
         Ok(known.ends.clone())
     }
 
-    /// Performs a get, put or append, and returns the value if it is a get. The inner error means that the cluster gave
-    /// no result, so a retry may succeed. The outer error is any other failure, such as a value that is too large.
+    /// Performs a get, put or append, and returns the value for a get. The inner error means that the cluster did not
+    /// return a result, so a retry may succeed. The outer error is any other failure, such as a value that is too
+    /// large.
     pub(crate) fn call(&mut self, key: &str, call: Call<'_>) -> Result<Result<Option<String>, ClerkError>> {
         let bytes = key.len() + if let Call::Put(value) | Call::Append(value) = call { value.len() } else { 0 };
         ensure!(
@@ -177,7 +179,7 @@ impl Client {
             "the key and value total {bytes} bytes, which exceeds the limit of 4 MiB; append the value in parts"
         );
         match self.call_once(key, call)? {
-            // The service has forgotten this idle client. The call was not executed, and a new clerk has a new session.
+            // This client's idle session was evicted. The call was not executed, so retry it in a new session.
             Err(ClerkError::NotExecuted(Why::SessionExpired)) => self.call_once(key, call),
             result => Ok(result),
         }
@@ -208,7 +210,7 @@ impl Client {
         }
     }
 
-    /// Returns the reason that a server has given for refusing this client.
+    /// Returns a server's reason for rejecting this client, if any server did.
     fn refusal(&self) -> Option<String> {
         self.shared.known.lock().ends.iter().find_map(|end| match end.trouble()? {
             Trouble::Refused(why) => {

@@ -1,10 +1,9 @@
-//! Sets up this process's client connections, with its TLS certificate, and ties them to one cluster so that they reach
-//! no other.
+//! Sets up this process's client connections, including TLS, and restricts them to a single cluster.
 //!
-//! The first query of the servers' statuses pins the process. From then on, both sides check each connection when it
-//! opens, so a shell or a `load` never goes on with another cluster that has taken the same addresses.
+//! The first status query *pins* the process to the cluster that responds. From then on, both sides check each new
+//! connection, so a shell or a `load` run never switches to another cluster that has taken over the same addresses.
 //!
-//! A server's calls to its peers pass `access_control.rs` instead.
+//! RPCs between servers are checked by `access_control.rs` instead.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -18,8 +17,7 @@ use crate::cluster_id::{ClusterId, Introduction};
 static CONTACT: OnceLock<Contact> = OnceLock::new();
 
 struct Contact {
-    /// This process's connection settings without the check that a server belongs to the expected cluster. They include
-    /// the process's TLS certificate.
+    /// The connection settings without cluster pinning. They still include the process's TLS certificate.
     bare: Host,
     pinned: Host,
     pin: Arc<Pin>,
@@ -31,8 +29,8 @@ struct Pin {
     revision: AtomicU64,
 }
 
-/// Sets the connection settings, such as the TLS certificate, that all client RPCs of this process use. Call it before
-/// the first RPC.
+/// Initializes the connection settings, such as the TLS certificate, for all of this process's client RPCs. Call this
+/// before the first RPC.
 pub(crate) fn open(bare: Host) {
     let pin = Arc::new(Pin::default());
     CONTACT.get_or_init(|| Contact { pinned: bare.clone().with_gate(Arc::clone(&pin) as _), bare, pin });
@@ -47,8 +45,7 @@ pub(crate) fn end(address: impl Into<String>) -> ClientEnd {
     contact().pinned.end(address)
 }
 
-/// Returns this process's connection settings without the check that a server belongs to the expected cluster, so that
-/// they can reach any server.
+/// Returns the connection settings without cluster pinning, which can be used to reach a server in any cluster.
 pub(crate) fn bare_host() -> Host {
     contact().bare.clone()
 }
@@ -57,9 +54,9 @@ pub(crate) fn pinned() -> Option<ClusterId> {
     contact().pin.cluster.lock().clone()
 }
 
-/// Makes this process refuse the servers of any cluster other than `cluster`. Repeated calls add newly known ids of its
-/// servers' data folders, by which clusters are told apart. Does nothing if the process is already tied to a different
-/// cluster.
+/// Pins this process to `cluster`, so that it rejects servers from any other cluster. Later calls add newly discovered
+/// data folder tokens, which distinguish one cluster from another. Does nothing if the process is already pinned to a
+/// different cluster.
 pub(crate) fn pin(cluster: &ClusterId) {
     let _ = contact().pin.hold(cluster);
 }
@@ -71,7 +68,7 @@ impl Pin {
         if let Some(why) = own.difference(other) {
             return Err(format!("the client and the server belong to different clusters: {why}"));
         }
-        // A server that has met no majority may have an emptied folder, so a client does not take its word.
+        // Ignore tokens from a server that has not yet reached a majority, because its folder may have been wiped.
         if other.is_formed() && own.learn(other) {
             self.revision.fetch_add(1, Ordering::SeqCst);
         }
@@ -93,7 +90,7 @@ impl Gate for Pin {
     }
 
     fn approve(&self, introduction: &[u8]) -> Result<(), String> {
-        // Until a survey has compared all named servers, none of them decides the cluster.
+        // Do not pin the process to this server's cluster before a survey has compared all the listed servers.
         let is_pinned = self.cluster.lock().is_some();
         Introduction::read(introduction)?.cluster.filter(|_| is_pinned).map_or(Ok(()), |other| self.hold(&other))
     }

@@ -1,17 +1,18 @@
-//! Tells clusters apart, by their initial addresses and by the random tokens that identify their servers' data folders.
+//! Identifies a cluster by its initial addresses and by its servers' data folders.
 //!
-//! Each folder has a random token. A server knows the tokens of the servers that it has met, and of the servers that
-//! those have met. Two processes are of the same cluster unless they know different tokens of one first server.
+//! Each data folder has a random id, called its *token*. A server learns the tokens of the servers that it connects to,
+//! along with all the tokens that they know. Two processes with the same initial addresses belong to the same cluster
+//! unless they have different tokens for one of the initial servers.
 //!
-//! The servers need not agree on any further number. A first leader needs the votes of a majority of the first servers,
-//! so a server that has accepted an entry knows the tokens of such a majority. Two majorities have a server in common.
-//! So if two clusters have begun on the same addresses with other folders, any two of their servers with entries
-//! disagree.
+//! The servers do not need to agree on any other identifier. The first leader needs votes from a majority of the
+//! initial servers, so any server that has accepted an entry knows the tokens of such a majority. Suppose that two
+//! clusters were started on the same addresses with different folders. Because any two majorities overlap, a server
+//! with entries in one cluster always disagrees about some token with a server with entries in the other.
 //!
-//! The tokens of servers that joined later decide nothing here. Such a server has its token in its name, so no other
-//! folder can answer for it, and it gets a new number if it joins again.
+//! The tokens of servers that joined later are not compared. Such a server's token is part of its name, so a server
+//! with a different folder cannot answer in its place. If it joins again, it gets a new id.
 //!
-//! `kvraft/cluster/docs/identity.md` has the whole argument.
+//! See `kvraft/cluster/docs/identity.md` for the full argument.
 
 use std::collections::BTreeMap;
 
@@ -22,14 +23,14 @@ pub(crate) struct ClusterId {
     /// The addresses of the cluster's initial servers, in the order of their ids. They stay the same when the members
     /// change.
     pub(crate) first: Vec<String>,
-    /// For each known server id, the random number that identifies that server's data folder. A wiped folder gets a new
-    /// number, which reveals the loss of data.
+    /// The token of each known server's data folder, keyed by server id. A wiped folder gets a new random token, which
+    /// reveals the data loss.
     pub(crate) tokens: BTreeMap<u32, u32>,
 }
 
 impl ClusterId {
-    /// Returns true if a majority of the cluster's initial servers have met, which shows in this cluster id holding the
-    /// random ids of their data folders. No log entry can exist before that.
+    /// Returns true if this cluster id holds tokens for a majority of the initial servers, which means that those
+    /// servers have connected to each other. No log entry can exist before then.
     pub(crate) fn is_formed(&self) -> bool {
         2 * self.first_tokens().count() > self.first.len()
     }
@@ -48,15 +49,14 @@ impl ClusterId {
             let (own, other) = (self.first.join(","), other.first.join(","));
             return Some(format!("they were created with different --cluster lists, {own} and {other}"));
         }
-        // A restored cluster may have no server of that number, so the address names it.
+        // Identify the server by its address, because a restored cluster may have no server with this id.
         let address = &self.first[*self.disputed(other).first()? as usize];
         Some(format!(
             "they disagree about the identity of {address}: that server's data folder was wiped, restored or recreated"
         ))
     }
 
-    /// Merges `other`, a peer's id of the same cluster, into this one. It adds the random ids of the servers' data
-    /// folders that this one lacks, and returns true if there were any.
+    /// Adds any missing tokens from `other`, which must identify the same cluster. Returns true if any were added.
     pub(crate) fn learn(&mut self, other: &Self) -> bool {
         let before = self.tokens.len();
         other.tokens.iter().for_each(|(id, token)| _ = self.tokens.entry(*id).or_insert(*token));
@@ -73,7 +73,7 @@ impl ClusterId {
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Introduction {
-    /// The sender's cluster, or None for a client that has not found its cluster yet.
+    /// The sender's cluster, or `None` for a client that has not found its cluster yet.
     pub(crate) cluster: Option<ClusterId>,
     /// The sender's server id, or `None` for a client.
     pub(crate) server: Option<u32>,
@@ -82,7 +82,7 @@ pub(crate) struct Introduction {
 }
 
 impl Introduction {
-    /// Decodes a handshake message. An empty one, from a program that sends none, counts as a client without a cluster.
+    /// Decodes a handshake message. A program that sends no message is treated as a client without a cluster.
     pub(crate) fn read(bytes: &[u8]) -> Result<Self, String> {
         if bytes.is_empty() {
             return Ok(Self::default());

@@ -2,7 +2,7 @@
 
 use labrpc::tcp;
 
-/// The bytes that a request may have in addition to its command, for framing.
+/// The number of bytes allowed for a request's framing, in addition to its command.
 const FRAMING_BYTES: usize = 1024;
 const OPEN_BYTES: usize = 64 << 20;
 const UNREAD_BYTES: usize = 128 << 20;
@@ -19,7 +19,7 @@ pub(crate) fn limits() -> tcp::Limits {
     limits
 }
 
-/// Raises the soft limit on open files towards `wanted`, and returns the resulting limit, capped at `wanted`.
+/// Raises the soft limit on open files toward `wanted`, and returns the resulting limit, capped at `wanted`.
 #[cfg(unix)]
 fn raise_descriptors(wanted: u64) -> u64 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};

@@ -1,4 +1,4 @@
-//! Discovers a cluster by asking the given servers for their status, and then the members that they report.
+//! Discovers a cluster by requesting the status of the given servers, and then of any members that they report.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::mpsc;
@@ -13,15 +13,16 @@ use crate::client_connection;
 use crate::cluster_id::ClusterId;
 use crate::status::Status;
 
-/// How long a status request waits for a server that hangs.
+/// How long a status request waits for an unresponsive server.
 pub(crate) const ANSWER_TIME: Duration = Duration::from_secs(1);
-/// How long a client that has found the leader still waits for the status of the other members listed in `--cluster`,
-/// to check that they are of the same cluster. A hung member delays each command by this time.
+/// How long a client keeps waiting for the other members listed in `--cluster` after it has found the leader. It needs
+/// their statuses to check that they belong to the same cluster. An unresponsive member delays each command by this
+/// long.
 const MEMBER_TIME: Duration = Duration::from_millis(300);
 /// The default port of the first server that the `up` subcommand starts.
 pub(crate) const PORT: u16 = 7400;
-/// The number of consecutive ports that `up` reserves for servers. The same number of ports after them serve the
-/// metrics.
+/// The number of consecutive ports that `up` reserves for servers. They are followed by an equal number of metrics
+/// ports.
 pub(crate) const PORTS: u16 = 10;
 
 /// Parses a command-line address, which must have the form `HOST:PORT`.
@@ -51,8 +52,8 @@ impl std::fmt::Display for NoReplyError {
 /// The statuses collected from the servers of one cluster. It holds at least one status.
 pub(crate) struct Survey {
     pub(crate) answers: Vec<Status>,
-    /// Maps the address of each server that gave no usable status to the reason: it refused this client, or belongs to
-    /// another cluster.
+    /// The reason why each server's status is unavailable, keyed by address. The server either rejected this client or
+    /// belongs to another cluster.
     refusals: BTreeMap<String, String>,
 }
 
@@ -74,8 +75,8 @@ fn ask(end: ClientEnd, replies: &mpsc::Sender<(String, Reply)>) {
     });
 }
 
-/// Asks exactly these addresses for their status, whichever cluster they belong to. Returns the replies that arrive in
-/// time.
+/// Requests the status of only the given addresses, regardless of which cluster they belong to. Returns the replies
+/// that arrive in time.
 pub(crate) fn probe(addresses: &[String]) -> Vec<Reply> {
     let (reply_tx, reply_rx) = mpsc::channel();
     addresses.iter().for_each(|address| ask(client_connection::bare_host().end(address), &reply_tx));
@@ -83,15 +84,17 @@ pub(crate) fn probe(addresses: &[String]) -> Vec<Reply> {
 }
 
 impl Survey {
-    /// Collects the status of every server of the cluster. Without addresses, it looks for a local cluster started by
-    /// `up`.
+    /// Collects the status of every server in the cluster. If `addresses` is empty, looks for a local cluster started
+    /// by `up`.
     pub(crate) fn all(addresses: &[String]) -> Result<Self> {
         Self::until(addresses, |_| false)
     }
 
-    /// Asks the servers at `addresses`, and the members that they name, for their status, and stops once a status
-    /// satisfies `is_enough`. On a process's first query it also waits for all of `addresses`, fails if they are of
-    /// different clusters, and ties the process to their cluster.
+    /// Requests the status of the servers at `addresses` and of the members that they report, stopping once a status
+    /// satisfies `is_enough`.
+    ///
+    /// The first query in a process also waits for all of `addresses`. It fails if they belong to different clusters,
+    /// and otherwise pins the process to their cluster.
     pub(crate) fn until(addresses: &[String], is_enough: impl Fn(&Status) -> bool) -> Result<Self> {
         let local = || (PORT..PORT + PORTS).map(|port| format!("127.0.0.1:{port}")).collect();
         let named: Vec<String> = if addresses.is_empty() { local() } else { addresses.to_vec() };
@@ -112,9 +115,9 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Builds a `Survey` from the status `replies` of one cluster, and lists the servers of other clusters as refusals.
-    /// The cluster is `pinned`, if this process is already tied to one, or else the one at the `named` addresses that
-    /// the user gave.
+    /// Builds a `Survey` from the `replies` that belong to one cluster, and records servers from other clusters as
+    /// refusals. It uses the `pinned` cluster if there is one, and otherwise the cluster at the user-supplied addresses
+    /// in `named`.
     fn of_one_cluster(replies: Vec<(String, Reply)>, named: &[String], pinned: Option<ClusterId>) -> Result<Self> {
         let (mut survey, mut found) = (Self { answers: Vec::new(), refusals: BTreeMap::new() }, Vec::new());
         for (address, reply) in replies {
@@ -123,7 +126,8 @@ impl Survey {
                 Err(why) => survey.refusals.extend(why.map(|why| (address, why))),
             }
         }
-        // A server that has met no majority may have an emptied folder. It must not keep clients from the others.
+        // The first reply may select the cluster, so put servers that have not reached a majority last. Their folders
+        // may have been wiped, and they must not prevent clients from using the other servers.
         found.sort_by_key(|(cluster, address, _)| (!cluster.is_formed(), !named.contains(address)));
         let (is_pinned, mut chosen) = (pinned.is_some(), pinned);
         for (cluster, address, status) in found {
@@ -139,7 +143,7 @@ impl Survey {
                 survey
                     .refusals
                     .insert(address, format!("this server and the others belong to different clusters: {why}"));
-            // Each may be asked twice: by its port, and by its name.
+            // Skip duplicates, because a server may be queried both by address and by name.
             } else if survey.answers.iter().all(|known| known.identity.address != status.identity.address) {
                 chosen.learn(&cluster);
                 survey.answers.push(status);
@@ -148,8 +152,8 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Returns why the member at `address` gave no usable status, if a reason is known: the server there refused this
-    /// client, or is not that member.
+    /// Returns the reason, if known, why the member at `address` has no status. The server at that address either
+    /// rejected this client or is not the expected member.
     pub(crate) fn refusal(&self, address: &str) -> Option<&str> {
         [tcp::split(address).1, address].iter().find_map(|address| self.refusals.get(*address)).map(String::as_str)
     }
@@ -163,7 +167,7 @@ impl Survey {
         self.answers.iter().find(|status| status.identity.id == id)
     }
 
-    /// True if a majority of these servers reply, and can write to their disks.
+    /// Returns true if a majority of `servers` replied and can write to their disks.
     pub(crate) fn has_majority_of(&self, servers: &Servers) -> bool {
         2 * servers.keys().filter(|id| self.of(**id).is_some_and(|status| !status.figures.is_disk_full)).count()
             > servers.len()
@@ -174,14 +178,14 @@ impl Survey {
         self.answers.iter().filter(|status| status.figures.is_leader).max_by_key(|status| status.figures.term)
     }
 
-    /// Returns the cluster's configuration (its members) as the leader reports it. Without a leader, it is the newest
-    /// one that any server has reported.
+    /// Returns the cluster's configuration (its members) as reported by the leader. If there is no leader, returns the
+    /// newest configuration that any server reported.
     pub(crate) fn configuration(&self) -> &Configuration {
         let newest = self.answers.iter().max_by_key(|status| status.members.index);
         &self.leader().or(newest).expect("there is an answer").members.configuration
     }
 
-    /// Returns an id for a new server, which no server of this cluster has had.
+    /// Returns a server id that has never been used in this cluster.
     pub(crate) fn next_id(&self) -> Result<u32> {
         let configuration = self.configuration();
         let has_majority = configuration.voters().all(|voters| self.has_majority_of(voters));
@@ -202,13 +206,13 @@ impl Survey {
     }
 }
 
-/// Asks the `named` addresses, and then the members that they report, for their status, until one satisfies
-/// `is_enough`. If `compares` is set, it then still waits for the `named` addresses. Returns the replies, and whether
-/// every request has ended.
+/// Requests the status of the `named` addresses and of the members that they report, until a status satisfies
+/// `is_enough`. If `waits_for_named` is true, it then keeps waiting for the remaining `named` addresses. Returns the
+/// replies, and whether every request completed.
 fn collect(named: &[String], compares: bool, is_enough: impl Fn(&Status) -> bool) -> (Vec<(String, Reply)>, bool) {
     let (reply_tx, reply_rx) = mpsc::channel();
     let (mut due, mut asked, mut replies) = (named.to_vec(), BTreeSet::new(), Vec::<(String, Reply)>::new());
-    // The members' addresses in the answer that was enough, and when it came.
+    // Once a status satisfies `is_enough`, this holds the member addresses that it lists and its arrival time.
     let mut enough: Option<(Vec<String>, Instant)> = None;
     loop {
         due.drain(..)

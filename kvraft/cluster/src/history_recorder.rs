@@ -1,7 +1,8 @@
-//! Records the calls of clients in a file that `cargo lab history --model kv` can check.
+//! Records client calls in a file that `cargo lab history --model kv` can check.
 //!
-//! The file has Jepsen's form, in lines of JSON. Its order is the order of time: each line is appended by one system
-//! call, before a call begins and after it has ended. So several processes of one machine can share a file.
+//! The file is a Jepsen-style history in JSON Lines format. One line is written before each call starts, and another
+//! after it finishes. Each line is appended with a single system call, so the lines are in chronological order and
+//! several processes on one machine can share a file.
 
 use std::fs::File;
 use std::io::{Read, Write};

@@ -1,8 +1,9 @@
-//! Reads and writes the identity file in a server's data folder. The file says whose folder it is, and which other
-//! servers that server knows.
+//! Reads and writes the identity file in a server's data folder. The file records which server owns the folder and
+//! which other servers it knows about.
 //!
-//! A server that has lost its data must not return under its old id, since it has forgotten votes and entries that the
-//! others count on. So the id of its disk serves as its token, and servers remember each other's tokens.
+//! A server that has lost its data must not rejoin under its old id, because it has forgotten votes and log entries
+//! that the others rely on. To detect this, each server uses its disk's random id as a *token*, and servers remember
+//! each other's tokens.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -32,27 +33,28 @@ pub(crate) const REPLACE: &str = "Replace this server: run `member remove`, star
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Identity {
     pub(crate) id: u32,
-    /// The server's `host:port`, as the other servers reach it.
+    /// The `host:port` at which the other servers reach this server.
     pub(crate) address: String,
-    /// The addresses of the servers with which the cluster began.
+    /// The addresses of the cluster's initial servers.
     pub(crate) first: Vec<String>,
-    /// For each known server id, including this server's own, the random number that identifies that server's data
-    /// folder. A wiped folder gets a new number, which reveals the loss of data.
+    /// The token of each known server's data folder, including this server's own, keyed by server id. A wiped folder
+    /// gets a new random token, which reveals the data loss.
     pub(crate) tokens: BTreeMap<u32, u32>,
 }
 
 impl Identity {
-    /// Creates the identity of each server of a new cluster, one per address, with server ids counting up from `least`.
-    /// `tokens` are the random ids of the servers' data folders, in the same order, and each identity holds them all.
+    /// Creates the identities for a new cluster, one per address, with server ids counting up from `min_id`. `tokens`
+    /// contains the servers' data folder tokens in the same order. Each identity includes all of the tokens.
     pub(crate) fn of_new_cluster(addresses: &[String], least: u32, tokens: &[u32]) -> Vec<Self> {
-        // The tokens of the first numbers identify the cluster, also if no server has those numbers.
+        // Also store the tokens under ids starting at 0. Those entries identify the cluster, even if no server has
+        // those ids.
         let tokens: BTreeMap<u32, u32> =
             [0, least].into_iter().flat_map(|id| (id..).zip(tokens.iter().copied())).collect();
         let new = |(id, address)| Self { id, address, first: addresses.to_vec(), tokens: tokens.clone() };
         (least..).zip(addresses.iter().cloned()).map(new).collect()
     }
 
-    /// Reads the identity in a server's folder, also while that server runs.
+    /// Reads the identity from a server's folder. This works even while the server is running.
     pub(crate) fn read(folder: &Path) -> Result<Self> {
         ensure!(folder.join(FOLDER).exists(), "{} is not a server's data folder", folder.display());
         Self::parse(&labsim::disk::read_folder(folder.join(FOLDER))?.remove(FILE).unwrap_or_default(), folder)
@@ -84,11 +86,12 @@ impl Identity {
         ClusterId { first: self.first.clone(), tokens: self.tokens.clone() }
     }
 
-    /// Returns the name that identifies server `id` of this cluster in RPCs. Each call names its receiver, so a call
-    /// for a removed server never reaches a new server on the same port.
+    /// Returns the name that identifies server `id` in RPCs. Each call includes the name of its intended receiver, so a
+    /// call to a removed server never reaches a new server on the same port.
     pub(crate) fn name_of(&self, id: u32) -> String {
         let cluster = format!("S{id} of {}", self.first.join(","));
-        // Without a member in common, two servers that join could choose the same number.
+        // The name of a server that joined later includes its token, because two servers that join through different
+        // members could choose the same id.
         let token = self.tokens.get(&id).filter(|_| id as usize >= self.first.len());
         token.map_or(cluster, |token| format!("S{id} {token:08x}"))
     }
@@ -104,7 +107,7 @@ pub(crate) struct StoredIdentity {
     /// The disk that holds the identity file. Its lock lets one update run at a time, and is held until that update is
     /// synced.
     disk: Mutex<Disk>,
-    /// A copy in memory of the server's identity, as it was last synced to disk.
+    /// An in-memory copy of the identity that was last synced to disk.
     identity: Mutex<Identity>,
     revision: AtomicU64,
 }
@@ -127,7 +130,7 @@ pub(crate) fn open_disk(folder: &Path) -> Result<Disk> {
 }
 
 impl StoredIdentity {
-    /// Opens the identity in a server's folder. Returns None if the folder has none.
+    /// Opens the identity in a server's folder. Returns `None` if the folder has no identity.
     pub(crate) fn open(folder: &Path) -> Result<Option<Self>> {
         if !folder.join(FOLDER).join("journal").exists() {
             return Ok(None);
@@ -156,14 +159,14 @@ impl StoredIdentity {
         self.identity.lock().clone()
     }
 
-    /// Returns a counter of the changes to the stored identity, by which a connection notices that it has to compare
-    /// cluster ids again.
+    /// Returns the number of times that the stored identity has changed. Connections use it to detect when they must
+    /// compare cluster ids again.
     pub(crate) fn revision(&self) -> u64 {
         self.revision.load(Ordering::SeqCst)
     }
 
-    /// Merges a peer's cluster id `other` into this server's identity file, and returns once that is on disk. It adds
-    /// the random ids of other servers' data folders that were not known yet.
+    /// Adds any new tokens from a peer's cluster id, `other`, to this server's identity file. Returns once the change
+    /// is on disk.
     pub(crate) fn learn(&self, other: &ClusterId) -> Result<(), LearnError> {
         let merged = || {
             let mut own = self.get().cluster();
@@ -172,7 +175,8 @@ impl StoredIdentity {
             }
             Ok(own.learn(other).then_some(own.tokens))
         };
-        // Mostly nothing is new, and then a full disk does not matter.
+        // Usually there are no new tokens. Check before locking the disk, so that this case works even if the disk is
+        // full.
         if merged()?.is_some() {
             let disk = self.disk.try_lock_for(WRITER_TIME).ok_or(LearnError::DiskIsBusy)?;
             merged()?.into_iter().for_each(|tokens| self.set_tokens(&disk, tokens));
@@ -180,9 +184,8 @@ impl StoredIdentity {
         Ok(())
     }
 
-    /// Reserves a server id for a server that wants to join, and saves the reservation. It is the lowest free id that
-    /// is at least `least`. `token` is the random id of the joining server's data folder. Returns `None` if the disk is
-    /// busy.
+    /// Reserves the lowest free server id that is at least `min_id` for a joining server, and saves the reservation.
+    /// `token` identifies the joining server's data folder. Returns `None` if the disk is busy.
     pub(crate) fn reserve(&self, least: u32, token: u32) -> Option<u32> {
         let disk = self.disk.try_lock_for(WRITER_TIME)?;
         let Identity { first, mut tokens, .. } = self.get();
@@ -196,7 +199,7 @@ impl StoredIdentity {
     fn set_tokens(&self, disk: &Disk, tokens: BTreeMap<u32, u32>) {
         let identity = Identity { tokens, ..self.get() };
         save(disk, &identity);
-        // Whoever sees the new tokens sees the new revision too.
+        // Update both under the lock, so that any thread that sees the new tokens also sees the new revision.
         let mut shown = self.identity.lock();
         *shown = identity;
         self.revision.fetch_add(1, Ordering::SeqCst);

@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-/// Returns a warning if the server listens on a public address without TLS, or on a loopback address although a member
-/// is on another machine. `bound` is the listening address, and `members` has the `host:port` of the other servers.
+/// Returns a warning if the server listens on a public address without TLS, or on a loopback address even though a
+/// member is on another machine. `bound` is the listening address, and `members` lists each other server's `host:port`.
 pub(crate) fn warning(bound: SocketAddr, has_tls: bool, members: &[&str]) -> Option<String> {
     if !is_loopback(bound.ip()) {
         return (!has_tls).then(|| {

@@ -77,7 +77,7 @@ impl Load {
     pub(crate) fn run(&self, client: &Client) -> Result<()> {
         ensure!(self.gets + self.appends <= 100, "--gets and --appends add up to more than 100 percent");
         client.ends()?;
-        // A history is judged as if its keys were empty at first.
+        // The history checker assumes that all keys start out empty, so a recorded run needs a fresh prefix.
         let own =
             if client.has_history() { format!("load-{:08x}/", rand::random::<u32>()) } else { "load/".to_owned() };
         let (prefix, count, begun) = (self.prefix.as_ref().unwrap_or(&own), AtomicU64::new(0), Instant::now());
@@ -87,7 +87,8 @@ impl Load {
                 scope.spawn(move || self.work(client, prefix, count, begun))
             };
             let threads: Vec<_> = (0..self.clients).map(start).collect();
-            // The members may all be replaced before a call fails.
+            // Refresh the member list periodically, because every member could be replaced before a failed call
+            // triggers a refresh.
             let mut looked = Instant::now();
             while !threads.iter().all(|thread| thread.is_finished()) {
                 std::thread::sleep(Duration::from_millis(5));

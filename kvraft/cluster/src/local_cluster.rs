@@ -1,8 +1,9 @@
-//! The command `up`, which runs the servers of a cluster as child processes, on 127.0.0.1.
+//! The `up` subcommand, which runs a cluster's servers as child processes on 127.0.0.1.
 //!
-//! The folder has one folder and one log for each server. The servers end with this process, and their data stays.
+//! The cluster's folder contains a data folder and a log file for each server. The servers exit when this process does,
+//! but their data is kept.
 //!
-//! The user's commands are read in `shell.rs`.
+//! The interactive shell is implemented in `shell.rs`.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -88,8 +89,9 @@ impl Up {
         let mut client = Client::new(options)?;
         let (plan, lock) = self.plan().with_context(|| format!("cannot use {}", self.dir.display()))?;
         let mut local = LocalCluster { up: self, plan, tls, servers: BTreeMap::new(), _lock: lock };
-        // Process 1 of a container gets no signal that it does not handle. The shell may be waiting for a line, so it
-        // ends at once, and its servers end cleanly when their standard input is closed.
+        // Handle signals explicitly, because PID 1 in a container only receives signals that it has a handler for. The
+        // shell may be blocked on input, so in that mode the process exits immediately. The servers then shut down
+        // cleanly when their standard input is closed.
         let (signal_tx, signal_rx) = mpsc::channel();
         let (signalled, has_shell) = (signal_tx.clone(), !local.up.no_shell);
         shutdown::on_signal(move |signal| match signal {
@@ -161,8 +163,8 @@ impl LocalCluster {
         self.servers.keys().eq([&id])
     }
 
-    /// Starts a process for each server of the local cluster, except those that were removed from it. If one fails to
-    /// start, its error is printed and the others go on, so that the user can replace it in the shell.
+    /// Starts a process for each server that has not been removed from the local cluster. If a server fails to start,
+    /// its error is printed and the others keep running, so that the user can replace it from the shell.
     fn start_all(&mut self) -> Result<()> {
         let Plan { port, servers, .. } = self.plan;
         let mut ports: BTreeMap<u32, u16> = (0..).zip(port..port + servers).collect();
@@ -173,7 +175,7 @@ impl LocalCluster {
             let stored = StoredIdentity::open(&self.path(id, "")).inspect_err(complain).ok().flatten();
             ports.extend(stored.and_then(|stored| Some((id, stored.get().address.rsplit(':').next()?.parse().ok()?))));
         }
-        // One with an empty folder comes last, so that the others can say if it had data once.
+        // Start servers without data last, so that the others can detect whether their folders were wiped.
         let (old, new): (Vec<_>, Vec<_>) = ports.into_iter().partition(|(id, _)| self.path(*id, "").exists());
         for mut group in [old, new] {
             if !self.servers.is_empty()
@@ -231,7 +233,7 @@ impl LocalCluster {
         loop {
             let process = self.check(id)?;
             let answer = discovery::probe(&[address(port)]).pop().and_then(Result::ok);
-            // Another cluster may have that port.
+            // Compare process ids, because a server from another cluster may be using this port.
             if let Some(process) = process.filter(|own| answer.is_some_and(|status| status.figures.process == *own)) {
                 return say(format!(
                     "S{id} is running on {} as process {process}; http://{}/metrics",
@@ -243,8 +245,8 @@ impl LocalCluster {
         }
     }
 
-    /// Returns the process id of server `id`, or `None` if it is not running. The first call after the process has
-    /// exited by itself returns an error with the reason.
+    /// Returns the process id of server `id`, or `None` if it is not running. If the process has exited on its own, the
+    /// next call returns an error explaining why.
     fn check(&mut self, id: u32) -> Result<Option<u32>> {
         let log = self.path(id, "log");
         let server = self
@@ -305,7 +307,7 @@ impl LocalCluster {
     /// Starts a new server, and returns its address.
     pub(crate) fn start_new(&mut self) -> Result<String> {
         let id = Survey::all(&self.addresses())?.next_id()?;
-        // Its number gives its port, if that is free.
+        // Prefer the port that corresponds to the server's id, and otherwise use the next free one.
         let ports = (self.plan.port..self.plan.port + PORTS).cycle().skip(id as usize).take(PORTS.into());
         let mut unused = ports.filter(|port| self.servers.values().all(|server| server.port != *port));
         let port = unused.find(|port| is_free(*port)).context("all ten ports are in use; remove a server first")?;
@@ -334,7 +336,7 @@ impl Drop for LocalCluster {
 }
 
 impl Server {
-    /// Waits for the end of a process that was asked to end, and kills it if that takes too long.
+    /// Waits for the process to exit after a shutdown request, and kills it if it takes too long.
     fn wait_for_end(&mut self) {
         let deadline = Instant::now() + STOP_TIME;
         while let Some(Ok(None)) = self.process.as_mut().map(Child::try_wait)
@@ -347,7 +349,7 @@ impl Server {
 
     fn kill(&mut self) {
         if let Some(mut process) = self.process.take() {
-            let _ = process.kill().and_then(|()| process.wait()); // Else it ends now that its input is closed.
+            let _ = process.kill().and_then(|()| process.wait()); // If this fails, closing its stdin still stops it.
         }
     }
 }

@@ -1,18 +1,19 @@
 //! The `cluster` program, which runs this workspace's Raft and key-value service as real processes. Its manual is
 //! `kvraft/cluster/README.md`.
 //!
-//! | file | is |
+//! | Files | Purpose |
 //! |---|---|
-//! | `serve.rs`, `identity_file.rs`, `metrics.rs`, `tuning_flags.rs`, `connection_limits.rs`, `listen_warning.rs` | one server |
-//! | `metrics_exporter.rs`, `shutdown.rs`, `removal_detection.rs` | its page of metrics, and how it ends |
+//! | `serve.rs`, `identity_file.rs` | running one server |
+//! | `shutdown.rs`, `removal_detection.rs` | stopping a server |
 //! | `backup.rs`, `restore.rs`, `backup_format.rs`, `offline_data_access.rs` | backups |
-//! | `cluster_id.rs`, `access_control.rs`, `client_connection.rs`, `certs.rs` | who talks to whom |
-//! | `discovery.rs`, `status.rs` | how servers are found, and what they say of themselves |
+//! | `cluster_id.rs`, `access_control.rs`, `client_connection.rs`, `certs.rs` | authentication and access control |
+//! | `discovery.rs`, `status.rs` | server discovery and status reports |
 //! | `client.rs`, `history_recorder.rs`, `load_generator.rs`, `value_argument.rs` | clients |
-//! | `membership_commands.rs`, `raft_feature_probe.rs` | changes of members, and whether this workspace's Raft can make them |
+//! | `membership_commands.rs`, `raft_feature_probe.rs` | membership changes, and checking that Raft supports them |
 //! | `local_cluster.rs`, `shell.rs` | a cluster on this machine |
 //!
-//! Boundary: uses of raft and kvraft only the interface of the handouts, so a student's crates work here too.
+//! Boundary: uses only the raft and kvraft interfaces described in the handouts, so it also works with a student's
+//! crates.
 
 mod access_control;
 mod backup;
@@ -51,7 +52,7 @@ use labrpc::tcp::Role;
 
 use crate::client::{Client, Options, Request};
 
-/// The exit code after a panic, which `cargo lab` uses too.
+/// The exit code after a panic. `cargo lab` uses the same code.
 const PANIC: i32 = 13;
 
 /// Runs this workspace's Raft and key-value service as real processes. To start a cluster on this machine, use the `up`
@@ -82,7 +83,7 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    // Locks are not poisoned: after a panic the other threads would go on with the state that caused it.
+    // Exit on a panic. Locks are not poisoned, so other threads would otherwise keep using the state that caused it.
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         report(panic);
@@ -126,5 +127,5 @@ fn spawn(name: &str, body: impl FnOnce() + Send + 'static) -> Result<()> {
 }
 
 fn complain(error: &anyhow::Error) {
-    let _ = writeln!(std::io::stderr(), "error: {error:#}"); // There is no other place to say it.
+    let _ = writeln!(std::io::stderr(), "error: {error:#}"); // There is nowhere else to report a failure.
 }

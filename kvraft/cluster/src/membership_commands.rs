@@ -1,6 +1,6 @@
 //! The `member add` and `member remove` subcommands, which propose a new configuration and wait until it is committed.
 //!
-//! Either may be repeated after any failure. Removing a server that is still catching up takes its addition back.
+//! Both are safe to retry after any failure. Removing a server that is still catching up cancels its addition.
 
 use std::time::{Duration, Instant};
 
@@ -43,8 +43,8 @@ pub(crate) fn server(text: &str) -> Result<u32, String> {
         .map_err(|_| "expected a server name as shown by `status`, such as S1".to_owned())
 }
 
-/// A request to add or remove one server. The fields are the server's id, and its address to add it or `None` to remove
-/// it.
+/// A request to add or remove one server. The first field is the server's id. The second is its address when adding, or
+/// `None` when removing.
 struct Change(u32, Option<String>);
 
 impl Member {
@@ -68,7 +68,7 @@ impl Member {
                 Change(server, None)
             }
         };
-        // The server that was named may be the one that leaves.
+        // Use every member's address, because the server given in `--cluster` may be the one being removed.
         let members = survey.configuration().members().map(|(_, address)| address.to_owned());
         let members = change.make(&Vec::from_iter(change.1.iter().cloned().chain(members)))?;
         let names: Vec<String> = members.keys().map(|id| format!("S{id}")).collect();
@@ -154,7 +154,7 @@ impl Change {
             return Ok(None);
         }
         if leader.figures.log.is_none_or(|log| log.committed < *index) {
-            // A new leader commits nothing until a client calls.
+            // Send a read, because a new leader commits nothing until it receives a client request.
             Clerk::new(survey.ends())
                 .with_patience(ANSWER_TIME)
                 .get("")

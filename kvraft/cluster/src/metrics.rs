@@ -1,6 +1,7 @@
 //! Collects a server's metrics, for Prometheus and for the `status` subcommand.
 //!
-//! They are made of what Raft publishes for its tests, and of what the disk publishes. So a student's Raft has them too.
+//! The metrics are derived from the state that Raft publishes for its tests and from disk events, so they also work
+//! with a student's Raft.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, OnceLock};
@@ -32,8 +33,7 @@ pub(crate) struct Metrics {
 struct ObservedState {
     figures: Figures,
     members: Option<Latest>,
-    /// The latest term in which this server has stood for election. It keeps the metrics from counting one election
-    /// twice.
+    /// The latest term in which this server started an election. It prevents an election from being counted twice.
     campaigned: u64,
     candidacy: Candidacy,
     /// The index and the append time of a leader's uncommitted entries, for measuring commit latency.
@@ -42,12 +42,12 @@ struct ObservedState {
     waiting_snapshots: u32,
 }
 
-/// The time since which this server has been a candidate, over all the terms that it has tried.
+/// The time at which this server became a candidate, if it is one. A candidacy can span several terms.
 #[derive(Default)]
 struct Candidacy(Option<Instant>);
 
 impl Candidacy {
-    /// Notes the server's role at `now`. Returns the duration of the candidacy if this role ends it.
+    /// Records the server's role at time `now`. If a candidacy has just ended, returns its duration.
     fn observe(&mut self, role: RoleName, now: Instant) -> Option<Duration> {
         if matches!(role, RoleName::Candidate) {
             self.0.get_or_insert(now);
@@ -63,7 +63,7 @@ fn histogram(name: &str, help: &str) -> Histogram {
 }
 
 impl Metrics {
-    /// Starts to collect metrics from what Raft and the disk publish.
+    /// Starts collecting metrics from the events that Raft and the disk publish.
     pub(crate) fn collect() -> Arc<Self> {
         let metrics = Arc::new(Self {
             seen: Mutex::default(),
@@ -86,8 +86,8 @@ impl Metrics {
         metrics
     }
 
-    /// Gives the metrics access to this server's Raft, for its term and role. `first` is the cluster's initial
-    /// configuration, which they report until Raft publishes one.
+    /// Registers the Raft instance from which the term and role are read. `first` is the cluster's initial
+    /// configuration, which is reported until Raft publishes one.
     pub(crate) fn watch(&self, raft: Arc<Raft>, first: Latest) {
         self.seen.lock().members.get_or_insert(first);
         self.raft.get_or_init(|| raft);

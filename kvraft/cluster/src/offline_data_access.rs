@@ -1,7 +1,7 @@
-//! Inspects or changes the files of a server's disk, by running this workspace's Raft on them in a simulation.
+//! Inspects or modifies a server's stored files by running this workspace's Raft on them in a simulation.
 //!
-//! The files have the format of that Raft, which this program does not know. So only that Raft can say how far their log
-//! reaches and which members it names, and only that Raft can give the log other members.
+//! The file format is private to the Raft implementation, so this program relies on that implementation to find the end
+//! of the log, to list the members and to change them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,10 +17,11 @@ use raft_config::{Configuration, Latest, Servers};
 
 use crate::backup_format::Files;
 
-/// How long the simulated servers run between two checks of a membership change. It is enough for an election, or for
+/// How long the simulated servers run between checks on a membership change. This is long enough for an election or for
 /// one phase of the change.
 const PAUSE: Duration = Duration::from_secs(2);
-/// How many times the simulated membership change is checked, `PAUSE` apart, before it counts as failed.
+/// The number of checks, at intervals of `PAUSE`, after which a simulated membership change is considered to have
+/// failed.
 const PAUSES_MAX: usize = 60;
 
 /// What a server's stored files contain: the last log entry and the cluster configurations. They are found by starting
@@ -38,13 +39,13 @@ pub(crate) struct Contents {
 struct SimulatedCluster {
     network: Network,
     image: Image,
-    /// The addresses of the servers with which the cluster began.
+    /// The addresses of the cluster's initial servers.
     first: Vec<String>,
     published: Arc<Mutex<Contents>>,
 }
 
-/// Finds the last log entry and the cluster configurations in a server's stored `files`, by starting Raft on them in a
-/// simulation. `first` has the addresses of the cluster's initial servers.
+/// Finds the last log entry and the cluster configurations in a server's stored `files` by starting Raft on them in a
+/// simulation. `first` lists the addresses of the cluster's initial servers.
 pub(crate) fn inspect(files: &Arc<Files>, first: &[String]) -> Result<Contents> {
     run(files, first, |copies| copies.inspect())
 }
@@ -78,7 +79,7 @@ fn run<T: Send + 'static>(
     first: &[String],
     body: impl FnOnce(SimulatedCluster) -> T + Send + 'static,
 ) -> Result<T> {
-    // The limits that protect a test would refuse a large store.
+    // Raise the simulator's resource limits, which are meant for tests and are too low for a large store.
     let day = Duration::from_secs(24 * 3600);
     let config = Config {
         stall_limit: day,
@@ -112,7 +113,7 @@ impl SimulatedCluster {
         let [views, configurations] = [(); 2].map(|()| Arc::clone(&published));
         watch::subscribe(move |_, view: &View| _ = views.lock().last.get_or_insert((view.last.term, view.last.index)));
         watch::subscribe(move |_, latest: &Latest| {
-            // Raft may ask for an end to each member.
+            // Create a node for every member, because Raft may request an RPC endpoint for any of them.
             latest.configuration.members().for_each(|(_, address)| _ = node(address));
             configurations.lock().configurations.push(latest.clone());
         });

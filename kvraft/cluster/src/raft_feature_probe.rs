@@ -1,7 +1,8 @@
 //! Detects which optional features this workspace's Raft and service support, by running a short simulation.
 //!
-//! A service that does not know configurations panics at the first one in its log, on every server and after every
-//! restart. So none is offered to real servers before simulated ones have survived it.
+//! A service that does not support membership changes panics on the first configuration entry in its log, on every
+//! server and after every restart. A change is therefore proposed to real servers only after one has succeeded in a
+//! simulation.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,7 +34,7 @@ fn start(network: &Network, count: usize) -> (Vec<Node>, Vec<Arc<KvServer>>) {
     (nodes, servers)
 }
 
-/// Returns true if this workspace's Raft honours the election timeout that is configured in [`Timeouts`].
+/// Returns true if this workspace's Raft honors the election timeout configured in [`Timeouts`].
 pub(crate) fn reads_timeouts() -> bool {
     let outcome = simulate(Config::seed(1), || {
         environment::set(Timeouts { election: 2 * PAUSE..4 * PAUSE, heartbeat: PAUSE });

@@ -1,8 +1,9 @@
-//! Detects that this server was removed from its cluster, logs that, and shuts the server down.
+//! Detects when this server has been removed from its cluster, logs the removal, and shuts the server down.
 //!
-//! A leader sends nothing to a removed server, so the server's own log may never have the configuration that removes
-//! it. Instead the server asks the members for their status. It is removed if it has been a member, and a configuration
-//! without it is committed that is newer than every configuration with it.
+//! A leader sends nothing to a removed server, so the configuration that removes a server may never reach that server's
+//! log. Instead, the server polls the members for their status. A server that was once a member considers itself
+//! removed when it finds a committed configuration that excludes it and is newer than every configuration that includes
+//! it.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -21,13 +22,13 @@ use crate::shutdown::Shutdown;
 use crate::spawn;
 use crate::status::Status;
 
-/// The name of the file that marks a data folder whose server was removed from the cluster. With it a restarted server
-/// exits at once, even if no member is left to ask.
+/// The name of the marker file in a removed server's data folder. If the file exists, the server exits immediately on
+/// restart, even if there are no members left to ask.
 const FILE: &str = "removed";
-/// How often a server whose commit index does not advance asks the members whether it was removed.
+/// How often a server checks whether it has been removed, while its commit index is not advancing.
 const POLL: Duration = Duration::from_secs(1);
 
-/// Returns the message that the server of this folder left when it was removed, or None if it was not removed.
+/// Returns the removal message saved in `folder`, or `None` if the folder's server has not been removed.
 pub(crate) fn recorded(folder: &Path) -> Option<String> {
     std::fs::read_to_string(folder.join(FILE)).ok().filter(|message| !message.is_empty())
 }
@@ -44,20 +45,20 @@ pub(crate) struct Removal {
     membership: Arc<Mutex<Membership>>,
 }
 
-/// The evidence in this server's own log that it has been a member of the cluster, gathered since the process started.
-/// A removal counts only if it is newer than that.
+/// Evidence from this server's own log that it has been a cluster member, gathered since the process started. A removal
+/// counts only if it is more recent than this evidence.
 #[derive(Clone, Copy, Default)]
 struct Membership {
     /// The log index of the latest cluster configuration in which this server is a member.
     index: u64,
-    /// True once this server is known to have been a member of the cluster, because its addition was committed. A
-    /// server that still waits to be added must not conclude that it was removed.
+    /// True once this server is known to have been a cluster member, because its addition was committed. A server that
+    /// is still waiting to be added must not conclude that it was removed.
     is_certain: bool,
 }
 
 impl Removal {
-    /// Starts to track whether server `id` is a member in the configurations that Raft publishes. Call it before Raft
-    /// starts, so that it sees those in the stored log.
+    /// Starts tracking whether server `id` is a member of the configurations that Raft publishes. Call this before Raft
+    /// starts, so that the configurations in the stored log are included.
     pub(crate) fn listen(id: u32) -> Self {
         let membership = Arc::new(Mutex::new(Membership::default()));
         let noted = Arc::clone(&membership);
@@ -89,7 +90,7 @@ impl Removal {
                 self.id
             );
             note!("stop", "{message}");
-            let _ = record(&folder, &message); // Without the file, the next start asks the members.
+            let _ = record(&folder, &message); // If this fails, the server asks the members again on restart.
             shutdown.exit()
         })
     }
@@ -102,10 +103,11 @@ impl Removal {
             let committed = own.figures.log.map(|log| log.committed);
             let is_member = own.members.configuration.is_member(self.id);
             self.membership.lock().is_certain |= is_member && committed >= Some(own.members.index);
-            // A member whose commit index rises hears a leader, and need not ask.
+            // A member whose commit index is advancing is in contact with a leader, so it can skip the check.
             let is_served = is_member && committed_before.is_some() && committed > committed_before;
             let found = if is_served { None } else { self.find(own) };
-            // A status is not of one moment: its configuration may have been replaced before its commit index was read.
+            // Require the same result twice in a row. A status is not read atomically, so its configuration may have
+            // been replaced before its commit index was read.
             match found {
                 Some(latest) if found_before.as_ref() == Some(&latest) => return latest,
                 Some(_) => {}
@@ -115,8 +117,8 @@ impl Removal {
         }
     }
 
-    /// Asks the members for their status, and returns a committed configuration that shows that this server was
-    /// removed, if there is one. `own` is this server's status.
+    /// Queries the members and returns a committed configuration that proves this server was removed, if there is one.
+    /// `own` is this server's status.
     fn find(&self, own: Status) -> Option<Latest> {
         if !self.membership.lock().is_certain {
             return None;
@@ -131,7 +133,8 @@ impl Removal {
             !configuration.is_member(self.id)
                 && match status.figures.log {
                     Some(log) => log.committed >= member_at.max(*index),
-                    // This Raft publishes no commit index. As for `member remove`, an answer to a client stands for it.
+                    // This Raft does not publish its commit index. As in `member remove`, treat a successful read as
+                    // evidence that the configuration is committed.
                     None => {
                         status.figures.is_leader
                             && *index > member_at

@@ -1,8 +1,8 @@
 //! The `restore` subcommand, which creates a new cluster's data folders from a backup or from one surviving server's
 //! folder.
 //!
-//! Every new server gets the same files and a new identity. If the files name members, Raft itself replaces them by the
-//! new servers first, and the new servers get numbers that no old server had.
+//! Every new server gets the same files and a new identity. If the files contain a member list, Raft is first used to
+//! replace the old members with the new servers, which get ids that no old server had.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -37,7 +37,7 @@ impl Restore {
         ensure!(!self.dir.exists(), "{shown} already exists; choose a new folder with --dir");
         let files = self.read().with_context(|| format!("cannot restore {source}"))?;
 
-        // The folder gets its name when all servers are complete.
+        // Work in a temporary folder, and rename it only once every server's data is complete.
         let above = parent(&self.dir)?;
         let unfinished = tempfile::Builder::new().prefix(".restore-").tempdir_in(&above);
         let unfinished = unfinished.with_context(|| format!("cannot create {shown}"))?;
@@ -60,7 +60,7 @@ impl Restore {
         }
         let identity = Identity::read(&self.source)?;
         let files = Arc::new(identity.read_data(&self.source)?);
-        // Without a view, only the files can tell.
+        // If Raft does not publish a view, the only possible check is whether there are any files.
         let last = offline_data_access::inspect(&files, &identity.first)?.last;
         ensure!(
             last.map_or(!files.is_empty(), |(_, index)| index > 0),

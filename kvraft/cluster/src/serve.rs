@@ -1,7 +1,8 @@
 //! The `serve` subcommand, which runs one server until it is stopped or removed. The process may safely be killed at
 //! any time.
 //!
-//! Beside the methods of raft and kvraft it has three of its own: `cluster.Status`, `cluster.Reserve` and `cluster.Change`.
+//! In addition to the raft and kvraft RPCs, the server provides `cluster.Status`, `cluster.Reserve` and
+//! `cluster.Change`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -76,7 +77,8 @@ impl Serve {
         };
         let address = &self.listen.clone().unwrap_or(identity.address.clone());
         let bind = || tcp::Server::bind(address).with_context(|| format!("cannot listen on {address}"));
-        // A wrong address fails before it is stored. While the data is read, callers are refused and do not wait.
+        // Test the address now, so that an invalid one is never stored. Then close the port again, so that callers fail
+        // fast instead of waiting while the data loads.
         drop(bind()?);
         if let Some(address) = &self.metrics {
             metrics_exporter::serve(address, Arc::clone(&metrics))?;
@@ -93,7 +95,8 @@ impl Serve {
         );
 
         let gate = Arc::new(ServerGate::new(Arc::clone(&stored), self.tuning.election()));
-        // Emptied servers that start together must hear of their former folders before they can meet each other.
+        // Check whether a peer remembers an earlier folder for this server. This must happen before listening, or wiped
+        // servers that start together could form a new cluster with each other.
         if !identity.cluster().is_formed() {
             for Status { identity: other, .. } in discovery::probe(&identity.first).into_iter().flatten() {
                 gate.hear_of(other.id, &other.cluster());
@@ -131,8 +134,8 @@ impl Serve {
         }
     }
 
-    /// Checks on a restart that `--id`, `--join` and `--cluster`, if given, agree with the identity in the data folder.
-    /// Also fails if the folder has lost its data.
+    /// Checks that a restarted server's `--id`, `--join` and `--cluster` flags, if given, match the identity in its
+    /// data folder. Also fails if the folder has lost its data.
     fn check(&self, identity: Identity, cluster: &[String]) -> Result<Identity> {
         let (Identity { id, address, first, .. }, folder) = (&identity, self.dir.display());
         let is_same = match &self.join {
@@ -173,7 +176,8 @@ impl Serve {
     }
 }
 
-/// Returns the address at which this process can call its own port. A wildcard IP becomes the loopback address.
+/// Returns the address at which this process can connect to itself. A wildcard IP is replaced with the loopback
+/// address.
 fn reachable(mut bound: SocketAddr) -> SocketAddr {
     if bound.ip().is_unspecified() {
         bound.set_ip(if bound.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
@@ -206,9 +210,9 @@ fn service(
         })
 }
 
-/// Asks a member of the cluster to reserve a server id for this joining server, the lowest free one from `least` on.
-/// `token` is the random id of this server's data folder. Servers that join at the same time ask the same member, and
-/// so get different ids.
+/// Asks a cluster member to reserve the lowest free server id that is at least `min_id` for this joining server.
+/// `token` identifies this server's data folder. Servers that join at the same time ask the same member, so they get
+/// different ids.
 fn reserve(least: u32, token: u32, cluster: &[String]) -> Result<u32> {
     let survey = Survey::all(cluster)?;
     let mut members = survey.configuration().members();

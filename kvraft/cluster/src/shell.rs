@@ -38,7 +38,7 @@ enum Line {
     Quit,
 }
 
-/// Runs the shell's commands until the input ends. If the input is a script, it fails when any command has failed.
+/// Runs shell commands until the end of input. If the input is a script, returns an error if any command failed.
 pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
     let (is_typed, mut failed) = (stdin().is_terminal(), 0);
     if is_typed {
@@ -50,7 +50,7 @@ pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
             write!(stdout(), "> ").and_then(|()| stdout().flush())?;
         }
         let Some(mut line) = lines.next().transpose()? else { break };
-        // In a script a quote may have several lines, and those are no commands.
+        // In a script, a quoted string may span several lines. Join them so that they are not run as commands.
         while !is_typed && shlex::bytes::split(&line).is_none() {
             let Some(more) = lines.next().transpose()? else { break };
             line.push(b'\n');
@@ -71,7 +71,7 @@ pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
     Ok(())
 }
 
-/// Parses one line of shell input. Returns `None` for an empty line, or for a help request, which it prints.
+/// Parses one line of shell input. Returns `None` for an empty line, or after printing the requested help.
 fn parse(line: &[u8]) -> Result<Option<Line>> {
     let line = std::str::from_utf8(line)
         .ok()

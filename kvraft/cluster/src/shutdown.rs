@@ -1,9 +1,10 @@
-//! Shuts a server down gracefully. A leader transfers its leadership, open requests get replies, and the exit code
-//! is 0.
+//! Shuts a server down gracefully: it transfers leadership if it is the leader, answers pending requests, and exits
+//! with code 0.
 //!
-//! Any other way to end the process is safe too. A graceful shutdown only spares the clients an election timeout.
+//! Terminating the process in any other way is also safe. A graceful shutdown just saves clients from waiting for an
+//! election timeout.
 //!
-//! Each wait here has a limit, and none takes a lock of Raft.
+//! Every wait in this module has a timeout, and none of them acquires a Raft lock.
 
 use std::sync::{Arc, OnceLock, mpsc};
 use std::time::{Duration, Instant};
@@ -16,15 +17,15 @@ use raft_config::TRANSFER_LEADERSHIP;
 use crate::metrics::Metrics;
 use crate::spawn;
 
-/// The longest wait for another server to take the leadership.
+/// The maximum time to wait for another server to take over as leader.
 const TRANSFER_TIME: Duration = Duration::from_secs(3);
-/// How long a server that shuts down waits at most for its requests in progress to be answered.
+/// The maximum time to wait for pending requests to be answered during shutdown.
 const DRAIN_TIME: Duration = Duration::from_secs(1);
-/// How long a server that shuts down pauses just before it exits, so that its last replies reach the network.
+/// How long a server pauses before exiting, so that its last replies reach the network.
 const FLUSH_TIME: Duration = Duration::from_millis(20);
 
 /// A handle that shuts the process down gracefully. Until [`set_running`](Self::set_running) is called, a shutdown
-/// exits at once.
+/// exits immediately.
 #[derive(Clone, Default)]
 pub(crate) struct Shutdown(Arc<OnceLock<RunningServer>>);
 
@@ -35,8 +36,8 @@ struct RunningServer {
 }
 
 impl Shutdown {
-    /// Starts threads that shut the server down on SIGTERM or SIGINT. If `is_attached`, the end of standard input does
-    /// so too.
+    /// Starts threads that shut the server down on SIGTERM or SIGINT. If `is_attached` is true, the server also shuts
+    /// down when standard input is closed.
     pub(crate) fn listen(is_attached: bool) -> Result<Self> {
         let shutdown = Self::default();
         let signalled = shutdown.clone();
@@ -47,7 +48,7 @@ impl Shutdown {
         })?;
         if is_attached {
             let detached = shutdown.clone();
-            // The other servers of `up` end at the same moment, so there is nobody to hand over to.
+            // Skip the leadership transfer, because all servers started by `up` exit at the same time.
             spawn("shutdown", move || {
                 let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
                 note!("stop", "standard input was closed: shutting down");
@@ -57,13 +58,14 @@ impl Shutdown {
         Ok(shutdown)
     }
 
-    /// Turns on graceful shutdown, once the server is serving requests. `raft` is the endpoint through which a shutdown
-    /// asks this server to transfer its leadership, and `metrics` tells how many requests are unanswered.
+    /// Enables graceful shutdown once the server is serving requests. `raft` is the endpoint used to request a
+    /// leadership transfer, and `metrics` provides the number of pending requests.
     pub(crate) fn set_running(&self, raft: ClientEnd, metrics: Arc<Metrics>) {
         self.0.get_or_init(|| RunningServer { raft, metrics });
     }
 
-    /// Asks this server's Raft to transfer the leadership, if it leads. A Raft that lacks this RPC refuses at once.
+    /// Asks this server's Raft to transfer leadership if it is the leader. A Raft that does not implement this RPC
+    /// rejects the call immediately.
     fn hand_over(&self) {
         let Some(RunningServer { raft, .. }) = self.0.get() else { return };
         let (reply_tx, reply_rx) = mpsc::channel();
@@ -90,10 +92,11 @@ impl Shutdown {
     }
 }
 
-/// Runs the callback `first` on a new thread when the first SIGTERM or SIGINT arrives, and passes it the signal's name.
-/// A second signal exits at once, with the code 128 plus the signal's number.
+/// Runs the callback `first` on a new thread when the first SIGTERM or SIGINT arrives, passing it the signal's name. A
+/// second signal terminates the process immediately, with an exit code of 128 plus the signal number.
 ///
-/// SIGXFSZ no longer kills the process: a write beyond `ulimit -f` fails instead, as on a full disk.
+/// This also stops SIGXFSZ from killing the process. A write that exceeds `ulimit -f` fails instead, as it would on a
+/// full disk.
 #[cfg(unix)]
 pub(crate) fn on_signal(first: impl FnOnce(&str) + Send + 'static) -> Result<()> {
     use signal_hook::consts::{SIGINT, SIGTERM, SIGXFSZ};
@@ -117,7 +120,7 @@ pub(crate) fn on_signal(_first: impl FnOnce(&str) + Send + 'static) -> Result<()
     Ok(())
 }
 
-/// Asks a server that was started with `--attached` to end cleanly.
+/// Asks a server that was started with `--attached` to shut down gracefully.
 pub(crate) fn request(process: &mut std::process::Child) -> Result<()> {
     #[cfg(unix)]
     rustix::process::kill_process(rustix::process::Pid::from_child(process), rustix::process::Signal::TERM)?;

@@ -1,6 +1,6 @@
 //! Defines the status that a server reports, and prints it for the `status` subcommand.
 //!
-//! A status travels as JSON, so that a later release can add to it.
+//! The status is sent as JSON so that later releases can add fields.
 
 use std::fmt;
 
@@ -21,7 +21,7 @@ pub(crate) struct Status {
     pub(crate) figures: Figures,
 }
 
-/// The measurements in a server's status. Counts and means cover the time since the process began.
+/// The measurements in a server's status. Counts and averages cover the time since the process started.
 #[derive(Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Figures {
@@ -29,10 +29,9 @@ pub(crate) struct Figures {
     pub(crate) term: u64,
     pub(crate) is_leader: bool,
     pub(crate) is_candidate: bool,
-    /// The id of the leader that this server currently hears from, if any.
+    /// The id of the leader that this server is currently following, if any.
     pub(crate) follows: Option<u32>,
-    /// How far the server's log is compacted, applied, committed and filled, or `None` if its Raft does not publish
-    /// that.
+    /// The server's log positions, or `None` if its Raft does not publish them.
     pub(crate) log: Option<Log>,
     /// On a leader, each follower's id with the number of entries that it has not acknowledged.
     pub(crate) lag: Vec<(u32, u64)>,
@@ -70,7 +69,7 @@ impl fmt::Display for Figures {
         if let Some(Log { committed, last, .. }) = self.log {
             write!(f, ", committed {committed} of {last}{}, elections {}", mean(self.commit_ms), self.elections)?;
         }
-        // One request is the question that this answers.
+        // Do not count the status request itself as a waiting request.
         write!(f, ", syncs {}{}, waiting {}", self.syncs, mean(self.sync_ms), self.open_requests.saturating_sub(1))
     }
 }
@@ -117,8 +116,8 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
     judge(survey)
 }
 
-/// Returns true if a server that claims to lead `term` is out of date, because a later term has a leader or a majority
-/// of the servers is in later terms.
+/// Returns true if the leader of `term` has been deposed, because a later term has a leader or a majority of the
+/// servers have moved to later terms.
 fn is_deposed(survey: &Survey, term: u64) -> bool {
     let later = || survey.answers.iter().filter(|status| status.figures.term > term);
     let is_most =
@@ -127,7 +126,7 @@ fn is_deposed(survey: &Survey, term: u64) -> bool {
         || survey.configuration().voters().any(is_most)
 }
 
-/// Returns an error that names the cause if the servers' statuses show an unusable cluster: no leader, an unreachable
+/// Returns a descriptive error if the statuses show that the cluster is unusable: it has no leader, an unreachable
 /// leader, two leaders in one term, or no working majority.
 fn judge(survey: &Survey) -> Result<()> {
     let configuration = survey.configuration();
@@ -157,7 +156,7 @@ fn judge(survey: &Survey) -> Result<()> {
     Ok(())
 }
 
-/// Returns advice for the operator about the members that refuse calls, have a full disk, or do not reply.
+/// Returns advice for the operator about members that reject calls, have a full disk, or do not reply.
 fn advice(survey: &Survey) -> String {
     let (mut refusing, mut full, mut silent) = (Vec::new(), Vec::new(), Vec::new());
     for (id, address) in survey.configuration().members() {

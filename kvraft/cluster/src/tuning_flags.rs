@@ -9,7 +9,7 @@ use raft_config::{Extensions, Limits, Timeouts};
 
 use crate::raft_feature_probe;
 
-/// The most client sessions that a server remembers. Each `put` from a command line opens a session. Sessions are
+/// The maximum number of client sessions that a server keeps. Each command-line `put` opens a session. Sessions are
 /// replicated state, so this number must be the same on all servers.
 const SESSIONS_MAX: usize = 10_000;
 

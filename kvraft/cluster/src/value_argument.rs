@@ -23,8 +23,8 @@ impl Value {
         self.file.as_deref() == Some(Path::new("-"))
     }
 
-    /// Returns the value from the command line, the file or standard input. It reads at most one byte past the size
-    /// limit, so an endless input is refused too.
+    /// Returns the value from the command line, the file or standard input. Reads at most one byte past the size limit,
+    /// so even an endless input is rejected.
     pub(crate) fn read(self) -> Result<String> {
         let Some(path) = &self.file else { return Ok(self.value.unwrap_or_default()) };
         let (limit, mut bytes) = (BYTES_MAX as u64 + 1, Vec::new());

@@ -1,8 +1,8 @@
 //! A replicated state machine on Raft, for any service (§2 and §8 of the paper).
 //!
-//! A service describes its state and its commands as a [`Machine`]. A [`Replica`] passes commands to Raft, applies the
-//! committed commands to the machine in the order of the log, and gives each answer to the call that has submitted the
-//! command. It also makes snapshots, and restores them. The solutions of labs 3 and 4 are both built on it.
+//! A service defines its state and commands by implementing [`Machine`]. A [`Replica`] passes commands to Raft, applies
+//! the committed commands to the state machine in log order, and returns each answer to the call that submitted the
+//! command. It also takes and restores snapshots. The solutions to labs 3 and 4 are both built on this crate.
 //!
 //! ```text
 //!   RPC handler ── submit ──> Replica ── start ──> Raft ──┐
@@ -10,26 +10,26 @@
 //!                                └── Machine <── apply ───┘
 //! ```
 //!
-//! | file | contains |
+//! | File | Contents |
 //! |---|---|
-//! | `replica.rs` | the replica: submit a command, apply the log, make snapshots |
+//! | `replica.rs` | the replica, which submits commands, applies the log and takes snapshots |
 //! | `pending_calls.rs` | the table that matches applied commands with waiting calls |
-//! | `sessions.rs` | a table that detects duplicate commands, for a machine to keep in its state |
+//! | `sessions.rs` | a table that a state machine can use to detect duplicate commands |
 //!
-//! The files in `extensions/` serve real machines, and the labs ask for none of them.
+//! The files in `extensions/` are for real deployments. The labs do not require any of them.
 //!
-//! | file | contains |
+//! | File | Contents |
 //! |---|---|
 //! | `configured_limits.rs` | the limits and timeouts that a real cluster sets |
-//! | `batched_reads.rs` | a thread that confirms the leadership once for many reads |
-//! | `snapshot_policy.rs` | the rule that lets the log of a large machine grow longer |
-//! | `background_snapshots.rs` | a thread that encodes a snapshot while commands go on |
-//! | `admission_hooks.rs` | what a server needs to limit its uncommitted commands |
+//! | `batched_reads.rs` | a thread that serves many reads with one leadership check |
+//! | `snapshot_policy.rs` | the snapshot threshold, which grows with the size of the state machine |
+//! | `background_snapshots.rs` | a thread that encodes a snapshot without blocking commands |
+//! | `admission_hooks.rs` | hooks that let a server limit its uncommitted commands |
 //!
-//! What is left out: a replica does not tell who leads. A leader that was cut off gives a call up only after
-//! [`ANSWER_TIMEOUT`]. A snapshot is restored while the lock is held.
+//! What is left out: a replica does not report which server is the leader. A partitioned leader gives up on a call only
+//! after [`ANSWER_TIMEOUT`]. Snapshots are restored while the lock is held.
 //!
-//! Boundary: uses the public interface of raft, and labrpc and labsim. Knows no service and no test.
+//! Boundary: uses labrpc, labsim and the public interface of raft. Does not depend on any service or test.
 
 mod extensions;
 mod pending_calls;

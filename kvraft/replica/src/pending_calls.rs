@@ -1,17 +1,17 @@
-//! The table of client calls that wait for their commands to be applied.
+//! The table of client calls that are waiting for their commands to be applied.
 //!
-//! A call waits for a *position* in the log: the index and the term that `Raft::start` has returned. The index alone
-//! is not enough, since another leader may commit another command there.
+//! A call waits for a *position* in the log: the index and term returned by `Raft::start`. The index alone is not
+//! enough, because another leader may commit a different command at the same index.
 //!
-//! | the service thread receives | the command that waits at (index, term) |
+//! | If the service thread receives | then the command submitted at (index, term) |
 //! |---|---|
 //! | an entry with that index and that term | was executed, and its call gets the answer |
-//! | an entry with that index and another term | is lost |
-//! | an entry with an earlier index and a later term | is lost, since terms never fall along a log |
+//! | an entry with that index and a different term | is lost |
+//! | an entry with an earlier index and a later term | is lost, because the terms in a log never decrease |
 //! | a snapshot that includes that index | may or may not have been executed |
 //!
-//! `Raft::start` is called without the replica's lock, so a command may be applied before its call has begun to wait.
-//! Therefore unclaimed answers are kept while any call is between `begin` and `wait`.
+//! `Raft::start` is called without holding the replica's lock, so a command may be applied before its call starts
+//! waiting. To cover that case, unclaimed answers are kept as long as any call is between `begin` and `wait`.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +23,8 @@ use crate::replica::SubmitError;
 /// A callback that receives the result of one call. `A` is the state machine's answer type.
 pub type Callback<A> = Box<dyn FnOnce(Result<A, SubmitError>) + Send>;
 
-/// The place of a submitted command in the log: the index and term that it has if it is ever committed. Positions are
-/// ordered by index first.
+/// The position of a submitted command in the log: the index and term that it will have if it is ever committed.
+/// Positions are ordered by index first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct LogPosition {
     /// The index of the command's entry.
@@ -39,8 +39,8 @@ impl From<EntryId> for LogPosition {
     }
 }
 
-/// A token for a client call whose command is being passed to `Raft::start`, and so has no log position yet.
-/// [`PendingCalls::begin`] issues it, and [`PendingCalls::wait`] takes it back.
+/// A token for a client call whose command is being passed to `Raft::start` and has no log position yet.
+/// [`PendingCalls::begin`] issues the token, and [`PendingCalls::wait`] consumes it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Submission {
     /// The last applied log index just before the command was passed to Raft. The command gets a higher index, so no
@@ -55,17 +55,16 @@ struct WaitingCall<A> {
 
 pub(crate) struct PendingCalls<A> {
     waiting: BTreeMap<LogPosition, WaitingCall<A>>,
-    /// The calls that have a result, and whose callbacks have not run yet.
+    /// The calls that have a result but whose callbacks have not run yet.
     finished: Vec<(Callback<A>, Result<A, SubmitError>)>,
     /// The last applied index, and the term of the last applied command.
     applied: LogPosition,
-    /// The last index that the latest installed snapshot includes.
+    /// The last index included in the most recently installed snapshot.
     snapshot_index: Index,
-    /// The client calls that are inside `Raft::start` right now, and so do not know their log position yet, oldest
-    /// first.
+    /// The client calls that are currently inside `Raft::start`, oldest first. Their log positions are not known yet.
     submissions: Vec<Submission>,
-    /// The answers of applied commands for which no client call was waiting. They are kept because a command can be
-    /// applied before `Raft::start` has returned its position to the call.
+    /// The answers to applied commands that no client call was waiting for. They are kept because a command can be
+    /// applied before `Raft::start` returns its position.
     unclaimed: BTreeMap<LogPosition, A>,
 }
 
@@ -90,7 +89,7 @@ impl<A> PendingCalls<A> {
     }
 
     /// Registers a client call as waiting for its command to be applied. `started` is the result of `Raft::start`, and
-    /// `submission` is the token from `begin`. Finishes the call at once if its result is already known.
+    /// `submission` is the token from `begin`. Finishes the call immediately if its result is already known.
     pub(crate) fn wait(
         &mut self,
         submission: Submission,
@@ -104,7 +103,7 @@ impl<A> PendingCalls<A> {
                 self.waiting.insert(position, WaitingCall { deadline, callback });
             }
             Ok(position) => {
-                // The service thread has already passed this index.
+                // The service thread has already applied this index.
                 let result = match self.unclaimed.remove(&position) {
                     Some(answer) => Ok(answer),
                     None if position.index <= self.snapshot_index => Err(SubmitError::Unknown),
@@ -120,8 +119,8 @@ impl<A> PendingCalls<A> {
         }
     }
 
-    /// Lets a client's retry wait for the log entry at `position`, which an earlier attempt of the same write has
-    /// appended. If that attempt is still waiting, it fails with `Unknown`.
+    /// Makes a client's retry wait for the log entry at `position`, which was appended by an earlier attempt at the
+    /// same write. If the earlier attempt is still waiting, it fails with `Unknown`.
     pub(crate) fn take_over(&mut self, position: LogPosition, deadline: Instant, callback: Callback<A>) {
         if position.index <= self.applied.index {
             self.finished.push((callback, Err(SubmitError::Unknown)));
@@ -130,7 +129,7 @@ impl<A> PendingCalls<A> {
         }
     }
 
-    /// Gives the answer of the command at `position` to the call that has submitted it, if that call is on this server.
+    /// Delivers `answer` to the call that submitted the command at `position`, if that call is on this server.
     pub(crate) fn answer(&mut self, position: LogPosition, answer: A) {
         if let Some(call) = self.waiting.remove(&position) {
             self.finished.push((call.callback, Ok(answer)));
@@ -139,19 +138,19 @@ impl<A> PendingCalls<A> {
         }
     }
 
-    /// Records that the log is applied up to the position `applied`. Fails the waiting calls whose commands can no
-    /// longer be committed, because their index is taken or their term is older.
+    /// Records that the log has been applied up to `applied`. Fails any waiting call whose command can no longer be
+    /// committed, because another entry took its index or an entry from a later term precedes it.
     pub(crate) fn advance_to(&mut self, applied: LogPosition) {
         let is_lost = |position: &LogPosition| position.index <= applied.index || position.term < applied.term;
-        // Within a term it is enough to look at the first waiting call.
+        // Unless the term has changed, checking the first waiting call is enough.
         if applied.term > self.applied.term || self.waiting.keys().next().is_some_and(is_lost) {
             self.fail_if(SubmitError::Lost, |position, _| is_lost(position));
         }
         self.applied = applied;
     }
 
-    /// Records that a snapshot up to `index` was installed. Calls that wait at or before `index` fail with `Unknown`,
-    /// since a snapshot does not tell which commands it includes.
+    /// Records that a snapshot up to `index` was installed. Calls waiting at or before `index` fail with `Unknown`,
+    /// because a snapshot does not show which commands it includes.
     pub(crate) fn skip_to(&mut self, index: Index) {
         (self.applied.index, self.snapshot_index) = (index, index);
         self.fail_if(SubmitError::Unknown, |position, _| position.index <= index);
@@ -222,7 +221,7 @@ mod tests {
     #[test]
     fn a_call_is_answered_for_its_own_command_only_3a() {
         let rows = [
-            // The waiting calls, the committed entry, and the results of the calls that it finishes.
+            // Columns: the waiting calls, the committed entry, and the results of the calls that finish.
             (vec![at(1, 1)], at(1, 1), vec![Ok(5)]),
             (vec![at(1, 1)], at(1, 2), vec![Err(Lost)]),
             (vec![at(2, 1)], at(1, 1), vec![]),

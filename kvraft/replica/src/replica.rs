@@ -1,8 +1,8 @@
 //! A replicated state machine: any deterministic [`Machine`], driven by a Raft log.
 //!
-//! Two threads meet here. An RPC handler *submits* a command to Raft, and leaves a callback. The service thread
-//! receives the committed commands, applies them in order, and runs the callback of the call that submitted each
-//! command. When the log has grown long enough, the service thread also starts a snapshot (§7).
+//! Each command involves two threads. An RPC handler *submits* the command to Raft and registers a callback. The
+//! service thread receives the committed commands, applies them in order, and runs the callback registered for each
+//! one. When the log has grown long enough, the service thread also starts a snapshot (§7).
 
 use std::sync::Arc;
 
@@ -21,7 +21,8 @@ use crate::pending_calls::{Callback, LogPosition, PendingCalls};
 /// How long a call waits for its command to be applied. Without this limit, a partitioned leader would keep its clients
 /// waiting forever, since it never learns that the command is lost.
 ///
-/// If [`raft_config::Timeouts`] are set and their longest election timeout is longer, a call waits that long instead.
+/// If [`raft_config::Timeouts`] are configured and the maximum election timeout exceeds this value, a call waits for
+/// that timeout instead.
 pub const ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The maximum number of `ApplyMsg`s that the service thread applies before it releases the lock.
@@ -35,7 +36,7 @@ pub trait Machine: Send + 'static {
     /// The result of a command.
     type Answer: Send;
 
-    /// Executes the command at `index` of the log.
+    /// Executes the command at log index `index`.
     fn apply(&mut self, index: Index, command: Self::Command) -> Self::Answer;
 
     /// Encodes the whole state of the machine.
@@ -44,18 +45,18 @@ pub trait Machine: Send + 'static {
     /// Captures the machine's current state, and returns a closure that encodes it as a snapshot later. Commands that
     /// are applied in between do not change that snapshot.
     ///
-    /// Commands wait while this method runs, but not while the returned function runs. So a large machine overrides
-    /// this method, and does the work in the function.
+    /// This method blocks commands while it runs, but the returned closure does not. A large state machine should
+    /// therefore override this method and do the encoding in the closure.
     fn snapshot_later(&mut self) -> Box<dyn FnOnce() -> Bytes + Send> {
         let snapshot = self.snapshot();
         Box::new(move || snapshot)
     }
 
-    /// Replaces the state by a [`snapshot`](Self::snapshot) of this server or of another server.
+    /// Replaces the state with a [`snapshot`](Self::snapshot) taken by this server or another one.
     fn restore(&mut self, snapshot: &[u8]);
 }
 
-/// The reason why a submitted command has no answer.
+/// The error returned when a submitted command produces no answer.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum SubmitError {
     /// Raft did not accept the command, because this server is not the leader or was killed.
@@ -72,13 +73,13 @@ pub struct Replica<M: Machine> {
     raft: Arc<Raft>,
     answer_timeout: Duration,
     pub(crate) state: Mutex<State<M>>,
-    /// Wakes the reads that wait for `last_applied` to advance.
+    /// Wakes the reads that are waiting for `last_applied` to advance.
     applied_advanced: Condvar,
-    /// Wakes the reader thread when a read is queued or the service thread has ended.
+    /// Wakes the reader thread when a read is queued or the service thread exits.
     pub(crate) read_queued: Condvar,
 }
 
-/// The mutable state of a replica, which one lock guards.
+/// The mutable state of a replica, guarded by a single lock.
 pub(crate) struct State<M: Machine> {
     pub(crate) machine: M,
     /// The index of the last entry that the machine has executed.
@@ -87,17 +88,17 @@ pub(crate) struct State<M: Machine> {
     /// The number of reads that are blocked until the state machine has applied more of the log. They wait on the
     /// Condvar `applied_advanced`.
     waiting_readers: usize,
-    /// True once the service thread has ended.
+    /// True once the service thread has exited.
     pub(crate) is_stopped: bool,
 
-    // Extensions.
+    // State used by the extensions.
     pub(crate) read_queue: ReadQueue<M>,
     pub(crate) snapshot_policy: SnapshotPolicy,
 }
 
 impl<M: Machine> Replica<M> {
-    /// Starts the threads of a replica. `apply` is the channel on which `raft` sends the committed commands. The
-    /// replica makes a snapshot when the log has about `max_raft_state` bytes, and never if that is `None`.
+    /// Creates a replica and starts its threads. `apply` is the channel on which `raft` sends committed commands. The
+    /// replica takes a snapshot whenever the log reaches about `max_raft_state` bytes; `None` turns snapshots off.
     pub fn new(raft: Arc<Raft>, apply: Receiver<ApplyMsg>, machine: M, max_raft_state: Option<usize>) -> Arc<Self> {
         let tuning = Tuning::from_environment();
         let state = Mutex::new(State {
@@ -118,7 +119,7 @@ impl<M: Machine> Replica<M> {
         replica
     }
 
-    /// The Raft peer that supplies the commands.
+    /// Returns the Raft peer that supplies the commands.
     pub fn raft(&self) -> &Arc<Raft> {
         &self.raft
     }
@@ -146,13 +147,13 @@ impl<M: Machine> Replica<M> {
         _ = self.start(command, Box::new(then));
     }
 
-    /// Passes a command to `Raft::start`, and returns the log position that it gets. The callback `then` receives the
-    /// state machine's answer once the command is applied, or an error.
+    /// Passes a command to `Raft::start` and returns its log position. The callback `then` receives either the state
+    /// machine's answer, once the command is applied, or an error.
     #[doc(hidden)]
     pub fn start(&self, command: &M::Command, then: Callback<M::Answer>) -> Result<LogPosition, StartError> {
         let command = Bytes::from(labrpc::encode(command));
         let submission = self.state.lock().pending.begin();
-        let started = self.raft.start(command).map(LogPosition::from); // Without our lock: Raft may take its time.
+        let started = self.raft.start(command).map(LogPosition::from); // Raft may block, so do not hold our lock.
         self.with_state(|state| state.pending.wait(submission, started, self.answer_deadline(), then));
         started
     }
@@ -162,8 +163,8 @@ impl<M: Machine> Replica<M> {
     ///
     /// # Errors
     ///
-    /// The errors of [`Raft::read_index`]. [`ReadError::TimedOut`] also means that the machine has not caught up with
-    /// the log in time.
+    /// Returns any error from [`Raft::read_index`]. Also returns [`ReadError::TimedOut`] if the state machine does not
+    /// catch up with the log in time.
     pub fn read<T>(&self, body: impl FnOnce(&M) -> T) -> Result<T, ReadError> {
         let deadline = self.answer_deadline();
         let index = self.raft.read_index(deadline)?;
@@ -177,7 +178,7 @@ impl<M: Machine> Replica<M> {
         Ok(body(&state.machine))
     }
 
-    /// Applies the committed commands, and ends the calls that have waited too long. Returns when Raft is killed.
+    /// Applies committed commands and times out calls that have waited too long. Returns when Raft is killed.
     fn run_service(self: &Arc<Self>, apply: &Receiver<ApplyMsg>) {
         let mut next_expiry = self.answer_deadline();
         loop {
@@ -194,7 +195,7 @@ impl<M: Machine> Replica<M> {
                 let now = Instant::now();
                 if now >= next_expiry {
                     state.pending.expire(now);
-                    // A call that arrives from now on has a later deadline than either of these.
+                    // Calls that arrive later will have later deadlines, so they never need an earlier wakeup.
                     next_expiry = state.pending.first_deadline().unwrap_or(now + self.answer_timeout);
                 }
                 self.snapshot_if_due(state);
@@ -204,8 +205,8 @@ impl<M: Machine> Replica<M> {
         self.read_queued.notify_one();
     }
 
-    /// Starts to take a snapshot of the state machine in the background, if the log has reached its size limit (lab
-    /// part 3B). Raft gets the snapshot when it is encoded.
+    /// Starts a background snapshot of the state machine if the log has reached its size limit (lab part 3B). The
+    /// snapshot is passed to Raft once it has been encoded.
     pub(crate) fn snapshot_if_due(self: &Arc<Self>, state: &mut State<M>) {
         if state.snapshot_policy.is_due() {
             let index = state.last_applied;
@@ -213,7 +214,7 @@ impl<M: Machine> Replica<M> {
         }
     }
 
-    /// Runs `body` with the lock held. Then releases the lock, and runs the callbacks of the calls that have ended.
+    /// Runs `body` with the lock held, then releases the lock and runs the callbacks of any finished calls.
     #[track_caller]
     pub(crate) fn with_state<T>(&self, body: impl FnOnce(&mut State<M>) -> T) -> T {
         let mut state = self.state.lock();
@@ -239,7 +240,7 @@ impl<M: Machine> State<M> {
         match message {
             ApplyMsg::Command { index, term, command, .. } => {
                 let position = LogPosition { index, term };
-                // An entry that changes the cluster's members (§6) is no command for the machine.
+                // Membership changes (§6) are not state machine commands, so skip them.
                 if Configuration::from_command(&command).is_none() {
                     let decoded = labrpc::decode(&command).expect("a replica of the same machine has encoded it");
                     let answer = self.machine.apply(index, decoded);

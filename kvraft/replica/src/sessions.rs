@@ -1,8 +1,8 @@
 //! The table that detects duplicate writes (§8: "if it receives a command whose serial number has already been
 //! executed, it responds immediately without re-executing").
 //!
-//! The table is part of the state machine: only commands change it, in the order of the log, and a snapshot contains
-//! it. So all servers have the same table at the same index, even a server that has installed a snapshot.
+//! The table is part of the state machine: it is changed only by commands, in log order, and it is included in
+//! snapshots. As a result, every server has the same table at a given index, even after installing a snapshot.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ pub struct SessionId(pub Index);
 /// Whether a write is new, is a duplicate, or belongs to an expired session. The store executes only new writes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Freshness {
-    /// The write was not executed before.
+    /// The write has not been executed before.
     New,
     /// The write must not be executed, because it was executed before or its clerk has since sent a later write.
     Seen,
@@ -26,22 +26,22 @@ pub enum Freshness {
 
 /// A bounded table of client sessions, which remembers each session's last write in order to detect duplicates.
 ///
-/// The table takes the order of commands from an *index*, which has to rise from call to call. That is the log index,
-/// unless the table moves from one log to another: then its owner counts the commands itself.
+/// The table orders commands by an *index*, which must increase with every call. This is normally the log index. If the
+/// table moves from one log to another, its owner must use its own command counter instead.
 ///
-/// Invariant: `by_use` has each session once, under the index of its last use.
+/// Invariant: `by_use` contains each session exactly once, paired with the index of its last use.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Sessions {
     max: usize,
     sessions: BTreeMap<SessionId, Session>,
-    /// The sessions in the order of their last use. The first session is the next to be evicted.
+    /// The sessions, least recently used first. The first one is the next to be evicted.
     by_use: BTreeSet<(Index, SessionId)>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Session {
-    /// The sequence number of the session's last executed write. A clerk makes one call at a time, so all its earlier
-    /// calls have ended.
+    /// The sequence number of the session's last executed write. A clerk makes one call at a time, so all of its
+    /// earlier calls have finished.
     number: u64,
     /// The log index of the last command that used this session. The session with the lowest such index is evicted
     /// first.
@@ -92,7 +92,7 @@ impl Sessions {
         self.sessions.get(&id).is_some_and(|session| number <= session.number)
     }
 
-    /// The number of open sessions.
+    /// Returns the number of open sessions.
     pub fn count(&self) -> usize {
         self.sessions.len()
     }
@@ -133,7 +133,7 @@ mod tests {
             let mut sessions = Sessions::new(3);
             let mut executed = BTreeSet::new();
             for (index, (who, number)) in (1..).zip(calls) {
-                // Sessions are opened at some of the indexes 1 to 5, and some calls come before their session is open.
+                // Only some of the indexes 1 to 5 open a session, so some writes use a session that is not open.
                 if number == 4 {
                     sessions.open(index);
                 } else if sessions.use_number(SessionId(who), number, index) == Freshness::New {

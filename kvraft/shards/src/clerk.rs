@@ -13,13 +13,13 @@ use crate::group_caller::{GroupCaller, RETRY_PAUSE};
 use crate::interface::{Refusal, SessionExpired, Write};
 use crate::message::{GET, GetArgs, OPEN_SESSION, WRITE, WriteArgs};
 
-/// A client of the sharded store. It makes one call at a time, and tries until it has the result.
+/// A client of the sharded store. It makes one call at a time and retries until it gets a result.
 pub struct Clerk {
     store: ConfigStore,
     groups: GroupCaller,
-    /// The last configuration that the clerk has read. It may be out of date; then a group refuses the call.
+    /// The cached configuration. It may be out of date, in which case a shard's previous owner rejects the call.
     config: Option<ShardConfig>,
-    /// The clerk's session in each shard. The first write to a shard opens it.
+    /// The clerk's session for each shard, opened by the first write to that shard.
     sessions: [Option<Session>; SHARD_COUNT],
 }
 
@@ -31,7 +31,7 @@ struct Session {
 }
 
 impl Clerk {
-    /// Creates a clerk. `store` leads to the server that keeps the configurations.
+    /// Creates a clerk. `store` is connected to the configuration store.
     pub fn new(store: ClientEnd) -> Self {
         let groups = GroupCaller::new(store.clone());
         Self { store: ConfigStore::new(store), groups, config: None, sessions: [None; SHARD_COUNT] }
@@ -46,17 +46,17 @@ impl Clerk {
     ///
     /// # Errors
     ///
-    /// If a thousand other clerks have written to the key's shard since this clerk's last write to it. The clerk's next
-    /// write opens a new session.
+    /// Fails if the session was evicted, which happens when 1,000 other clerks have written to the key's shard since
+    /// this clerk last did. The clerk's next write opens a new session.
     pub fn put(&mut self, key: &str, value: &str) -> Result<(), SessionExpired> {
         self.write(key, Write::Put(value.to_owned()))
     }
 
-    /// Adds a text to the end of a key's value.
+    /// Appends `value` to the key's current value.
     ///
     /// # Errors
     ///
-    /// The error of [`put`](Self::put).
+    /// Fails in the same case as [`put`](Self::put).
     pub fn append(&mut self, key: &str, value: &str) -> Result<(), SessionExpired> {
         self.write(key, Write::Append(value.to_owned()))
     }
@@ -72,7 +72,7 @@ impl Clerk {
         self.call(shard, WRITE, &args).inspect(|()| self.sessions[shard] = Some(session))
     }
 
-    /// Sends the same request to the owner of `shard`, whichever group that is, until a group has executed it.
+    /// Sends a request to the current owner of `shard`, and resends it unchanged until some group executes it.
     fn call<A, R>(&mut self, shard: ShardId, method: &'static str, args: &A) -> Result<R, SessionExpired>
     where
         A: Serialize + Message,
@@ -83,7 +83,7 @@ impl Clerk {
             match self.groups.call(config, config.owners[shard], method, args) {
                 Ok(reply) => return Ok(reply),
                 Err(Refusal::SessionExpired) => return Err(SessionExpired),
-                // The shard is on its way, or the group has no leader, or the group has left (Routing).
+                // The shard is moving, or the group has no leader or has left, so reload the configuration (Routing).
                 Err(_) => self.config = None,
             }
             thread::sleep(RETRY_PAUSE);

@@ -1,12 +1,12 @@
 //! Reads and writes configurations in the versioned store.
 //!
-//! | key | has | is written |
+//! | Key | Value | When it is written |
 //! |---|---|---|
-//! | `next` | the latest configuration that a controller has claimed | before the first step of its change |
-//! | `current` | the latest configuration whose shards have all arrived | after the last step |
+//! | `next` | the latest configuration that a controller has claimed | before the first phase of the change |
+//! | `current` | the latest configuration whose shard moves are all complete | after the last phase |
 //!
-//! Invariant: `next`, if it exists, is `current` or has the following number. Each put names the version that its
-//! controller has read, so a controller that is behind changes neither key.
+//! Invariant: if `next` exists, it either equals `current` or is numbered one higher. Each put is conditional on the
+//! version that the controller read, so a controller with stale information cannot change either key.
 
 use labrpc::ClientEnd;
 use shard_config::{CURRENT, ShardConfig};
@@ -14,7 +14,7 @@ use versioned::{KeyValue, PutError, Version};
 
 const NEXT: &str = "next";
 
-/// A configuration, with the version of the key under which it was read.
+/// A configuration, together with the version that its key had when it was read.
 pub(crate) struct Stored {
     pub(crate) config: ShardConfig,
     version: Version,
@@ -29,7 +29,7 @@ impl ConfigStore {
         Self { clerk: versioned::Clerk::new(store) }
     }
 
-    /// Stores the first configuration. Does nothing if there is a configuration.
+    /// Stores the first configuration. Does nothing if one already exists.
     pub(crate) fn create(&mut self, first: &ShardConfig) {
         _ = self.clerk.put(CURRENT, &first.encode(), 0);
     }
@@ -42,8 +42,9 @@ impl ConfigStore {
         self.read(NEXT)
     }
 
-    /// Tries to make `next` the one configuration of its number, and returns whether it is (OneConfiguration). The
-    /// configuration before it must have been current.
+    /// Tries to claim the number `next.number` for `next`, and returns whether `next` holds the claim. Only one
+    /// configuration can claim each number (OneConfiguration). The preceding configuration must already have been
+    /// published.
     pub(crate) fn claim(&mut self, next: &ShardConfig) -> bool {
         let version = match self.next() {
             Some(claimed) if claimed.config.number >= next.number => return claimed.config == *next,
@@ -52,13 +53,13 @@ impl ConfigStore {
         match self.clerk.put(NEXT, &next.encode(), version) {
             Ok(()) => true,
             Err(PutError::WrongVersion | PutError::NoKey) => false,
-            // Either an earlier try of this put has raised the version, or a rival has.
+            // Either an earlier attempt at this put or another controller changed the key. Read it to find out which.
             Err(PutError::Maybe) => self.next().is_some_and(|claimed| claimed.config == *next),
         }
     }
 
-    /// Makes `next` the current configuration, unless another controller has replaced `before` already. In both cases
-    /// `next` or a later configuration is current afterwards.
+    /// Makes `next` the current configuration, unless another controller has already replaced `before`. Either way, the
+    /// current configuration is then `next` or a later one.
     pub(crate) fn publish(&mut self, before: &Stored, next: &ShardConfig) {
         _ = self.clerk.put(CURRENT, &next.encode(), before.version);
     }

@@ -1,7 +1,8 @@
 //! The controller, which changes the configuration and moves the shards.
 //!
-//! A controller keeps nothing that matters: its claim is in the store of configurations, and the progress of a change
-//! is in the groups. Each step can be repeated. So any number of controllers may work on one change, from its start.
+//! A controller holds no essential state: the configuration store records which change is under way, and the groups
+//! record its progress. Every phase is safe to repeat, so any number of controllers can work on the same change, each
+//! starting from the beginning.
 
 use labrpc::{ClientEnd, Message};
 use labsim::thread;
@@ -14,13 +15,13 @@ use crate::group_caller::{GroupCaller, RETRY_PAUSE};
 use crate::interface::{DeleteArgs, FreezeArgs, InstallArgs, Refusal};
 use crate::message::{DELETE, FREEZE, INSTALL};
 
-/// A client of the store of configurations and of the groups.
+/// A client of both the configuration store and the groups.
 pub struct Controller {
     store: ConfigStore,
     groups: GroupCaller,
 }
 
-/// The reason why a controller gives a move up: another controller is ahead of it.
+/// Indicates that a controller abandoned a move because another controller got there first.
 enum Overtaken {
     /// The move is complete.
     InMove,
@@ -29,12 +30,12 @@ enum Overtaken {
 }
 
 impl Controller {
-    /// Creates a controller. `store` leads to the server that keeps the configurations.
+    /// Creates a controller. `store` is connected to the configuration store.
     pub fn new(store: ClientEnd) -> Self {
         Self { store: ConfigStore::new(store.clone()), groups: GroupCaller::new(store) }
     }
 
-    /// Stores the first configuration. It is called once, before any other call of a controller or a clerk.
+    /// Stores the first configuration. Call this once, before any other controller or clerk operation.
     pub fn init(&mut self, first: &ShardConfig) {
         self.store.create(first);
     }
@@ -44,10 +45,11 @@ impl Controller {
         self.store.current().config
     }
 
-    /// Moves the shards whose owners differ in `next`, and then makes `next` current. It makes the change only if
-    /// `next` has the number after the current configuration, and no other configuration has that number.
+    /// Moves every shard that has a different owner in `next`, then makes `next` the current configuration. The change
+    /// is made only if `next.number` is one higher than the current number and no other configuration has claimed that
+    /// number.
     ///
-    /// The call waits for as long as a group that takes part has no leader.
+    /// Blocks while a group involved in the change has no leader.
     pub fn change_to(&mut self, next: &ShardConfig) {
         let current = self.store.current();
         if next.number == current.config.number + 1 && self.store.claim(next) {
@@ -55,10 +57,9 @@ impl Controller {
         }
     }
 
-    /// Completes the change that another controller has claimed and not finished, if there is such a change
-    /// (CompleteChange).
+    /// Completes any change that another controller claimed but did not finish (CompleteChange).
     pub fn recover(&mut self) {
-        // In this order, `current` is at least the configuration before `next`.
+        // Reading `next` first guarantees that `current` is at most one configuration behind it.
         let (next, current) = (self.store.next(), self.store.current());
         if let Some(next) = next.filter(|next| next.config.number > current.config.number) {
             self.complete(&current, &next.config);
@@ -75,7 +76,7 @@ impl Controller {
         self.store.publish(current, next);
     }
 
-    /// Takes the three steps of a move. Each step begins only when the step before it is committed (ShardMove).
+    /// Runs the three phases of a move. Each phase starts only after the previous one is committed (ShardMove).
     fn move_shard(&mut self, moved: Move, current: &ShardConfig, next: &ShardConfig) -> Result<(), Overtaken> {
         let (Move { shard, from, to, .. }, number) = (moved, next.number);
         let data = self.step(number, (current, from), FREEZE, &FreezeArgs { shard, number })?;
@@ -83,7 +84,7 @@ impl Controller {
         self.step(number, (current, from), DELETE, &DeleteArgs { shard, number })
     }
 
-    /// Repeats a step of the change to configuration `number`, until its group has executed it.
+    /// Retries one phase of a move until `group` has executed it. `number` is the number of the new configuration.
     fn step<A, R>(
         &mut self,
         number: ConfigNumber,
@@ -99,7 +100,7 @@ impl Controller {
             match self.groups.call(config, group, method, args) {
                 Ok(reply) => return Ok(reply),
                 Err(Refusal::Outdated) => return Err(Overtaken::InMove),
-                // The group may have left since, and will then never answer (Routing).
+                // If the change is already complete, the group may have left and may never answer (Routing).
                 Err(_) if self.query().number >= number => return Err(Overtaken::InChange),
                 Err(_) => thread::sleep(RETRY_PAUSE),
             }

@@ -1,7 +1,7 @@
-//! Finds the leader of a group, for clerks and controllers.
+//! Finds a group's leader on behalf of clerks and controllers.
 //!
-//! A call asks each server of the group once, and then returns. A group that has left may be gone for good, and only
-//! the caller can find that out, from a newer configuration (Routing).
+//! A call tries each server in the group at most once. It does not keep retrying, because a group that has left may be
+//! gone for good. Only the caller can detect that, by reading a newer configuration (Routing).
 
 use std::collections::BTreeMap;
 
@@ -13,13 +13,13 @@ use shard_config::{GroupId, ShardConfig};
 
 use crate::interface::Refusal;
 
-/// The pause before a refused request is sent again. It is far below an election timeout.
+/// The delay before a rejected request is resent. It is much shorter than an election timeout.
 pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 pub(crate) struct GroupCaller {
-    /// Any end of this machine, from which the ends to the groups' servers are made.
+    /// Any RPC endpoint owned by this machine. It is used to create endpoints for the groups' servers.
     origin: ClientEnd,
-    /// The servers of each group that was called. The last known leader comes first.
+    /// The servers of each group called so far, with the last known leader first.
     servers: BTreeMap<GroupId, Vec<ClientEnd>>,
 }
 
@@ -28,8 +28,8 @@ impl GroupCaller {
         Self { origin, servers: BTreeMap::new() }
     }
 
-    /// Sends a request to the servers that `group` has in `config`, until one of them has the group's answer. Returns
-    /// [`Refusal::NotLeader`] if none has it.
+    /// Sends a request to each server that `config` lists for `group`, until one returns the group's answer. Returns
+    /// [`Refusal::NotLeader`] if none does.
     pub(crate) fn call<A, R>(
         &mut self,
         config: &ShardConfig,

@@ -1,7 +1,8 @@
-//! The state machine of a group: for each shard, whether the group holds it, and the number of its latest move.
+//! A group's state machine. For each shard, it records whether the group holds the shard, and the configuration number
+//! of the shard's latest move.
 //!
-//! Every decision is made here, when a command comes out of the log. A handler that looked at the state before it
-//! submitted a command would decide on the past: a Freeze may lie ahead of the command in the log.
+//! Every decision is made here, when a committed command is applied. An RPC handler that checked the state before
+//! submitting a command could act on stale information, because an unapplied Freeze may precede the command in the log.
 //!
 //! ```text
 //!   Absent ── Install ──> Serving ── Freeze ──> Frozen ── Delete ──> Absent
@@ -16,7 +17,7 @@ use crate::interface::{DeleteArgs, FreezeArgs, FreezeReply, InstallArgs, Refusal
 use crate::message::{GetArgs, WriteArgs};
 use crate::shard::Shard;
 
-/// A request, as it is kept in an entry of the log.
+/// A request in the form in which it is stored in a log entry.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Command {
     OpenSession(ShardId),
@@ -27,7 +28,7 @@ pub(crate) enum Command {
     Delete(DeleteArgs),
 }
 
-/// The result of a command that was not refused.
+/// The result of a successful command.
 #[derive(PartialEq, Eq, Debug)]
 pub(crate) enum Answer {
     Session(SessionId),
@@ -36,17 +37,18 @@ pub(crate) enum Answer {
     Done,
 }
 
-/// A snapshot is all of this state. Without the numbers, or without the frozen shards, a restart would undo a step.
+/// A group's replicated state. Snapshots include all of it: if they omitted the configuration numbers or the frozen
+/// shards, a restart would undo a phase of a move.
 #[derive(PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct GroupState {
     slots: [Slot; SHARD_COUNT],
 }
 
-/// What a group knows of one shard.
+/// A group's state for one shard.
 #[derive(PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Slot {
-    /// The number of the latest step that the group has executed for this shard. It never falls, and outlives the
-    /// shard's data (Fencing).
+    /// The configuration number of the latest phase that the group has executed for this shard. It never decreases, and
+    /// it is kept after the shard's data is deleted (Fencing).
     number: ConfigNumber,
     holding: Holding,
 }
@@ -64,8 +66,8 @@ impl GroupState {
         Self { slots: std::array::from_fn(|_| Slot { number: 0, holding: holding() }) }
     }
 
-    /// Returns a shard for a clerk's command. A frozen shard answers no read either, since the next group may have
-    /// taken writes already (ShardOwner).
+    /// Returns the shard if this group is serving it. A frozen shard rejects reads as well as writes, because its new
+    /// owner may already have accepted writes (ShardOwner).
     fn served(&mut self, shard: ShardId) -> Result<&mut Shard, Refusal> {
         match &mut self.slots[shard].holding {
             Holding::Serving(shard) => Ok(shard),
@@ -73,7 +75,7 @@ impl GroupState {
         }
     }
 
-    /// Returns the slot of a shard for a step, unless the step belongs to an earlier move (Fencing).
+    /// Returns the shard's slot, or `Outdated` if configuration `number` belongs to an earlier move (Fencing).
     fn fenced(&mut self, shard: ShardId, number: ConfigNumber) -> Result<&mut Slot, Refusal> {
         let slot = &mut self.slots[shard];
         if number < slot.number { Err(Refusal::Outdated) } else { Ok(slot) }
@@ -88,7 +90,7 @@ impl GroupState {
                 Ok(data)
             }
             Holding::Frozen(shard) if number == slot.number => Ok(shard.encode()),
-            // The move is complete. An empty shard in the reply would look like the truth.
+            // The move is complete and the data is gone. An empty shard in the reply would be mistaken for real data.
             Holding::Absent if number == slot.number => Err(Refusal::Outdated),
             _ => Err(Refusal::WrongGroup),
         }
@@ -96,7 +98,7 @@ impl GroupState {
 
     fn install(&mut self, InstallArgs { shard, number, data }: InstallArgs) -> StepReply {
         let slot = self.fenced(shard, number)?;
-        // A repeated Install changes nothing: the shard may have taken writes since the first Install.
+        // Ignore a duplicate Install, because the shard may have been written to since the first one.
         if number > slot.number {
             *slot = Slot { number, holding: Holding::Serving(Shard::decode(&data)) };
         }
@@ -106,7 +108,7 @@ impl GroupState {
     fn delete(&mut self, DeleteArgs { shard, number }: DeleteArgs) -> StepReply {
         let slot = self.fenced(shard, number)?;
         if number > slot.number || matches!(slot.holding, Holding::Serving(_)) {
-            return Err(Refusal::WrongGroup); // No Freeze of this move has come before.
+            return Err(Refusal::WrongGroup); // The shard has not been frozen for this move.
         }
         slot.holding = Holding::Absent;
         Ok(())
@@ -148,7 +150,7 @@ mod tests {
         let freeze = |number| Command::Freeze(FreezeArgs { shard, number });
         let install = |number| Command::Install(InstallArgs { shard, number, data: empty.clone() });
         let delete = |number| Command::Delete(DeleteArgs { shard, number });
-        // A command, its answer, and whether the group serves the shard afterwards.
+        // Columns: a command, its answer, and whether the group serves the shard afterward.
         let rows = [
             (delete(2), Err(WrongGroup), true),
             (freeze(2), Ok(Answer::Data(empty.clone())), false),

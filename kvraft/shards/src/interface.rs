@@ -33,7 +33,7 @@ pub struct FreezeArgs {
     pub number: ConfigNumber,
 }
 
-/// The data of a frozen shard, in an encoding that only the groups have to know.
+/// The data of a frozen shard. The encoding is private to the groups.
 pub type FreezeReply = Result<Vec<u8>, Refusal>;
 
 /// The second phase of a move: the group stores the shard and starts serving it. The reply is a [`StepReply`].
@@ -56,10 +56,10 @@ pub struct DeleteArgs {
     pub number: ConfigNumber,
 }
 
-/// `Ok` means that the group has executed the phase, for this request or for an earlier copy of it.
+/// `Ok` means that the group has executed the phase, in response to either this request or an earlier copy of it.
 pub type StepReply = Result<(), Refusal>;
 
-/// The reason why a server has no result for a request.
+/// The reason why a server could not return a result for a request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Refusal {
@@ -68,8 +68,8 @@ pub enum Refusal {
     NotLeader,
     /// The group does not serve the shard because the shard is frozen or belongs to another group.
     WrongGroup,
-    /// The group has executed a later phase for this shard: a phase with a higher number, or the Delete that follows this
-    /// Freeze. The refused phase had no effect.
+    /// The group has already executed a later phase for this shard: either one with a higher configuration number, or
+    /// the Delete that follows this Freeze. The rejected request had no effect.
     Outdated,
     /// The shard has evicted the clerk's session. A store that remembers all clerks never returns this.
     SessionExpired,

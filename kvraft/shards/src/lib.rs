@@ -1,9 +1,9 @@
-//! A sharded key-value store: the solution of lab parts 4A, 4B and 4C.
+//! A sharded key-value store: the solution to lab parts 4A, 4B and 4C.
 //!
-//! One Raft group can do only as much as its leader. So the keys are divided into twelve *shards*, and several groups
-//! each serve some of the shards. A *configuration* says which group owns which shard. The configurations lie in one
-//! [`versioned`] server. A *controller* changes them, and carries the shards from group to group. The groups talk
-//! neither to each other nor to that server.
+//! A single Raft group's throughput is limited by its leader. To scale further, the keys are divided into twelve
+//! *shards*, which are spread over several groups. A *configuration* specifies which group owns each shard.
+//! Configurations are kept in the *configuration store*, a single [`versioned`] server. A *controller* changes the
+//! configuration and moves shards between groups. The groups never contact each other or the configuration store.
 //!
 //! ```text
 //!   Clerk ─── get ───> configurations <─── get, put ─── Controller
@@ -11,62 +11,64 @@
 //!     └── Get, Write ──> group 1, group 2, .. <── Freeze, Install, Delete
 //! ```
 //!
-//! # One move
+//! # Moving a shard
 //!
-//! Configuration 7 gives shard 3 to group 2, and in configuration 6 group 1 owns it.
+//! Suppose that group 1 owns shard 3 in configuration 6, and configuration 7 assigns the shard to group 2.
 //!
-//! 1. **Claim.** The controller stores configuration 7 under the key `next`, by a versioned put. Of several
-//!    controllers only one succeeds, so there is only one configuration 7.
-//! 2. **Freeze(3, 7)** goes through the log of group 1. From that entry on, the group refuses all reads and writes of
-//!    the shard. The reply has the shard's values and its sessions.
-//! 3. **Install(3, 7, data)** goes through the log of group 2, which serves the shard from that entry on.
-//! 4. **Delete(3, 7)** goes through the log of group 1. The group forgets the data, and keeps the number 7.
+//! 1. **Claim.** The controller stores configuration 7 under the key `next` with a versioned put. If several
+//!    controllers compete, only one succeeds, so there is only one configuration 7.
+//! 2. **Freeze(3, 7)** goes through group 1's log. From that entry on, the group rejects all reads and writes for the
+//!    shard. The reply contains the shard's values and sessions.
+//! 3. **Install(3, 7, data)** goes through group 2's log. The group serves the shard from that entry on.
+//! 4. **Delete(3, 7)** goes through group 1's log. The group discards the data but remembers the number 7.
 //! 5. **Publish.** When all shards have moved, the controller stores configuration 7 under the key `current`.
 //!
-//! A clerk that group 1 refuses reads `current` until it names group 2, and sends the same request there. If group 1
-//! had executed that write before the Freeze, group 2 finds it in the shard's sessions, and does not execute it again.
+//! When group 1 rejects a request, the clerk rereads `current` until it lists group 2 as the owner, and then sends the
+//! same request to group 2. If group 1 executed a write before the Freeze, group 2 finds the write in the shard's
+//! sessions and does not execute it again.
 //!
-//! # What may crash between two steps
+//! # Crashes during a move
 //!
-//! A group may crash at any time. Each step is in its log, and its snapshot has the frozen shards and the numbers. So
-//! the controller repeats the step until the group has a leader again.
+//! A group may crash at any time. Each phase is recorded in its log, and its snapshots include the frozen shards and
+//! the configuration numbers, so the controller only has to retry the phase until the group has a leader again.
 //!
-//! If the controller crashes, its successor finds `next` ahead of `current`, and takes all steps again:
+//! If the controller crashes, its successor sees that `next` is ahead of `current` and repeats every phase:
 //!
-//! | the last step was | the shard is | the successor's steps |
+//! | Crash after | The shard is | The successor |
 //! |---|---|---|
-//! | the claim | served by group 1 | are all new |
-//! | Freeze | frozen at group 1, and served by nobody | get the same data from the Freeze, and go on |
-//! | Install | served by group 2, and frozen at group 1 | change nothing at group 2, which may have newer writes, and delete |
-//! | Delete | served by group 2 | end at the Freeze, which is refused as outdated |
+//! | Claim | served by group 1 | runs every phase for the first time |
+//! | Freeze | frozen at group 1, and not served | gets the same data from its own Freeze, and continues |
+//! | Install | served by group 2, frozen at group 1 | leaves group 2's possibly newer data intact, and sends Delete |
+//! | Delete | served by group 2 | stops at the Freeze, which is rejected as outdated |
 //!
-//! A controller that seemed dead may also go on, many changes later. Then each group refuses its steps, because the
-//! shard has a higher number there, and the store refuses its put, because the key has a higher version.
+//! A controller that appeared to be dead may also resume many changes later. The groups then reject its requests
+//! because they have a higher configuration number for the shard, and the store rejects its put because the key has a
+//! higher version.
 //!
-//! # The files
+//! # Source files
 //!
 //! Read them in this order.
 //!
-//! | file | contains |
+//! | File | Contents |
 //! |---|---|
 //! | `interface.rs`, `message.rs` | the requests and replies |
-//! | `shard.rs` | what travels: the values and the sessions of one shard |
-//! | `group_state.rs` | the state machine of a group, with the three steps |
-//! | `server.rs` | the RPC handlers, on a [`replica::Replica`] |
+//! | `shard.rs` | the data that moves between groups: one shard's values and sessions |
+//! | `group_state.rs` | a group's state machine, including the three phases of a move |
+//! | `server.rs` | the RPC handlers, built on a [`replica::Replica`] |
 //! | `group_caller.rs` | the search for a group's leader |
 //! | `config_store.rs` | the keys `current` and `next` |
 //! | `clerk.rs` | the client |
-//! | `controller.rs` | a change of the configuration, and its recovery |
+//! | `controller.rs` | configuration changes, and recovery from interrupted ones |
 //!
 //! # What is left out
 //!
-//! The server of the configurations must not crash. Shards move one after the other and in one message each, and clerks
-//! learn of a new owner only when the whole change is complete. A group that is gone for good blocks its change, and
-//! with that all later changes. Nothing starts a successor for a dead controller. Reads go through the log. No call
-//! spans two keys.
+//! The configuration store must not crash. Shards move one at a time, each in a single message, and clerks learn about
+//! a new owner only when the whole change is complete. A group that fails permanently blocks any change that involves
+//! it, and therefore all later changes. A dead controller is not replaced automatically. Reads go through the log.
+//! There are no multi-key operations.
 //!
-//! Boundary: uses the public interfaces of raft, replica, versioned and shard-config, and labrpc and labsim. Knows
-//! neither the service of lab 3 nor a test.
+//! Boundary: uses labrpc, labsim and the public interfaces of raft, replica, versioned and shard-config. Does not
+//! depend on the lab 3 service or on any test.
 
 mod clerk;
 mod config_store;

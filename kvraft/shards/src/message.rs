@@ -1,4 +1,4 @@
-//! The names of a group's methods, and the requests of clerks. `interface.rs` has the requests of controllers.
+//! A group's RPC method names and the clerk's requests. The controller's requests are defined in `interface.rs`.
 
 use replica::SessionId;
 use serde::{Deserialize, Serialize};
@@ -30,11 +30,12 @@ pub struct WriteArgs {
     pub key: String,
     /// The change to the key's value.
     pub write: Write,
-    /// The clerk's session in the shard of the key.
+    /// The clerk's session for the key's shard.
     pub(crate) session: SessionId,
-    /// The number of the write in its session, from 1 on. All tries have the same number, at whichever group.
+    /// The write's sequence number within its session, starting at 1. Retries use the same number, even if they go to a
+    /// different group.
     pub(crate) sequence: u64,
 }
 
-/// `Ok` means that the write was executed, for this request or for an earlier try.
+/// `Ok` means that the write was executed, either by this request or by an earlier attempt.
 pub type WriteReply = Result<(), Refusal>;

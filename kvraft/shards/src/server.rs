@@ -1,4 +1,5 @@
-//! The RPC handlers of one server of a group. Each handler passes its request through the log, and decides nothing.
+//! The RPC handlers of one server in a group. Each handler submits its request to the log and leaves all decisions to
+//! the state machine.
 
 use std::sync::Arc;
 
@@ -15,13 +16,14 @@ use crate::group_state::{Answer, Command, GroupState};
 use crate::interface::{Refusal, Settings};
 use crate::message::{DELETE, FREEZE, GET, INSTALL, OPEN_SESSION, WRITE};
 
-/// One server of a group. It calls only the other servers of its group, and knows no configuration.
+/// One server in a group. It calls only the other servers in its group and never reads the configuration.
 pub struct ShardServer {
     replica: Arc<Replica<GroupState>>,
 }
 
 impl ShardServer {
-    /// Starts server `me` of `group` from the state on `disk`. `ends` lead to the servers of that group.
+    /// Starts server `me` of `group` from the state on `disk`. `ends` contains a connection to each server in the
+    /// group.
     ///
     /// # Panics
     ///
@@ -32,7 +34,7 @@ impl ShardServer {
         Arc::new(Self { replica: Replica::new(raft, apply_rx, GroupState::new(group), settings.max_raft_state) })
     }
 
-    /// Returns the RPC methods of this server: those of Raft, those for clerks, and those for controllers.
+    /// Returns this server's RPC methods: Raft's own, plus the ones that clerks and controllers call.
     pub fn service(self: &Arc<Self>) -> Service {
         let done = |answer| (answer == Answer::Done).then_some(());
         let mut service = self.raft().service();
@@ -58,8 +60,8 @@ impl ShardServer {
         self.replica.raft()
     }
 
-    /// Adds a method to `service`. `command` turns its request into a command, and `unpack` takes the reply's value out
-    /// of that command's answer.
+    /// Adds an RPC method to `service`. `command` converts the request into a command, and `unpack` extracts the reply
+    /// value from the state machine's answer.
     fn offer<A, R>(
         &self,
         service: Service,

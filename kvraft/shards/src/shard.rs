@@ -1,8 +1,8 @@
-//! The data of one shard: everything that has to travel when the shard moves.
+//! The data of one shard, all of which is transferred when the shard moves.
 //!
-//! A write may be executed by one group, and its retry may reach the next group. So the sessions belong to the shard
-//! and not to the group. The indexes of two logs cannot be compared, so the shard also has a counter of its own, which
-//! names its sessions and orders them by their last use.
+//! One group may execute a write whose retry then reaches the shard's next owner, so sessions belong to the shard
+//! rather than to the group. Indexes from different logs cannot be compared, so each shard also has its own counter,
+//! which it uses to assign session ids and to order sessions by last use.
 
 use std::collections::BTreeMap;
 
@@ -12,14 +12,14 @@ use serde::{Deserialize, Serialize};
 use crate::interface::{Refusal, Write};
 use crate::message::{WriteArgs, WriteReply};
 
-/// The most sessions that one shard keeps.
+/// The maximum number of sessions per shard.
 const SESSIONS_MAX: usize = 1000;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Shard {
     values: BTreeMap<String, String>,
     sessions: Sessions,
-    /// The number of commands that have used `sessions`, in all groups that have held this shard.
+    /// The number of commands that have used `sessions`, across all groups that have owned this shard.
     clock: u64,
 }
 
@@ -39,7 +39,7 @@ impl Shard {
         self.values.get(key).cloned().unwrap_or_default()
     }
 
-    /// Executes a write, unless this group or an earlier holder of the shard has executed it (ExactlyOnce).
+    /// Executes a write, unless this group or a previous owner of the shard has already executed it (ExactlyOnce).
     pub(crate) fn write(&mut self, args: WriteArgs) -> WriteReply {
         self.clock += 1;
         match (self.sessions.use_number(args.session, args.sequence, self.clock), args.write) {

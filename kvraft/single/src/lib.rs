@@ -1,13 +1,13 @@
-//! One key-value server with versioned puts, and a lock on it: the solution of labs 1A and 1B.
+//! A key-value server with versioned puts, and a lock built on top of it: the solution to labs 1A and 1B.
 //!
-//! The server and its clerk are in the crate [`versioned`], since lab 4 uses them too. Read that crate first.
+//! The server and its clerk are in the [`versioned`] crate, because lab 4 also uses them. Read that crate first.
 //!
-//! A put may end in doubt, with [`PutError::Maybe`]. The lock in `lock.rs` shows how a caller can settle the doubt: it
-//! writes a value that nobody else writes, and reads the key again.
+//! A put returns [`PutError::Maybe`] when its outcome is unknown. The lock in `lock.rs` shows how a caller can find out
+//! what happened: it writes a value that no other client writes, and then reads the key back.
 //!
 //! What is left out: the lock has no lease, so it stays held if its holder crashes.
 //!
-//! Boundary: knows labsim and versioned. Knows no Raft.
+//! Boundary: uses labsim and versioned. Does not depend on Raft.
 
 mod lock;
 

@@ -1,21 +1,21 @@
 //! Admission control. A server with [`Limits`] bounds the size of each command and the total size of its uncommitted
 //! commands.
 //!
-//! Without the bounds, one huge entry delays the heartbeats until the leader is deposed, and a leader that has lost its
-//! majority appends every retry of every clerk until its memory is full. So a command is examined before it is
-//! submitted:
+//! Without these limits, one huge entry could delay heartbeats until the leader is deposed, and a leader that has lost
+//! its majority would append every retry from every clerk until it ran out of memory. The server therefore checks each
+//! command before submitting it:
 //!
-//! | the command | the server |
+//! | If the command | then the server |
 //! |---|---|
 //! | is larger than [`Limits::command_bytes`] | drops it |
-//! | is a write that the store has already executed | replies at once (§8) |
-//! | is a write that this leader has already appended | lets the call wait for that entry |
-//! | finds [`Limits::uncommitted_bytes`] used up | drops it |
+//! | is a write that the store has already executed | replies immediately (§8) |
+//! | is a write that this leader has already appended | makes the call wait for the existing entry |
+//! | arrives when [`Limits::uncommitted_bytes`] has been reached | drops it |
 //!
-//! The reply for a dropped command is [`Refusal::Lost`](crate::Refusal::Lost), which every clerk understands as "not
-//! executed". A clerk that wants the reason calls `Admit`, and gets a [`Verdict`].
+//! The reply to a dropped command is [`Refusal::Lost`](crate::Refusal::Lost), which every clerk interprets as "not
+//! executed". To find out why, a clerk can call the `Admit` RPC, which returns a [`Verdict`].
 //!
-//! The bytes are counted in `uncommitted_bytes_limit.rs`, and the clerk's side is in `clerk_admission_check.rs`.
+//! See `uncommitted_bytes_limit.rs` for the byte accounting, and `clerk_admission_check.rs` for the client side.
 
 use std::sync::Arc;
 
@@ -32,8 +32,7 @@ use super::uncommitted_bytes_limit::{Budget, Charge};
 use crate::message::{Command, Request, Write, WriteOutcome};
 use crate::store::{Answer, Store};
 
-/// The size in bytes from which a command counts as *large*. Before a clerk sends a large command, it asks the server
-/// whether it would accept it.
+/// Commands of at least this many bytes count as *large*. A clerk asks the server for permission before sending one.
 pub(super) const LARGE_BYTES: usize = 64 << 10;
 
 /// The minimum time between two log messages about dropped commands.
@@ -49,7 +48,7 @@ pub(super) struct WriteId {
 /// The size and id of a command, which are all that admission control needs. It is the argument of the `Admit` RPC.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct CommandSummary {
-    /// The size of the command's key and value together.
+    /// The combined size of the command's key and value.
     pub(super) bytes: usize,
     pub(super) write: Option<WriteId>,
 }
@@ -80,7 +79,7 @@ impl CommandSummary {
     }
 }
 
-/// A server's reply to the `Admit` RPC, which says whether it would accept a command now.
+/// A server's reply to the `Admit` RPC, indicating whether the server would currently accept a command.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Verdict {
     /// The leader has room for the command now.
@@ -129,7 +128,8 @@ impl Admission {
         }
         let mut charge = self.budget.lock().charge(summary, last_applied);
         if charge != Charge::Accepted {
-            // The obstacle may be an entry of an earlier term. Raft is asked only now, to spare its lock.
+            // An entry from an earlier term may be blocking this command, so stop counting such entries and try again.
+            // Querying Raft only on this slow path reduces contention on its lock.
             if !self.check_leadership() {
                 return then(Err(SubmitError::NotTaken));
             }
@@ -148,7 +148,7 @@ impl Admission {
         }
     }
 
-    /// Handles the `Admit` RPC, which asks whether a command would be accepted now. The verdict is only advice, since
+    /// Handles the `Admit` RPC, which asks whether a command would be accepted now. The verdict is only advisory, since
     /// `submit_then` checks the command again when it arrives.
     pub(crate) fn verdict(&self, summary: CommandSummary) -> Verdict {
         if summary.bytes > self.limits.command_bytes {
@@ -166,20 +166,20 @@ impl Admission {
         }
     }
 
-    /// Returns the last applied index, and whether the command is a write that the store has executed by then.
+    /// Returns the last applied index, and whether the command is a write that the store has already executed.
     fn look_at_store(&self, summary: CommandSummary) -> (Index, bool) {
         self.replica.peek(|store| summary.write.is_some_and(|id| store.sessions.has_executed(id.session, id.number)))
     }
 
-    /// Returns true if this server is the leader. As a side effect, commands of earlier terms stop counting toward the
-    /// limit on uncommitted bytes.
+    /// Returns true if this server is the leader. As a side effect, commands from earlier terms stop counting toward
+    /// the limit on uncommitted bytes.
     fn check_leadership(&self) -> bool {
         let (term, is_leader) = self.replica.raft().status();
         self.budget.lock().release_terms_before(term);
         is_leader
     }
 
-    /// Logs why admission control has rejected a command. It prints at most one such message per `NOTE_INTERVAL`.
+    /// Logs why admission control rejected a command, at most once per `NOTE_INTERVAL`.
     fn note_drop(&self, cause: Cause) {
         let (now, mut last_note) = (Instant::now(), self.last_note.lock());
         if last_note.is_none_or(|last| now >= last + NOTE_INTERVAL) {

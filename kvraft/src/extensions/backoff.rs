@@ -1,15 +1,16 @@
-//! Exponential backoff with jitter, for a clerk that finds no leader or finds the leader busy.
+//! Exponential backoff with jitter, used when a clerk cannot find a leader or the leader is busy.
 //!
-//! The first pause is very short, since a leader that hands over has a successor within milliseconds. Each further
-//! pause is twice as long, up to a cap, so that a long outage costs few calls. The jitter keeps clerks that were
-//! refused together from returning together.
+//! The first pause is very short, because a leadership transfer takes only milliseconds. The pause then doubles each
+//! time, up to a cap, so that a long outage causes few RPCs. The jitter keeps clerks that were rejected at the same
+//! time from retrying in lockstep.
 
 use labsim::time::Duration;
 use labsim::{rand, thread};
 
 const FIRST_PAUSE: Duration = Duration::from_millis(2);
 
-/// The longest pause between retries. It is far below an election timeout, so a clerk soon finds a new leader.
+/// The maximum pause between retries. It is much shorter than an election timeout, so a clerk finds a new leader
+/// quickly.
 const PAUSE_MAX: Duration = Duration::from_millis(50);
 
 pub(crate) struct Backoff {
@@ -21,8 +22,8 @@ impl Backoff {
         Self { next_pause: FIRST_PAUSE }
     }
 
-    /// Sleeps before a retry, for a random time between 50 and 100 % of the current pause. Then doubles the pause for
-    /// the next retry, up to `PAUSE_MAX`.
+    /// Sleeps for a random time between 50% and 100% of the current pause, then doubles the pause for the next retry,
+    /// up to `PAUSE_MAX`.
     pub(crate) fn sleep(&mut self) {
         thread::sleep(rand::between(self.next_pause / 2..self.next_pause));
         self.next_pause = PAUSE_MAX.min(2 * self.next_pause);

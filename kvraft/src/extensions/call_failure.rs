@@ -1,14 +1,14 @@
 //! A detailed error for a clerk's call. It can also report that the server is overloaded or the command is too large.
 //!
-//! [`ClerkError`] belongs to the interface of the labs, and programs match all of its variants. So it cannot grow, and
-//! is a coarser view of a [`CallFailure`].
+//! [`ClerkError`] is part of the lab interface, and programs match on it exhaustively, so it cannot gain new variants.
+//! It is a less detailed form of [`CallFailure`].
 
 use std::fmt;
 
 use crate::interface::{ClerkError, Why};
 
-/// Says why a clerk's call failed, and whether its command may still have been executed.
-/// [`Clerk::try_get`](crate::Clerk::try_get) and [`Clerk::try_write`](crate::Clerk::try_write) return it.
+/// The error returned by [`Clerk::try_get`](crate::Clerk::try_get) and [`Clerk::try_write`](crate::Clerk::try_write).
+/// It describes why the call failed and whether the command may have been executed anyway.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct CallFailure {
@@ -29,11 +29,11 @@ pub enum Cause {
     Overloaded,
     /// The store has evicted the clerk's session. The clerk's next write opens a new session.
     SessionExpired,
-    /// The key and the value are larger than the server accepts.
+    /// The key and value together exceed the server's size limit.
     TooLarge {
-        /// The size of the key and the value together.
+        /// The combined size of the key and value.
         bytes: usize,
-        /// The server's size limit, or `None` if the transport refused the request before the service saw it.
+        /// The server's size limit, or `None` if the transport rejected the request before the service saw it.
         limit_bytes: Option<usize>,
     },
 }

@@ -1,10 +1,10 @@
-//! Lets a clerk ask a server whether it would accept a command, before sending it (admission control).
+//! The client side of admission control, in which a clerk asks a server for permission before sending a command.
 //!
-//! The request is an RPC of a few bytes, `Admit`. A clerk sends it in two cases. It asks before each try of a large
-//! command, so that megabytes do not travel to a follower or to a leader that has no room. And it asks after a server
-//! has dropped a command, to learn the reason. A small command that is not refused costs no extra RPC.
+//! The clerk asks with the `Admit` RPC, which is only a few bytes long. It does so in two cases: before each attempt to
+//! send a large command, to avoid sending megabytes to a follower or an overloaded leader; and after a server drops a
+//! command, to find out why. A small command needs no extra RPC unless it is rejected.
 //!
-//! `clerk.rs` chooses the server, and `admission.rs` gives the verdict.
+//! `clerk.rs` chooses the server, and `admission.rs` implements the server side.
 
 use labrpc::{CallError, ClientEnd};
 use labsim::note;
@@ -18,19 +18,18 @@ use crate::message::Refusal;
 /// and another server may have replaced it.
 const BUSY_WAIT_MAX: Duration = Duration::from_millis(500);
 
-/// The result of one RPC of a clerk. The outer error means that the RPC itself failed, and the inner one that the
+/// The result of a single RPC. The outer error means that the RPC itself failed, and the inner error means that the
 /// server replied with a refusal.
 type CallResult<R> = Result<Result<R, Refusal>, CallError>;
 
-/// Asks servers whether they would accept one command, before the clerk sends it. It remembers their replies across all
-/// retries of that command.
+/// Checks whether servers would accept a command before the clerk sends it. Its state is kept across all retries of
+/// that command.
 pub(crate) struct Preflight {
     command: CommandSummary,
     /// The time at which the clerk gives up on the command, including all retries, or `None` if it has no timeout.
     deadline: Option<Instant>,
     asks_first: bool,
-    /// A server's latest reply to the question whether it would accept the command (the `Admit` RPC). `NotLeader`
-    /// replies are not stored.
+    /// The most recent reply to the `Admit` RPC, ignoring `NotLeader` replies.
     last_verdict: Option<Verdict>,
 }
 
@@ -39,11 +38,11 @@ impl Preflight {
         Self { command, deadline, asks_first: command.is_large(), last_verdict: None }
     }
 
-    /// Sends the command by calling `send`, and returns the result. If the command is large or was dropped before, it
-    /// first asks `server`, and waits a limited time until the server would accept it.
+    /// Sends the command by calling `send`, and returns the result. If the command is large or was previously dropped,
+    /// this first waits a limited time for `server` to admit it.
     ///
-    /// If the server does not admit the command, the result is what a server would reply: a [`Refusal`] if another try
-    /// may succeed, and [`CallError::Refused`] if the command is too large.
+    /// If the command is not admitted, the result mimics a server's reply: a [`Refusal`] if a retry may succeed, or
+    /// [`CallError::Refused`] if the command is too large.
     pub(crate) fn send_when_admitted<R>(
         &mut self,
         server: &ClientEnd,
@@ -74,7 +73,7 @@ impl Preflight {
             return Verdict::Admitted;
         }
         let verdict = match server.call("Admit", &self.command) {
-            // The command itself was not sent, so a lost question leaves no doubt about it.
+            // Losing an `Admit` call does not make the outcome uncertain, because the command itself was not sent.
             Ok(Verdict::NotLeader) | Err(CallError::Lost) => return Verdict::NotLeader,
             Ok(verdict) => verdict,
             // A server without this method has no limits.
@@ -84,8 +83,8 @@ impl Preflight {
         verdict
     }
 
-    /// Returns the reason to give the caller when the clerk's timeout has expired. It is `Overloaded` if the leader
-    /// last said that it has too many uncommitted commands, and otherwise `OutOfPatience`.
+    /// Returns the cause to report when the clerk's timeout expires: `Overloaded` if the leader's last verdict was
+    /// `Busy`, and `OutOfPatience` otherwise.
     pub(crate) fn cause_of_timeout(&self) -> Cause {
         if self.last_verdict == Some(Verdict::Busy) { Cause::Overloaded } else { Cause::OutOfPatience }
     }
@@ -103,7 +102,7 @@ impl Preflight {
             _ => panic!("the server has no method {method}; it is running a different service"),
         };
         let cause = Cause::TooLarge { bytes: self.command.bytes, limit_bytes };
-        note!("limits", "gave up on {method}: {cause}"); // A `ClerkError` cannot name this cause.
+        note!("limits", "gave up on {method}: {cause}"); // Logged because `ClerkError` cannot express this cause.
         cause
     }
 }

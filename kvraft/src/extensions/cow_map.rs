@@ -1,7 +1,7 @@
 //! A copy-on-write map of strings, which the store can share with a snapshot (§5.1.1 of Ongaro's thesis).
 //!
-//! While a clone shares the main map, writes go to a buffer. When the clone is gone, each new write merges a few of the
-//! buffered writes into the main map, so that no single command pays for all of them.
+//! While a clone shares the main map, writes go to a buffer. Once the clone is dropped, each new write merges a few of
+//! the buffered writes into the main map, which spreads the cost of merging over many commands.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,8 +9,7 @@ use std::sync::Arc;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// How many buffered writes each new write merges into the main map. Writes are buffered while a snapshot shares that
-/// map, and are merged a few at a time afterwards.
+/// The number of buffered writes that each new write merges into the main map, once no snapshot shares that map.
 const MERGED_PER_WRITE: usize = 4;
 
 #[derive(Clone, Eq, Debug, Default, Deserialize)]
@@ -27,7 +26,7 @@ impl CowMap {
         self.buffered.get(key).or_else(|| self.shared.get(key))
     }
 
-    /// Returns the value of a key for writing. A new key gets an empty value first.
+    /// Returns a mutable reference to a key's value, inserting an empty value if the key is new.
     pub(crate) fn get_or_default(&mut self, key: String) -> &mut String {
         if Arc::strong_count(&self.shared) > 1 {
             return self

@@ -1,7 +1,7 @@
-//! Adds the features that the key-value service needs on real machines, beyond lab parts 3A and 3B. The crate docs list
-//! the files.
+//! Features beyond lab parts 3A and 3B that the key-value service needs in a real deployment. The crate documentation
+//! describes each file.
 //!
-//! Boundary: an extension changes when a command is served and what it costs, and never the effect of the command.
+//! Boundary: an extension may change when a command is served and how much it costs, but never what the command does.
 
 mod admission;
 mod backoff;

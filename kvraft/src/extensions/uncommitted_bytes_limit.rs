@@ -1,15 +1,14 @@
-//! Counts the bytes of the commands that a leader has appended but not applied yet, and limits their total.
+//! Enforces a budget on the total size of the commands that a leader has appended but not yet applied.
 //!
 //! These rules keep the budget from blocking a server forever:
 //!
-//! - A command is accepted while the bytes in use are below the limit, whatever its own size. So a command that is
-//!   larger than the limit gets its turn too, and the bytes in use exceed the limit by one command at most.
-//! - A command is released when its index is applied, whichever entry or snapshot is there by then.
-//! - A command is also released when its term is over. Its entry may have been replaced, and if it is still in the log,
-//!   it commits only together with a new command (§5.4.2).
-//! - Small and large commands each have the whole limit, so that neither kind can starve the other.
-//! - Clerks with large writes wait in a queue, and send in the order in which they first asked. A place in the queue
-//!   expires if its clerk stops asking.
+//! - A command of any size is accepted as long as usage is below the limit. Even a command larger than the limit is
+//!   therefore accepted eventually, and usage exceeds the limit by at most one command.
+//! - A command's bytes are released when its index is applied, even if another entry or a snapshot has replaced it.
+//! - A command's bytes are also released when its term ends. Its entry may have been replaced, and even if the entry is
+//!   still in the log, it can be committed only together with a new command (§5.4.2).
+//! - The limit applies to small and large commands separately, so neither kind can starve the other.
+//! - Clerks with large writes wait in a first-come, first-served queue. A clerk loses its place if it stops polling.
 
 use std::collections::BTreeMap;
 
@@ -19,47 +18,48 @@ use replica::{LogPosition, SessionId};
 
 use super::admission::{CommandSummary, WriteId};
 
-/// The estimated memory that a command takes beyond its key and value. It is added to each command's size, so that even
-/// empty commands count toward the limit on uncommitted bytes.
+/// The estimated memory used by a command in addition to its key and value. It is added to each command's size, so that
+/// even empty commands count toward the limit on uncommitted bytes.
 const OVERHEAD_BYTES: usize = 128;
 
-/// The most large writes that can queue for their turn to be sent to the leader. While the queue is full, further
-/// clerks get no place in it and keep asking.
+/// The maximum number of queued large writes. While the queue is full, additional clerks keep polling without being
+/// queued.
 const QUEUE_MAX: usize = 1024;
 
-/// Says whether a command fits within the leader's limit on uncommitted bytes, or is already in the log.
-/// [`Budget::charge`] returns it.
+/// The result of [`Budget::charge`]: whether a command fits within the limit on uncommitted bytes or is already in the
+/// log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Charge {
-    /// The command fits, and now counts toward the limit on uncommitted bytes. The caller must call [`Budget::record`]
-    /// once Raft has appended it, or [`Budget::refund`] if Raft refuses it.
+    /// The command fits and now counts toward the limit on uncommitted bytes. The caller must call [`Budget::record`]
+    /// once Raft has appended the command, or [`Budget::refund`] if Raft rejects it.
     Accepted,
-    /// An earlier attempt of the same write is already in the log, at this position.
+    /// An earlier attempt at the same write is already in the log at this position.
     AlreadyInLog(LogPosition),
     NoRoom,
 }
 
-/// A large write that waits for its turn to be sent to the leader. Its clerk has asked for permission with the `Admit`
-/// RPC, and still holds the data.
+/// A large write that is waiting to be sent to the leader. Its clerk has asked for permission with the `Admit` RPC, but
+/// has not sent the data yet.
 struct QueuedWrite {
     session: SessionId,
     bytes: usize,
     expiry: Instant,
 }
 
-/// Limits the total size of the commands that a leader has appended but not applied yet. Invariant: `small_bytes +
-/// large_bytes` is the size of `commands`, plus that of the accepted commands that are not yet recorded or refunded,
-/// each with a fixed overhead.
+/// Limits the total size of the commands that a leader has appended but not yet applied.
+///
+/// Invariant: `small_bytes + large_bytes` equals the total size of `commands` plus any accepted commands that have not
+/// yet been recorded or refunded. Each size includes a fixed overhead.
 pub(super) struct Budget {
     limit_bytes: usize,
     small_bytes: usize,
     large_bytes: usize,
     commands: BTreeMap<LogPosition, CommandSummary>,
-    /// The log position of each write that is appended but not applied yet. With it a retry finds the entry of its
-    /// earlier attempt.
+    /// The log position of each write that has been appended but not yet applied. This lets a retry find the entry from
+    /// its earlier attempt.
     writes: BTreeMap<WriteId, LogPosition>,
-    /// A term that none of the unapplied commands is older than. It saves searching them for commands of past terms
-    /// each time a command is refused.
+    /// A lower bound on the terms in `commands`. It avoids a scan for commands from past terms every time a command is
+    /// rejected.
     oldest_term: u64,
     queue: Vec<QueuedWrite>,
 }
@@ -67,7 +67,7 @@ pub(super) struct Budget {
 impl Budget {
     pub(super) fn new(limit_bytes: usize) -> Self {
         Self {
-            limit_bytes: limit_bytes.max(1), // With a limit of 0, one command at a time still passes.
+            limit_bytes: limit_bytes.max(1), // A limit of 0 still allows one command at a time.
             small_bytes: 0,
             large_bytes: 0,
             commands: BTreeMap::new(),
@@ -94,7 +94,7 @@ impl Budget {
         Charge::Accepted
     }
 
-    /// Records the log position that Raft has given to an accepted command.
+    /// Records the log position that Raft assigned to an accepted command.
     pub(super) fn record(&mut self, command: CommandSummary, position: LogPosition) {
         self.commands.insert(position, command);
         self.oldest_term = self.oldest_term.min(position.term);
@@ -108,9 +108,10 @@ impl Budget {
         *self.bytes_in_use(command) -= command.bytes + OVERHEAD_BYTES;
     }
 
-    /// Returns true if a clerk may send `command` now without finding the limit on uncommitted bytes reached. Large
-    /// writes go in order of arrival: each joins a queue or keeps its place there until `expiry`, and the writes ahead
-    /// of it count toward the limit.
+    /// Returns true if there is room for a clerk to send `command` now.
+    ///
+    /// Large writes are served in order of arrival. This call adds a large write to the queue, or renews its place
+    /// there, until `expiry`. The writes ahead of it count toward the limit.
     pub(super) fn take_turn(
         &mut self,
         command: CommandSummary,
@@ -120,7 +121,7 @@ impl Budget {
     ) -> bool {
         self.release_up_to(last_applied);
         if self.position_of(command).is_some() {
-            return true; // A retry needs no room.
+            return true; // A retry reuses the existing entry, so it needs no extra room.
         }
         let bytes_ahead = match command.write {
             Some(id) if command.is_large() => {
@@ -132,8 +133,7 @@ impl Budget {
         self.bytes_in_use(command).saturating_add(bytes_ahead) < self.limit_bytes
     }
 
-    /// Stops counting the commands that this server appended in terms before `term` toward the limit on uncommitted
-    /// bytes.
+    /// Releases the bytes of all commands that this server appended before `term`.
     pub(super) fn release_terms_before(&mut self, term: u64) {
         if term <= self.oldest_term {
             return;
@@ -157,14 +157,14 @@ impl Budget {
 
     fn release(&mut self, position: LogPosition, command: CommandSummary) {
         self.refund(command);
-        // Two tries that arrive at the same moment may both be appended, and `writes` has only one of them.
+        // Two concurrent attempts at the same write may both be appended, but `writes` records only one of them.
         if let Some(id) = command.write.filter(|id| self.writes.get(id) == Some(&position)) {
             self.writes.remove(&id);
         }
     }
 
-    /// Adds a large write to the queue of writes that wait to be sent, or updates the one of the same session in place.
-    /// Returns the total size of the writes ahead of it.
+    /// Adds a large write to the queue, or updates its session's existing entry in place. Returns the total size of the
+    /// writes ahead of it.
     fn enqueue(&mut self, write: QueuedWrite) -> usize {
         let place = self.queue.iter().position(|queued| queued.session == write.session).unwrap_or(self.queue.len());
         if place < self.queue.len() {
@@ -179,8 +179,7 @@ impl Budget {
         self.writes.get(&command.write?).copied()
     }
 
-    /// Returns the count of uncommitted bytes that `command` belongs to. Small and large commands are counted
-    /// separately, in `small_bytes` and `large_bytes`.
+    /// Returns the counter that `command` is charged to: either `small_bytes` or `large_bytes`.
     fn bytes_in_use(&mut self, command: CommandSummary) -> &mut usize {
         if command.is_large() { &mut self.large_bytes } else { &mut self.small_bytes }
     }

@@ -1,6 +1,6 @@
 //! A simulated cluster of three key-value servers, for the tests of this crate.
 
-#![allow(dead_code)] // Each test uses a part of it.
+#![allow(dead_code)] // Each test binary uses only part of this module.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
-//! The client of the server, which hides lost messages from its caller as far as that is possible.
+//! The client, which hides message loss from its caller as far as possible.
 //!
-//! A call without a reply has lost either its request or its reply, and the clerk cannot tell which. So it sends the
-//! request again. That is harmless for a get. It is harmless for a put too, since at most one copy finds its version,
-//! but the reply to a later copy says less than the lost reply would have said.
+//! When no reply arrives, the clerk cannot tell whether the request or the reply was lost, so it resends the request.
+//! Resending a get is harmless. Resending a put is also safe, because at most one copy can match the key's version.
+//! However, the reply to a later copy may not reveal whether the put took effect.
 
 use labrpc::{CallError, ClientEnd, Message};
 use labsim::thread;
@@ -14,7 +14,7 @@ use crate::interface::{KeyValue, PutError, Version, Versioned};
 use crate::message::{GET, GetArgs, GetReply, PUT, PutArgs, PutReply};
 use crate::store::Refusal;
 
-/// The pause before a request is sent again, which keeps a clerk from flooding a network that is in trouble.
+/// The delay before a request is resent, which keeps a clerk from flooding a struggling network.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// A client of one server. Its calls return only when the server has replied, however long that takes.
@@ -23,10 +23,10 @@ pub struct Clerk {
     server: ClientEnd,
 }
 
-/// The try that the server's reply belongs to.
+/// Indicates which attempt the server replied to.
 enum Try {
     First,
-    /// An earlier try had no reply, and the server may have executed it.
+    /// An earlier attempt got no reply, and the server may have executed it.
     Later,
 }
 
@@ -36,7 +36,7 @@ impl Clerk {
         Self { server }
     }
 
-    /// Sends a request until a reply comes (Retry).
+    /// Sends a request repeatedly until a reply arrives (Retry).
     fn call<A, R>(&self, method: &'static str, args: &A) -> (R, Try)
     where
         A: Serialize + Message,
@@ -64,10 +64,10 @@ impl KeyValue for Clerk {
         let args = PutArgs { key: key.to_owned(), value: value.to_owned(), version };
         let (reply, answered): (PutReply, _) = self.call(PUT, &args);
         reply.map_err(|refusal| match (refusal, answered) {
-            // Keys are never removed, so the key was missing at each earlier try too.
+            // Keys are never removed, so the key did not exist during any earlier attempt either.
             (Refusal::NoKey, _) => PutError::NoKey,
             (Refusal::WrongVersion, Try::First) => PutError::WrongVersion,
-            // An earlier try of this very put may have raised the version (Maybe).
+            // An earlier attempt at this same put may have incremented the version (Maybe).
             (Refusal::WrongVersion, Try::Later) => PutError::Maybe,
         })
     }

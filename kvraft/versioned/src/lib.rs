@@ -1,25 +1,26 @@
-//! One key-value server with versioned puts, and its clerk. It is the solution of part 1A, and keeps the configurations
-//! of lab 4.
+//! A single key-value server with versioned puts, and its clerk. This crate is the solution to part 1A, and also serves
+//! as the configuration store in lab 4.
 //!
-//! The network loses messages, so a client that gets no reply has to send its request again. The server may then
-//! execute the request twice. Most servers prevent that with a table of the requests that they have seen. This server
-//! needs no table: each key has a version, a put names the version that it expects, and a successful put raises the
-//! version. So the second copy of a put is refused.
+//! The network can lose messages, so a client that gets no reply has to resend its request. The server might then
+//! execute the request twice. Most servers prevent this by keeping a table of the requests they have seen. This server
+//! needs no such table: each key has a version, a put specifies the version it expects, and a successful put increments
+//! the version. A duplicate put is therefore rejected.
 //!
-//! The price is doubt. A clerk whose second try is refused cannot know whether its own first try has raised the
-//! version, or another client's put. It returns [`PutError::Maybe`], and leaves the question to its caller.
+//! The trade-off is that a put's outcome can be unknown. If a retry is rejected, the clerk cannot tell whether the
+//! version was incremented by its own first attempt or by another client's put. It returns [`PutError::Maybe`] and lets
+//! the caller decide what to do.
 //!
-//! | file | has |
+//! | File | Contents |
 //! |---|---|
-//! | `interface.rs` | the calls of a client, and their results |
+//! | `interface.rs` | the client operations and their result types |
 //! | `store.rs` | the keys, as plain data without locks or messages |
 //! | `message.rs` | the two RPCs |
-//! | `server.rs` | the store behind a lock, as a service |
-//! | `clerk.rs` | the client, which repeats a request until it has a reply |
+//! | `server.rs` | the RPC service, which keeps the store behind a lock |
+//! | `clerk.rs` | the client, which resends a request until it gets a reply |
 //!
-//! What is left out: the server has no disk and no replica, so it must not crash.
+//! What is left out: the server is neither persistent nor replicated, so it must not crash.
 //!
-//! Boundary: knows labsim and labrpc. Knows no Raft.
+//! Boundary: uses labsim and labrpc. Does not depend on Raft.
 
 mod clerk;
 mod interface;

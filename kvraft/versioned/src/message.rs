@@ -1,4 +1,5 @@
-//! The RPCs between the clerk and the server. No message says who sends it, or whether it is a retry.
+//! The RPCs between the clerk and the server. Messages do not identify their sender or indicate whether they are
+//! retries.
 
 use serde::{Deserialize, Serialize};
 
@@ -17,14 +18,14 @@ pub(crate) struct GetArgs {
 
 pub(crate) type GetReply = Option<Versioned>;
 
-/// The request of a put. It is public so that a test can watch what is stored.
+/// The arguments of the Put RPC. This type is public so that tests can observe what is stored.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct PutArgs {
     /// The key to write.
     pub key: String,
     /// The new value.
     pub value: String,
-    /// The version that the key must have now.
+    /// The version that the key must currently have.
     pub version: Version,
 }
 

@@ -1,7 +1,7 @@
-//! The server, which offers one [`Store`] to all clerks.
+//! The server, which gives all clerks access to a single [`Store`].
 //!
-//! Each request runs on a thread of its own, and takes the lock once. That critical section is the moment at which the
-//! call takes effect, so all calls are linearizable.
+//! Each request runs on its own thread and acquires the lock once. The call takes effect atomically in that critical
+//! section, so all calls are linearizable.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// Creates a server without keys.
+    /// Creates an empty server.
     pub fn new() -> Arc<Self> {
         Arc::new(Self { store: Mutex::new(Store::default()) })
     }
@@ -34,7 +34,7 @@ impl Server {
     }
 
     fn put(&self, args: PutArgs) -> PutReply {
-        // One critical section compares the version and writes. Otherwise two puts could both find their version.
+        // Check the version and write in one critical section, or two puts with the same version could both succeed.
         self.store.lock().put(args.key, args.value, args.version)
     }
 }

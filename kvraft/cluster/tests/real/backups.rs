@@ -1,4 +1,4 @@
-//! Tests the `backup` and `restore` subcommands, as `docs/operations.md` describes them.
+//! Tests the `backup` and `restore` subcommands as described in `docs/operations.md`.
 
 use std::fs;
 use std::path::Path;
@@ -37,7 +37,7 @@ fn a_backup_has_every_acknowledged_write_and_becomes_a_new_cluster() {
     let [file, new] = ["backup", "new"].map(|name| machines.folder.path().join(name));
     machines.ask("load --calls=4 --clients=1 --keys=4 --value-bytes=100000").unwrap();
 
-    // The disk of this follower lacks the last write, so its copy is refused until it has room.
+    // A full disk keeps this follower from storing the last write, so backing it up fails until space is freed.
     let follower = (machines.leader() + 1) % 3;
     let data = machines.path(follower, "data");
     machines.set_disk(follower, "full", true);
@@ -56,7 +56,7 @@ fn a_backup_has_every_acknowledged_write_and_becomes_a_new_cluster() {
     assert_eq!(machines.ask("get key").unwrap(), "after\n");
     has(&run(&["restore", text(&file), "--dir", text(&new), &cluster], "").unwrap_err(), "already exists; choose a");
 
-    // At the old addresses, an old server does not become a part of the restored cluster.
+    // An old server does not join the restored cluster, even if that cluster reuses the old addresses.
     machines.kill(&[0, 1, 2]);
     let (old, again) = (machines.cluster(3), machines.folder.path().join("again"));
     let mut servers = restore(&file, &again, &old);

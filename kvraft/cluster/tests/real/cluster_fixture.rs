@@ -1,4 +1,4 @@
-//! A test fixture of four emulated machines whose faults can be switched on, with a cluster running on three of them.
+//! A test fixture that emulates four machines with injectable faults, and runs a cluster on three of them.
 
 use std::fs::{self, File};
 use std::os::unix::fs::MetadataExt;
@@ -18,7 +18,7 @@ pub(crate) const MACHINES: usize = 4;
 /// It is compiled from `machine.c` on first use.
 static SHIM: LazyLock<PathBuf> = LazyLock::new(|| {
     let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR"));
-    // Another process of tests may be using the library, so it is replaced in one step.
+    // Another test process may be using the library, so replace it atomically.
     let (own, shim) = (folder.join(format!("machine-{}.so", std::process::id())), folder.join("machine.so"));
     let mut cc = Command::new("cc");
     assert!(cc.args(["-shared", "-fPIC", "tests/real/machine.c", "-ldl", "-o"]).arg(&own).status().unwrap().success());
@@ -31,7 +31,8 @@ pub(crate) struct Machines {
     pub(crate) port: u16,
     /// The TCP proxies between the machines. `links[from][to]` carries the connections that `from` opens to `to`.
     pub(crate) links: [[Proxy; MACHINES]; MACHINES],
-    /// The speed of each machine's clock, in percent of real time. A change takes effect at the server's next start.
+    /// The speed of each machine's clock, as a percentage of real time. A change takes effect when the server next
+    /// starts.
     pub(crate) rates: [u64; MACHINES],
     processes: [Option<Child>; MACHINES],
 }
@@ -119,14 +120,14 @@ impl Machines {
         assert!(Command::new("sh").args(["-c", &format!("kill -{signal} {id}")]).status().unwrap().success());
     }
 
-    /// Waits until a server has ended by itself, and returns its exit code.
+    /// Waits for a server to exit on its own, and returns its exit code.
     pub(crate) fn wait_for_exit(&mut self, machine: usize) -> Option<i32> {
         let status = eventually("an exit", || self.processes[machine].as_mut().unwrap().try_wait().unwrap());
         self.processes[machine] = None;
         status.code()
     }
 
-    /// Kills the servers of these machines at the same time, with SIGKILL.
+    /// Kills the servers on these machines simultaneously with SIGKILL.
     pub(crate) fn kill(&mut self, machines: &[usize]) {
         machines.iter().for_each(|machine| self.processes[*machine].as_mut().unwrap().kill().unwrap());
         for machine in machines {
@@ -182,8 +183,8 @@ impl Machines {
         })
     }
 
-    /// Replaces a dead cluster member: removes the killed server of machine `old` and its data, then starts and adds a
-    /// new server on machine `new`. The two machines may be the same.
+    /// Replaces a dead cluster member. Removes the killed server on machine `old` and deletes its data, then starts and
+    /// adds a new server on machine `new`. The two machines may be the same.
     pub(crate) fn replace(&mut self, old: usize, new: usize) {
         let id = eventually("its number", || self.status()[old]["id"].as_u64());
         eventually("a removal", || self.ask(&format!("member remove S{id}")).ok());

@@ -27,7 +27,8 @@ fn a_crowd_of_connections_keeps_out_no_peer_client_scraper_or_snapshot() {
     let _crowd: Vec<_> = openings.iter().cycle().take(300).map(connect).collect();
     server.wait_for("clients have reached the limit of 64 connections");
 
-    // Each commit needs both servers, and these values make snapshots in files of their own.
+    // This load needs spare file descriptors: every commit requires the peer's connection, and the values are large
+    // enough for snapshots to be stored in separate files.
     let _peer = SingleServer::start(&folder.path().join("1"), &["--id=1", &cluster]);
     run(&["load", "--clients=1", "--calls=10", "--value-bytes=100000", "--timeout=60", &cluster], "").unwrap();
     let (mut scraper, mut page) = (TcpStream::connect(&metrics).unwrap(), String::new());

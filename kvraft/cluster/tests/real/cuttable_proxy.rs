@@ -1,6 +1,6 @@
 //! A TCP proxy between two servers, which a test can cut.
 //!
-//! A cut link is silent, as a real one is, and what it holds back arrives late.
+//! Like a real broken link, a cut link reports no errors. Data is held back and delivered once the link is repaired.
 
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};

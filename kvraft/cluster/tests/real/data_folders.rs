@@ -36,7 +36,7 @@ fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
         "reports that S0 used to have another data folder",
     );
 
-    // The new one gets a snapshot of several pieces, and is left alone with it.
+    // The replacement server receives a multi-chunk snapshot, and then becomes the only member.
     machines.ask("load --calls=40 --clients=2 --value-bytes=100000").unwrap();
     machines.replace(0, 0);
     machines.ask("member remove S1").unwrap();

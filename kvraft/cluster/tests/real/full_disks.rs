@@ -22,14 +22,15 @@ fn a_snapshot_that_does_not_fit_is_tried_seldom_and_stops_no_put() {
     let [old, new] = ["old", "new"].map(|name| folder.path().join(name));
     let ask = |words: &[&str], input: &str| run(&[words, &["--timeout=60", &cluster]].concat(), input).unwrap();
 
-    // A restored folder has a large snapshot and a short journal, so a limit can let only the journal grow.
+    // A restored folder has a large snapshot and a short journal, so a file size limit can block new snapshots while
+    // still letting the journal grow.
     let mut server = SingleServer::start(&old, &["--id=0", &cluster, "--snapshot-kib=32"]);
     ask(&["put", "large", "--file=-"], &"x".repeat(3 << 20));
     let has_snapshot = || labsim::disk::read_folder(&old).is_ok_and(|files| files.contains_key("snapshot"));
     eventually("a snapshot", || has_snapshot().then_some(()));
     server.end_by(&["TERM"]);
     ask(&["restore", old.to_str().unwrap(), "--dir", new.to_str().unwrap()], "");
-    // The shell counts in blocks of 512 bytes.
+    // `ulimit -f` is measured in 512-byte blocks.
     let server = SingleServer::spawn(&new.join("S0"), "-f 4096", &["--snapshot-kib=32"]);
     server.wait_for("listening on");
     ask(&["put", "more", "--file=-"], &"x".repeat(1 << 20));

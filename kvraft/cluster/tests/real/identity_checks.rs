@@ -1,7 +1,7 @@
 //! Tests that servers and clients detect wiped data folders, recreated clusters, and callers that claim a false
 //! identity.
 //!
-//! Each test brings about its order of events by cut links, and not by timing.
+//! The tests control the order of events by cutting links rather than by relying on timing.
 
 use std::fs;
 use std::process::{Command, Stdio};
@@ -38,7 +38,7 @@ pub(crate) fn identity(end: &ClientEnd) -> Value {
     serde_json::from_str::<Value>(&text).unwrap()["identity"].take()
 }
 
-/// Makes a call that the server must refuse, and returns the reason for the refusal.
+/// Makes a call that the server must reject, and returns the server's reason.
 #[track_caller]
 pub(crate) fn turned_away(end: &ClientEnd, method: &'static str) -> String {
     eventually("a refusal", || {
@@ -65,7 +65,7 @@ fn only_a_known_folder_sends_the_calls_of_raft() {
     calls.iter().for_each(|call| has(&turned_away(&anonymous, call), "only servers in this cluster"));
 
     let as_s1 = |cluster: &Value| Host::default().with_gate(Arc::new(Claim(json!({"server": 1, "cluster": cluster}))));
-    // The call reaches Raft, which cannot read its arguments.
+    // With a valid identity, the call reaches Raft and fails only because its arguments cannot be decoded.
     eventually("a call of a peer", || {
         (as_s1(&cluster).end(&address).call::<(), ()>(calls[0], &()) == Err(CallError::Refused)).then_some(())
     });
@@ -151,7 +151,8 @@ fn a_survivor_keeps_its_data_beside_a_cluster_that_was_begun_anew() {
     });
     assert_eq!(run(&["get", "x", "--timeout=60", &machines.cluster(2)], "").unwrap(), "second\n");
 
-    // It starts beside them too. None of the three has ended by itself.
+    // The survivor can also restart while the new cluster is running. `kill` checks that none of the three servers has
+    // exited on its own.
     machines.kill(&[2]);
     machines.start(2, &[]);
     machines.kill(&[0, 1]);
@@ -213,8 +214,8 @@ fn servers_with_other_lists_say_so_once_and_status_does_not_ask_for_a_start() {
     machines.kill(&[3]);
 }
 
-/// A server logs the advice to upgrade a peer that runs an earlier release of the program. That peer is a mock server
-/// that sends no identity in its handshake.
+/// If a peer is running an earlier release, the server logs advice to upgrade it. The peer in this test is a mock that
+/// sends no identity in its handshake.
 #[test]
 fn a_server_of_an_earlier_release_is_named_in_the_log() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
@@ -226,8 +227,8 @@ fn a_server_of_an_earlier_release_is_named_in_the_log() {
     serving.stop();
 }
 
-/// The sole initial server of a cluster exits if it restarts with a wiped data folder after other servers have joined.
-/// It could elect itself, so the test gives it a long election timeout, and the others reach it first.
+/// A cluster's sole initial server exits if it restarts with a wiped data folder after other servers have joined. The
+/// test gives it a long election timeout so that the others reach it before it can elect itself.
 #[test]
 fn the_emptied_founder_of_a_grown_cluster_ends() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());

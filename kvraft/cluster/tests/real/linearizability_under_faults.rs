@@ -1,8 +1,9 @@
 //! Tests that a real cluster stays linearizable under faults. Each round injects one fault while 16 clients make calls,
 //! and their recorded calls are then checked.
 //!
-//! At the end all servers are killed at once, and the keys of all rounds are read into their histories: so a write that
-//! was acknowledged and is lost shows. `CLUSTER_ROUNDS` sets the number of rounds; each fault has one otherwise.
+//! At the end, all servers are killed simultaneously and restarted. Each round's keys are then read back and the reads
+//! are added to that round's history, which exposes any lost acknowledged write. `CLUSTER_ROUNDS` sets the number of
+//! rounds; the default is one per fault.
 
 use std::thread;
 use std::time::Duration;
@@ -13,11 +14,11 @@ use linear::{Limits, Model, Verdict};
 use crate::cluster_fixture::{MACHINES, Machines};
 use crate::{eventually, run};
 
-/// A function that injects a fault into the given machine, and then repairs it.
+/// A function that injects a fault into the given machine and then clears the fault.
 type Fault = fn(&mut Machines, usize);
 
-/// The faults that the test injects, one per round. Each row has the fault's name, the seconds for which the clients
-/// run, and the function that injects it. The clients run about a second longer than the fault lasts.
+/// The faults to inject, one per round. Each row contains the fault's name, how many seconds the clients run, and the
+/// function that injects the fault. The clients run about a second longer than the fault lasts.
 const FAULTS: [(&str, u32, Fault); 9] = [
     ("kill -9", 3, kill),
     ("SIGSTOP", 4, stop),
@@ -61,9 +62,9 @@ fn cut(machines: &mut Machines, is_cut: impl Fn(usize, usize) -> bool) {
     machines.cut(|_, _| false);
 }
 
-/// Injects clock skew: slows the clock of machine `victim`, speeds up the others, and cuts `victim` off for a while. A
-/// leader that served reads on a time-based lease would then still do so after the others had elected a new one. The
-/// clocks stay skewed afterwards.
+/// Injects clock skew: slows the clock of machine `victim`, speeds up the others, and partitions `victim` for a while.
+/// A leader that relied on a time-based lease would keep serving reads after the others had elected a new leader. The
+/// clocks stay skewed afterward.
 fn clocks_apart(machines: &mut Machines, victim: usize) {
     for machine in machines.running() {
         machines.rates[machine] = if machine == victim { 70 } else { 115 + 5 * machine as u64 };
@@ -73,8 +74,8 @@ fn clocks_apart(machines: &mut Machines, victim: usize) {
     cut(machines, |from, to| from == victim || to == victim);
 }
 
-/// Injects full disks, first on machine `victim` and then on all machines. It kills `victim` while its write is
-/// blocked, frees the space again, and restarts it.
+/// Fills the disk of machine `victim`, and then all other disks. Kills `victim` while its write is blocked, then frees
+/// the space and restarts the server.
 fn full_disks(machines: &mut Machines, victim: usize) {
     machines.set_disk(victim, "full", true);
     pause();
@@ -134,7 +135,7 @@ fn play_and_check(rounds: usize) {
         machines.ask("put round begins").unwrap();
         let leader = machines.leader();
         let victim = if draws.chance(0.5) { leader } else { machines.running()[draws.below(3) as usize] };
-        // Without puts, the last get of a key shows each of its writes.
+        // Most rounds use no puts, so that the final value of a key shows every write to it.
         let appends = if round % 4 == 3 { 30 } else { 60 };
         let flags =
             format!("--seconds={seconds} --timeout=2 --pause-ms=5 --value-bytes=0 --gets=40 --appends={appends}");

@@ -1,7 +1,7 @@
 //! Tests the `cluster` program as real processes on 127.0.0.1. Run `cargo test -p cluster --test real`, which needs
 //! Linux and `cc`.
 //!
-//! Time limits in these tests only end waits that would otherwise be endless.
+//! The timeouts in these tests exist only to keep a failing test from hanging.
 
 #![cfg(target_os = "linux")]
 
@@ -67,7 +67,7 @@ fn ports() -> u16 {
         let first = 10_000 + BLOCKS.fetch_add(1, Ordering::Relaxed) % 500 * 21;
         let mut taken: Vec<_> =
             (first..=first + 20).map(|port| TcpListener::bind(("127.0.0.1", port)).ok()).collect::<Option<_>>()?;
-        std::mem::forget(taken.pop()); // One more stays taken, so that no other process of tests uses these.
+        std::mem::forget(taken.pop()); // Keep a 21st port bound, so that other test processes skip this block.
         Some(first)
     })
 }

@@ -26,7 +26,7 @@ fn no_reader_of_metrics_ends_a_server_or_locks_a_scraper_out() {
         response
     };
 
-    // A connection that is closed with unread bytes is reset.
+    // Closing a connection with unread data causes a TCP reset.
     (0..50).for_each(|_| drop(send(GET)));
     (0..50).for_each(|_| send(GET).read_exact(&mut [0]).unwrap());
     let long_head = [b"GET /metrics HTTP/1.1\r\nCookie: ", &[b'x'; 1 << 20][..]].concat();

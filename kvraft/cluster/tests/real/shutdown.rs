@@ -1,4 +1,4 @@
-//! Tests how a server shuts down on a signal, when `up` ends, or after its removal, and how the other servers react.
+//! Tests how a server shuts down on a signal, when `up` exits, or after being removed, and how the others react.
 
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
@@ -13,7 +13,7 @@ fn a_signal_ends_a_server_cleanly_at_any_moment_and_a_second_signal_at_once() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
     assert_eq!(SingleServer::start(folder.path(), &["--id=0", &cluster]).end_by(&["INT"]), Some(0));
 
-    // No file may grow, so the server gets SIGXFSZ, and never finishes its start.
+    // With a file size limit of 0, the server receives SIGXFSZ and never finishes starting.
     let mut starting = SingleServer::spawn(folder.path(), "-f 0", &[]);
     starting.wait_for("File too large");
     assert_eq!(starting.end_by(&["TERM"]), Some(0));
@@ -71,7 +71,7 @@ fn a_removed_server_says_so_and_ends() {
     let leader = machines.leader();
     remove(&mut machines, leader, false);
 
-    // It remembers, also if no member is left to ask.
+    // A server remembers its removal, even if there are no members left to ask.
     machines.kill(&machines.running());
     let output = machines.try_start(follower, &[]).unwrap_err();
     ["exit status: 0", "was removed from its cluster"].iter().for_each(|part| has(&output, part));
@@ -79,7 +79,7 @@ fn a_removed_server_says_so_and_ends() {
 
 #[test]
 fn a_server_that_waits_to_be_added_or_sees_an_older_configuration_goes_on() {
-    // In this time a server asks the members twice. `kill` fails if the server has ended.
+    // The pause is long enough for a server to poll the members twice. `kill` fails if the server has already exited.
     let pause = || std::thread::sleep(Duration::from_millis(2500));
     let mut machines = Machines::new();
     machines.start(3, &["--join", &machines.address(3), &machines.cluster(3)]);
@@ -89,7 +89,7 @@ fn a_server_that_waits_to_be_added_or_sees_an_older_configuration_goes_on() {
     machines.ask(&format!("member add {}", machines.address(3))).unwrap();
     machines.leader();
 
-    // No leader is elected, so S0 stays with the first configuration, which is committed and lacks S3.
+    // No leader can be elected, so S0 keeps the initial configuration, which is committed and does not include S3.
     machines.kill(&[1, 2, 3]);
     [0, 3].into_iter().for_each(|machine| machines.start(machine, &[]));
     pause();
@@ -107,10 +107,11 @@ fn a_leader_hands_over_before_it_ends() {
         machines.signal(leader, "TERM");
         assert_eq!(machines.wait_for_exit(leader), Some(0));
 
-        // Alone it begins no term. So a later term on its disk is that of its successor.
+        // Restart the old leader alone. It cannot start a new term by itself, so a later term on its disk must have
+        // come from its successor.
         let others = machines.running();
         machines.kill(&others);
-        // A handover has a time limit. In case this machine was too slow for it, the next attempt has slower clocks.
+        // The transfer may have timed out on a slow machine, so slow the clocks down for the next attempt.
         machines.rates = machines.rates.map(|percent| percent / 2);
         machines.start(leader, &[]);
         let after = eventually("its term", || term(&machines, leader));
@@ -123,7 +124,7 @@ fn a_leader_hands_over_before_it_ends() {
 #[test]
 fn status_shows_a_candidate() {
     let mut machines = Machines::new();
-    // The other two servers can elect nobody, since one of them cannot save a vote.
+    // The two remaining servers cannot elect a leader, because one of them cannot persist its vote.
     let leader = machines.leader();
     machines.set_disk((leader + 1) % 3, "full", true);
     machines.kill(&[leader]);

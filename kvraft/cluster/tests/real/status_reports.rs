@@ -24,7 +24,7 @@ fn status_names_a_leader_that_takes_no_connections() {
     eventually("no leader", || machines.ask("status").err().filter(|output| output.contains("there is no leader")));
 }
 
-/// Runs the `status` subcommand against three mock servers, and returns its output. `figures` has the term and role
+/// Runs the `status` subcommand against three mock servers and returns its output. `figures` contains the term and role
 /// that each server reports, as JSON.
 fn status_of(figures: [Value; 3]) -> Result<String, String> {
     let servers = [(); 3].map(|()| tcp::Server::bind("127.0.0.1:0").unwrap());

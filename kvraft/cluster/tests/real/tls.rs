@@ -82,7 +82,7 @@ mod built {
         let output = eventually("a leader", || run(&["status", &cluster, &tls], "").ok());
         let leader = output.lines().position(|line| line.contains(" leader")).unwrap();
         assert_eq!(servers[leader].end_by(&["TERM"]), Some(0));
-        // Of two servers, the other can win only with the vote of the server that leaves.
+        // In a two-server cluster, the remaining server can win only if the departing leader votes for it.
         servers[1 - leader].wait_for("leads term");
     }
 
@@ -97,7 +97,7 @@ mod built {
             |flags: &[&str]| run(&[&["put", "x", "1", "--timeout=60", "--cluster", &address], flags].concat(), "");
         ask(&["--tls", &path("user")]).unwrap();
 
-        // One folder trusts another authority, and one only has its certificate from there.
+        // `theirs` trusts a different CA. `forged` trusts our CA, but its certificate was issued by the other one.
         run(&["certs", &path("theirs"), "--client", &path("forged")], "").unwrap();
         fs::copy(path("ours/ca.pem"), path("forged/ca.pem")).unwrap();
         run(&["certs", &path("ours"), "--server", &path("expired"), "--client", &path("expired")], "").unwrap();

@@ -1,8 +1,8 @@
 //! Encodes and saves snapshots on a background thread, while the service keeps applying commands (§5.1.1 of Ongaro's
 //! thesis).
 //!
-//! Encoding a large store takes seconds, and every call would wait for it. So the service thread only freezes the
-//! machine's state, with [`Machine::snapshot_later`], and a thread of its own does the rest.
+//! Encoding a large store takes seconds, and doing it on the service thread would block every call. Instead, the
+//! service thread only captures the state with [`Machine::snapshot_later`], and a separate thread does the rest.
 //!
 //! `snapshot_policy.rs` decides when a snapshot is due.
 
@@ -14,7 +14,7 @@ use raft::{Bytes, Raft};
 use crate::replica::{Machine, Replica, State};
 
 impl<M: Machine> Replica<M> {
-    /// Encodes the present state of the machine on a new thread, and passes the bytes to `save` on that thread.
+    /// Encodes the state machine's current state on a new thread, and passes the bytes to `save` on that thread.
     pub(crate) fn encode_in_background(
         self: &Arc<Self>,
         state: &mut State<M>,
@@ -28,7 +28,8 @@ impl<M: Machine> Replica<M> {
             save(replica.raft(), data);
             replica.with_state(|state| {
                 state.snapshot_policy.finish_snapshot(snapshot_bytes);
-                // The log may have outgrown its limit again, and no further command may come to trigger the check.
+                // Check again now: the log may have outgrown its limit in the meantime, and there may be no further
+                // command to trigger the check.
                 replica.snapshot_if_due(state);
             });
         });

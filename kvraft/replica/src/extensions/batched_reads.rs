@@ -1,8 +1,8 @@
-//! Batches reads, so that one check that this server is still the leader serves many reads (§6.4 of Ongaro's thesis).
+//! Batches reads so that they can share a single leadership check (§6.4 of Ongaro's thesis).
 //!
-//! [`Replica::read`] blocks its thread for a round trip to a majority. Here a read is queued instead. The reader thread
-//! takes the whole queue, and serves it with a single `Replica::read`. Every read of the batch arrived before that
-//! call began, so each read still sees all commands that were answered before it arrived.
+//! [`Replica::read`] blocks its thread for a round trip to a majority of the servers. This module queues reads instead.
+//! The reader thread takes the whole queue and serves it with a single `Replica::read` call. Every read in the batch
+//! arrived before that call began, so each read still sees all commands that were answered before it arrived.
 //!
 //! `replica.rs` decides when the state machine may be read.
 
@@ -13,14 +13,14 @@ use raft::ReadError;
 
 use crate::replica::{Machine, Replica};
 
-/// A read that waits to be served together with other reads. The closure runs under the replica's lock, and gets the
+/// A read that is waiting to be served as part of a batch. The closure runs under the replica's lock. It receives the
 /// state machine, or a `ReadError` if the read cannot be served.
 type QueuedRead<M> = Box<dyn FnOnce(Result<&M, ReadError>) -> Delivery + Send>;
 
 /// A closure that passes the result of a read to the caller's callback. It runs without the replica's lock.
 type Delivery = Box<dyn FnOnce()>;
 
-/// The reads that wait for the reader thread.
+/// The reads that are waiting for the reader thread.
 pub(crate) struct ReadQueue<M>(Vec<QueuedRead<M>>);
 
 impl<M> ReadQueue<M> {
@@ -28,15 +28,15 @@ impl<M> ReadQueue<M> {
         Self(Vec::new())
     }
 
-    /// Runs and removes all queued reads, giving each `machine`, which is the state machine or an error. Returns
-    /// closures that pass the results to the callers.
+    /// Drains the queue and runs each read on `machine`, which is either the state machine or an error. Returns
+    /// closures that deliver the results to the callers.
     fn evaluate(&mut self, machine: Result<&M, ReadError>) -> Vec<Delivery> {
         self.0.drain(..).map(|read| read(machine)).collect()
     }
 }
 
 impl<M: Machine> Replica<M> {
-    /// Reads the state machine like [`read`](Self::read), but returns at once and passes the result to the callback
+    /// Reads the state machine like [`read`](Self::read), but returns immediately and passes the result to the callback
     /// `then`.
     ///
     /// The callback runs with no lock held, and must not block.

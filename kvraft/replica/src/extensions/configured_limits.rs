@@ -1,6 +1,6 @@
-//! Reads the limits and timeouts that a real cluster sets for its servers. The labs set none, and get the defaults.
+//! Reads the limits and timeouts that a real cluster configures for its servers. The labs use the defaults.
 //!
-//! A constructor reads these settings once, and passes the values on.
+//! The settings are read once, when the replica is created.
 
 use labsim::environment;
 use labsim::time::Duration;
@@ -17,7 +17,7 @@ pub(crate) struct Tuning {
 
 impl Tuning {
     pub(crate) fn from_environment() -> Self {
-        // Machines that need long election timeouts also need long to commit a command.
+        // A cluster that needs long election timeouts also takes longer to commit a command.
         let answer_timeout = match environment::get::<Timeouts>() {
             Some(timeouts) => ANSWER_TIMEOUT.max(timeouts.election.end),
             None => ANSWER_TIMEOUT,

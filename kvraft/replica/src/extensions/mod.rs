@@ -1,6 +1,6 @@
-//! Adds the features that a replica needs on real machines. The crate docs list the files.
+//! Features that a replica needs in a real deployment. The crate documentation describes each file.
 //!
-//! Boundary: an extension changes when a command is served and what it costs, and never the effect of the command.
+//! Boundary: an extension may change when a command is served and how much it costs, but never what the command does.
 
 mod admission_hooks;
 mod background_snapshots;

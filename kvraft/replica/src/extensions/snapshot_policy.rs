@@ -1,19 +1,19 @@
 //! Decides when the log has grown long enough for the service to take a snapshot.
 //!
-//! In lab part 3B a snapshot is due when the commands since the last snapshot have `max_raft_state` bytes. With that
-//! rule alone, the cost of snapshots for each command would grow with the store. So a real cluster also lets the log
-//! grow to a share of the last snapshot's size (§5.1.2 of Ongaro's thesis).
+//! In lab part 3B, a snapshot is due when the commands applied since the last snapshot total `max_raft_state` bytes.
+//! With that rule alone, the snapshot cost per command would grow with the size of the store. A real cluster therefore
+//! also lets the log grow to a percentage of the last snapshot's size (§5.1.2 of Ongaro's thesis).
 
-/// An estimate of the bytes that an entry takes in the log besides its command.
+/// The estimated size of a log entry in bytes, not counting its command.
 const ENTRY_OVERHEAD_BYTES: usize = 8;
 
 pub(crate) struct SnapshotPolicy {
-    /// The size of the log, in bytes, at which a snapshot is due. With `None` the service makes no snapshots.
+    /// The log size, in bytes, at which a snapshot is due. `None` turns snapshots off.
     max_raft_state: Option<usize>,
-    /// Lets the log grow to this percentage of the last snapshot's size before the service takes the next snapshot. It
-    /// applies only if that size is larger than `max_raft_state`.
+    /// The log size at which a snapshot is due, as a percentage of the last snapshot's size. This threshold applies
+    /// only if it is higher than `max_raft_state`.
     log_percent: usize,
-    /// The bytes of the log entries that were applied since the service began its last snapshot.
+    /// The total size of the log entries applied since the service started its last snapshot.
     log_bytes: usize,
     /// The size of the last snapshot.
     snapshot_bytes: usize,
@@ -30,8 +30,8 @@ impl SnapshotPolicy {
         self.log_bytes += command_bytes + ENTRY_OVERHEAD_BYTES;
     }
 
-    /// Records that the service has restored a snapshot of `snapshot_bytes` bytes from Raft. The count of log bytes
-    /// toward the next snapshot starts again at 0.
+    /// Records that the service has restored a snapshot of `snapshot_bytes` bytes from Raft, and resets the log size to
+    /// 0.
     pub(crate) fn count_installed_snapshot(&mut self, snapshot_bytes: usize) {
         (self.log_bytes, self.snapshot_bytes) = (0, snapshot_bytes);
     }
@@ -57,7 +57,7 @@ mod tests {
 
     #[test]
     fn a_snapshot_is_due_after_so_many_bytes_3b() {
-        // The limit, the size of the log, the size of the last snapshot, and whether a snapshot is due.
+        // Columns: the limit, the log size, the last snapshot's size, and whether a snapshot is due.
         let rows = [
             (Some(30), 29, 0, false),
             (Some(30), 30, 0, true),

@@ -1,4 +1,4 @@
-//! The configurations of the sharded store: which group of servers owns which shard. This crate is given.
+//! Configurations for the sharded store, which assign each shard to a group of servers. This crate is provided.
 //!
 //! ```
 //! use shard_config::{ShardConfig, shard_of};
@@ -12,7 +12,7 @@
 //! assert_eq!(ShardConfig::decode(&next.encode()), Some(next));
 //! ```
 //!
-//! Boundary: plain data. Knows no network, no Raft and no test.
+//! Boundary: plain data. Does not depend on the network, Raft or any test.
 
 use std::collections::BTreeMap;
 
@@ -22,14 +22,14 @@ use serde::{Deserialize, Serialize};
 pub const SHARD_COUNT: usize = 12;
 /// The group that holds all shards before any shard has moved.
 pub const FIRST_GROUP: GroupId = 1;
-/// The key under which the store of configurations keeps the current configuration, as [`ShardConfig::encode`] writes it.
+/// The key of the current configuration in the configuration store. Its value is produced by [`ShardConfig::encode`].
 pub const CURRENT: &str = "current";
 
-/// The number of a shard, below [`SHARD_COUNT`].
+/// The id of a shard, which is less than [`SHARD_COUNT`].
 pub type ShardId = usize;
 /// The id of a group of servers.
 pub type GroupId = u32;
-/// The number of a configuration. The first configuration has number 1, and each change adds one.
+/// A configuration's sequence number. It starts at 1 and increases by one with each change.
 pub type ConfigNumber = u64;
 
 /// Returns the shard to which a key belongs: the 32-bit FNV-1a hash of the key, modulo the number of shards.
@@ -38,7 +38,7 @@ pub fn shard_of(key: &str) -> ShardId {
     hash as usize % SHARD_COUNT
 }
 
-/// An assignment of all shards to groups. Invariant: `groups` has the owner of each shard.
+/// An assignment of all shards to groups. Invariant: `groups` contains the owner of every shard.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ShardConfig {
@@ -46,47 +46,47 @@ pub struct ShardConfig {
     pub number: ConfigNumber,
     /// The group that owns each shard.
     pub owners: [GroupId; SHARD_COUNT],
-    /// The addresses of each group's servers, for `ClientEnd::to`. A group always has the same servers.
+    /// The addresses of each group's servers, to be passed to `ClientEnd::to`. A group's servers never change.
     pub groups: BTreeMap<GroupId, Vec<String>>,
 }
 
-/// The move of one shard, from its owner in one configuration to its owner in the next configuration.
+/// A transfer of one shard from its owner in one configuration to its owner in the next.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Move {
     /// The shard that moves.
     pub shard: ShardId,
-    /// The group that gives the shard away. Only the earlier configuration is sure to have its servers.
+    /// The shard's old owner. Only the earlier configuration is guaranteed to list this group's servers.
     pub from: GroupId,
-    /// The group that takes the shard. Only the later configuration is sure to have its servers.
+    /// The shard's new owner. Only the later configuration is guaranteed to list this group's servers.
     pub to: GroupId,
 }
 
 impl ShardConfig {
-    /// Returns configuration 1, in which [`FIRST_GROUP`], with these servers, owns all shards.
+    /// Returns configuration 1, in which [`FIRST_GROUP`] consists of `servers` and owns all shards.
     pub fn first(servers: Vec<String>) -> Self {
         Self { number: 1, owners: [FIRST_GROUP; SHARD_COUNT], groups: [(FIRST_GROUP, servers)].into() }
     }
 
-    /// Returns a copy with the next number, to be changed by [`join`](Self::join), [`leave`](Self::leave) or
-    /// [`assign`](Self::assign).
+    /// Returns a copy of this configuration with its number incremented. Modify the copy with [`join`](Self::join),
+    /// [`leave`](Self::leave) or [`assign`](Self::assign).
     #[must_use]
     pub fn next(&self) -> Self {
         Self { number: self.number + 1, ..self.clone() }
     }
 
-    /// Adds a group, and balances the shards.
+    /// Adds a group and rebalances the shards.
     #[must_use]
     pub fn join(mut self, group: GroupId, servers: Vec<String>) -> Self {
         self.groups.insert(group, servers);
         self.balanced()
     }
 
-    /// Removes a group, and balances the shards.
+    /// Removes a group and rebalances the shards.
     ///
     /// # Panics
     ///
-    /// If no group would be left.
+    /// Panics if no group would be left.
     #[must_use]
     pub fn leave(mut self, group: GroupId) -> Self {
         self.groups.remove(&group);
@@ -94,11 +94,11 @@ impl ShardConfig {
         self.balanced()
     }
 
-    /// Gives one shard to a group.
+    /// Assigns one shard to a group.
     ///
     /// # Panics
     ///
-    /// If the group has not joined.
+    /// Panics if the group has not joined.
     #[must_use]
     pub fn assign(mut self, shard: ShardId, group: GroupId) -> Self {
         assert!(self.groups.contains_key(&group), "group {group} has not joined");
@@ -106,24 +106,24 @@ impl ShardConfig {
         self
     }
 
-    /// Returns the moves that lead from this configuration to `next`, in the order of their shards.
+    /// Returns the moves needed to get from this configuration to `next`, ordered by shard.
     pub fn moves_to(&self, next: &Self) -> impl Iterator<Item = Move> + use<> {
         let owners = self.owners.into_iter().zip(next.owners).enumerate();
         owners.map(|(shard, (from, to))| Move { shard, from, to }).filter(|moved| moved.from != moved.to)
     }
 
-    /// Returns the configuration as a text, for the store of configurations.
+    /// Encodes the configuration as a string for the configuration store.
     pub fn encode(&self) -> String {
         serde_json::to_string(self).expect("its keys are numbers")
     }
 
-    /// Reads a text that [`encode`](Self::encode) has written. Returns `None` for any other text.
+    /// Decodes a string produced by [`encode`](Self::encode). Returns `None` if it is not a valid configuration.
     pub fn decode(text: &str) -> Option<Self> {
         let has_owners = |config: &Self| config.owners.iter().all(|owner| config.groups.contains_key(owner));
         serde_json::from_str(text).ok().filter(has_owners)
     }
 
-    /// Moves as few shards as possible, so that no group owns two shards more than another group.
+    /// Rebalances with as few moves as possible, until the groups' shard counts differ by at most one.
     fn balanced(mut self) -> Self {
         loop {
             let load = |group: &GroupId| self.owners.iter().filter(|owner| *owner == group).count();
@@ -146,7 +146,7 @@ mod tests {
 
     #[test]
     fn the_hash_is_fnv_1a() {
-        // The published hashes of these texts.
+        // These are published FNV-1a test vectors.
         let rows = [("", 0x811c_9dc5_usize), ("a", 0xe40c_292c), ("foobar", 0xbf9c_f968)];
         assert_eq!(rows.map(|(key, _)| shard_of(key)), rows.map(|(_, hash)| hash % SHARD_COUNT));
     }
