@@ -23,7 +23,8 @@ use crate::message::{Refusal, Request, Write, WriteOutcome};
 /// # let outcome = labsim::simulate(labsim::Config::seed(1), || {
 /// # let network = Network::new();
 /// # let node = Node::new("S0");
-/// # let server = node.spawn("start", move || KvServer::new(vec![network.end(node, node)], ServerId(0), node.disk(), Settings::default())).join().unwrap();
+/// # let start = move || KvServer::new(vec![network.end(node, node)], ServerId(0), node.disk(), Settings::default());
+/// # let server = node.spawn("start", start).join().unwrap();
 /// # let network = Network::new();
 /// # network.serve(node, server.service());
 /// # let client = Node::new("client");
@@ -172,8 +173,10 @@ impl Clerk {
         A: Serialize + fmt::Debug + 'static,
         R: DeserializeOwned + fmt::Debug + 'static,
     {
-        let (mut preflight, mut backoff) = (Preflight::new(summary, deadline), Backoff::new());
-        let (mut tries, mut maybe_executed) = (0_usize, false);
+        let mut preflight = Preflight::new(summary, deadline);
+        let mut backoff = Backoff::new();
+        let mut tries = 0_usize;
+        let mut maybe_executed = false;
         let answer = loop {
             let server = &self.servers[self.leader];
             // A small request is sent immediately. A large request first waits until the server has room for it.

@@ -97,7 +97,8 @@ impl KvServer {
     /// Answers a Get from the store, without an entry in the log (§8).
     fn get_by_read_index(self: &Arc<Self>, key: String, reply: Reply<String>) {
         // The server owns the callback, so a strong reference would create a cycle.
-        let (server, key_to_read) = (Arc::downgrade(self), key.clone());
+        let server = Arc::downgrade(self);
+        let key_to_read = key.clone();
         let send_reply = move |result| match (result, server.upgrade()) {
             (Ok(value), _) => reply.send(Ok(value)),
             // A new leader does not know which entries are committed until it has committed an entry of its own.

@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_knows_what_was_executed_3b() {
+    fn a_snapshot_preserves_duplicate_detection_3b() {
         let (mut store, session) = store();
         let mut other = Store::new(2);
         other.restore(&store.snapshot());

@@ -17,7 +17,7 @@ use self::cluster::{Cluster, on_each_seed};
 const PATIENCE: Duration = Duration::from_millis(1500);
 
 #[test]
-fn what_is_written_is_read_either_way_3a() {
+fn writes_are_visible_in_both_read_modes_3a() {
     for reads in [Reads::Log, Reads::Index] {
         on_each_seed(Settings { reads, ..Settings::default() }, move |cluster| {
             cluster.client("client", |ends| {
@@ -34,7 +34,7 @@ fn what_is_written_is_read_either_way_3a() {
 
 #[test]
 #[ignore = "a clerk's patience is optional"]
-fn a_call_that_no_server_takes_is_not_executed_3a() {
+fn a_call_that_no_server_accepts_is_not_executed_3a() {
     on_each_seed(Settings::default(), |cluster| {
         let servers = cluster.servers.clone();
         cluster.client("client", move |ends| {
@@ -53,7 +53,7 @@ fn a_call_that_no_server_takes_is_not_executed_3a() {
 /// The write then takes effect at most once.
 #[test]
 #[ignore = "a clerk's patience is optional"]
-fn a_call_that_was_taken_and_not_answered_is_in_doubt_3a() {
+fn an_accepted_but_unanswered_call_may_have_executed_3a() {
     on_each_seed(Settings::default(), |cluster| {
         let shared = (cluster.network.clone(), cluster.nodes.clone());
         let cluster_of = move || Cluster { network: shared.0.clone(), nodes: shared.1.clone(), servers: Vec::new() };
@@ -77,7 +77,7 @@ fn a_call_that_was_taken_and_not_answered_is_in_doubt_3a() {
 
 #[test]
 #[ignore = "evicting sessions is optional"]
-fn a_clerk_that_was_forgotten_is_told_3a() {
+fn a_clerk_reports_an_evicted_session_3a() {
     on_each_seed(Settings { sessions_max: 1, ..Settings::default() }, |cluster| {
         let network = cluster.network.clone();
         let nodes = cluster.nodes.clone();

@@ -100,7 +100,7 @@ fn values_taken_without_a_majority(cluster: &Cluster, count: usize, bytes: usize
 }
 
 #[test]
-fn a_command_that_is_too_large_ends_at_once_3a() {
+fn an_oversized_command_fails_immediately_3a() {
     for limit in [SMALL, LARGE] {
         with_limits(limit, UNLIMITED, move |cluster| {
             let client = Client::new(cluster, 0).spawn(move |mut clerk| {
@@ -121,7 +121,7 @@ fn a_command_that_is_too_large_ends_at_once_3a() {
 }
 
 #[test]
-fn a_caller_that_does_not_ask_first_gets_a_refusal_that_it_knows_3a() {
+fn an_oversized_write_without_admit_is_reported_as_lost_3a() {
     with_limits(LARGE, UNLIMITED, |cluster| {
         Client::new(cluster, 0);
         let leader = leader(cluster);
@@ -193,7 +193,7 @@ fn clerks_leave_a_busy_leader_that_was_cut_off_3a() {
 }
 
 #[test]
-fn a_clerk_that_finds_no_room_in_time_says_so_3a() {
+fn a_clerk_reports_overload_when_it_times_out_3a() {
     with_limits(UNLIMITED, 1, |cluster| {
         let (first, second) = (Client::new(cluster, 0), Client::new(cluster, 1));
         cluster.set_joined(false);
@@ -209,7 +209,7 @@ fn a_clerk_that_finds_no_room_in_time_says_so_3a() {
 }
 
 #[test]
-fn under_overload_each_large_value_is_sent_once_and_small_calls_go_on_3a() {
+fn under_overload_each_large_value_is_sent_once_and_small_calls_continue_3a() {
     const CLERKS: usize = 12;
     with_limits(UNLIMITED, LARGE, |cluster| {
         let (clients, small) = (Client::several(cluster, CLERKS), Client::new(cluster, CLERKS));
@@ -264,7 +264,7 @@ fn get_during(outage: Duration, seed: u64) -> (Duration, u64) {
 }
 
 #[test]
-fn a_clerk_retries_soon_at_first_and_seldom_later_3a() {
+fn a_clerk_backs_off_with_jitter_3a() {
     let mut numbers_of_tries = Vec::new();
     for seed in 0..SEEDS {
         let (time, _) = get_during(5 * MS, seed);
@@ -279,7 +279,7 @@ fn a_clerk_retries_soon_at_first_and_seldom_later_3a() {
 /// A clerk does not retry a large request that the transport rejects. The mock server simulates the rejection by
 /// omitting the `Write` method. Like a server without limits, it also has no `Admit` method.
 #[test]
-fn a_large_request_that_the_transport_refuses_is_not_retried_3a() {
+fn a_large_request_that_the_transport_rejects_is_not_retried_3a() {
     let service = || Service::new().method("OpenSession", |()| Ok::<_, Refusal>(SessionId(1)));
     let (result, calls) =
         with_mock(0, service, |end| Clerk::new(vec![end]).try_write("", Write::Put("x".repeat(LARGE))));

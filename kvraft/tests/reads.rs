@@ -13,7 +13,7 @@ use self::cluster::on_each_seed;
 const PATIENCE: Duration = Duration::from_millis(1500);
 
 #[test]
-fn a_read_by_index_takes_no_entry_3a() {
+fn a_read_index_get_adds_no_log_entry_3a() {
     for reads in [Reads::Log, Reads::Index] {
         on_each_seed(Settings { reads, ..Settings::default() }, move |cluster| {
             cluster.client("writer", |ends| Clerk::new(ends).put("k", "a")).unwrap();

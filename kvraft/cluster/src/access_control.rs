@@ -39,12 +39,12 @@ pub(crate) struct ServerGate {
     /// This server's Raft instance, once it has started. The reference is weak because Raft's connections own this
     /// gate.
     raft: OnceLock<Weak<Raft>>,
-    heard: Arc<Mutex<Option<LeaderContact>>>,
+    last_contact: Arc<Mutex<Option<LeaderContact>>>,
     /// How long this server continues to report a leader after the last RPC from that leader.
     election_timeout: Duration,
     /// The error that this server must exit with. It is set when a peer remembers a different data folder for this
     /// server's id, which means that this server has lost its data.
-    verdict: OnceLock<String>,
+    fatal_error: OnceLock<String>,
 }
 
 /// The latest RPC that this server received from a peer claiming to be the leader. It determines which leader the
@@ -67,9 +67,9 @@ impl ServerGate {
             leads: Mutex::default(),
             leads_changes: AtomicU64::default(),
             raft: OnceLock::new(),
-            heard: Arc::default(),
+            last_contact: Arc::default(),
             election_timeout,
-            verdict: OnceLock::new(),
+            fatal_error: OnceLock::new(),
         }
     }
 
@@ -83,23 +83,31 @@ impl ServerGate {
     /// leadership change, each peer is notified before it is sent another RPC.
     pub(crate) fn set_status(&self, (term, is_leader): (u64, bool)) {
         let term = is_leader.then_some(term);
-        if std::mem::replace(&mut *self.leads.lock(), term) != term {
+        let previous = std::mem::replace(&mut *self.leads.lock(), term);
+        if previous != term {
             self.leads_changes.fetch_add(1, Ordering::SeqCst);
         }
     }
 
     /// Returns the id of the leader of `term`, if that leader is connected and has called within the election timeout.
     pub(crate) fn follows(&self, term: u64) -> Option<u32> {
-        let is_current = |heard: &&LeaderContact| {
-            heard.term == term && heard.at.elapsed() < self.election_timeout && heard.connection.strong_count() > 0
+        let is_current = |last_contact: &&LeaderContact| {
+            last_contact.term == term
+                && last_contact.at.elapsed() < self.election_timeout
+                && last_contact.connection.strong_count() > 0
         };
-        self.heard.lock().as_ref().filter(is_current).map(|heard| heard.leader).filter(|leader| *leader != self.id)
+        self.last_contact
+            .lock()
+            .as_ref()
+            .filter(is_current)
+            .map(|last_contact| last_contact.leader)
+            .filter(|leader| *leader != self.id)
     }
 
     /// Returns an error if this server must exit because it has lost its data, as detected by
     /// [`hear_of`](Self::hear_of).
     pub(crate) fn check(&self) -> Result<(), String> {
-        self.verdict.get().map_or(Ok(()), |verdict| Err(verdict.clone()))
+        self.fatal_error.get().map_or(Ok(()), |fatal_error| Err(fatal_error.clone()))
     }
 
     /// Checks whether this server has lost its data. That is the case if `other`, the cluster id sent by `peer`,
@@ -109,11 +117,12 @@ impl ServerGate {
     /// election has started. In that case there are two clusters. Only the operator knows which is the right one, so
     /// both keep running separately.
     pub(crate) fn hear_of(&self, peer: u32, other: &ClusterId) {
-        let (id, own) = (self.id, self.stored.get().cluster());
+        let id = self.id;
+        let own = self.stored.get().cluster();
         // Query Raft directly, because `set_status` lags and the server may have acknowledged writes in the meantime.
         let has_term = || self.raft.get().and_then(Weak::upgrade).is_some_and(|raft| raft.status().0 > 0);
         if own.first == other.first && own.disputed(other).contains(&id) && !(own.is_formed() && has_term()) {
-            let _ = self.verdict.set(format!(
+            let _ = self.fatal_error.set(format!(
                 "S{peer} reports that S{id} used to have another data folder, so the current one lacks votes and log \
                  entries. If the original folder is lost: {REPLACE}"
             ));
@@ -122,10 +131,10 @@ impl ServerGate {
 
     /// Checks that a peer belongs to this cluster by comparing its cluster id, `other`, with this server's. Saves any
     /// data folder tokens that this server did not already know.
-    fn meet(&self, peer: u32, other: &ClusterId) -> Result<(), String> {
+    fn verify_peer(&self, peer: u32, other: &ClusterId) -> Result<(), String> {
         self.hear_of(peer, other);
         let id = self.id;
-        if self.verdict.get().is_some() {
+        if self.fatal_error.get().is_some() {
             return Err(format!("S{id} is shutting down because its data folder was wiped"));
         }
         self.stored.learn(other).map_err(|error| match error {
@@ -142,13 +151,15 @@ impl ServerGate {
         })
     }
 
+    /// Returns a pass that allows every RPC. If the peer claims to be the leader, its calls update `last_contact`.
     fn peer_pass(&self, peer: u32, leads: Option<u64>) -> Pass {
-        let (heard, connection) = (Arc::clone(&self.heard), Arc::new(()));
+        let last_contact = Arc::clone(&self.last_contact);
+        let connection = Arc::new(());
         Pass::peer(move |_| {
             if let Some(term) = leads {
-                let mut heard = heard.lock();
-                if heard.as_ref().is_none_or(|heard| heard.term <= term) {
-                    *heard = Some(LeaderContact {
+                let mut last_contact = last_contact.lock();
+                if last_contact.as_ref().is_none_or(|last_contact| last_contact.term <= term) {
+                    *last_contact = Some(LeaderContact {
                         leader: peer,
                         term,
                         at: Instant::now(),
@@ -160,20 +171,24 @@ impl ServerGate {
         })
     }
 
+    /// Returns a pass that rejects Raft RPCs, and also rejects membership changes unless `may_change` is true.
     fn client_pass(&self, pinned: Option<ClusterId>, may_change: bool) -> Result<Pass, String> {
         let raft_methods = Arc::clone(self.raft_methods.get().expect("`protect` was called"));
-        let (stored, mut compared) = (Arc::clone(&self.stored), None);
+        let stored = Arc::clone(&self.stored);
+        let mut checked_revision = None;
         // Repeat the comparison whenever the identity changes. A server that had not contacted any peer when the
         // connection opened may since have joined a different cluster.
-        let mut compare = move || {
-            let (Some(pinned), revision) = (&pinned, stored.revision()) else { return Ok(()) };
-            if compared.replace(revision) == Some(revision) {
+        let mut check_same_cluster = move || {
+            let revision = stored.revision();
+            let Some(pinned) = &pinned else { return Ok(()) };
+            let previous = checked_revision.replace(revision);
+            if previous == Some(revision) {
                 return Ok(());
             }
             let why = pinned.difference(&stored.get().cluster());
             why.map_or(Ok(()), |why| Err(format!("the client and the server belong to different clusters: {why}")))
         };
-        compare()?;
+        check_same_cluster()?;
         Ok(Pass::client(move |method| {
             if raft_methods.contains(&method) {
                 let hint =
@@ -183,7 +198,7 @@ impl ServerGate {
             if !may_change && [CHANGE, RESERVE].contains(&method) {
                 return Err("a client certificate does not allow membership changes".to_owned());
             }
-            compare()
+            check_same_cluster()
         }))
     }
 }
@@ -205,7 +220,7 @@ impl Gate for ServerGate {
                 Err("the caller claims to be a server but presented a client certificate".to_owned())
             }
             Introduction { server: Some(peer), cluster: Some(other), leads } if other.tokens.contains_key(&peer) => {
-                self.meet(peer, &other).map(|()| self.peer_pass(peer, leads))
+                self.verify_peer(peer, &other).map(|()| self.peer_pass(peer, leads))
             }
             Introduction { cluster, .. } => self.client_pass(cluster, is_trusted),
         }
@@ -217,7 +232,7 @@ impl Gate for ServerGate {
                 "the peer did not identify itself; if it is a server running an earlier release, upgrade it".to_owned()
             );
         };
-        self.meet(peer, &other)
+        self.verify_peer(peer, &other)
     }
 
     fn report(&self, line: &str) {

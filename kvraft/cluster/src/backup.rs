@@ -104,7 +104,8 @@ fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
 /// Repeats `attempt` until it succeeds or the timeout `patience` expires. A failure is retried at least once, since one
 /// attempt on a large store may outlast the timeout.
 fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
-    let (deadline, mut result) = (Instant::now() + patience, attempt());
+    let deadline = Instant::now() + patience;
+    let mut result = attempt();
     while result.is_err() {
         std::thread::sleep(POLL);
         result = attempt();

@@ -99,10 +99,13 @@ mod folder {
     }
 
     pub(super) fn make(Certs { dir, server, client, days }: &Certs) -> Result<()> {
-        let (key_path, shown) = (dir.join("ca.key"), dir.display());
+        let key_path = dir.join("ca.key");
+        let shown = dir.display();
         let mut wanted: Vec<_> = server.iter().map(|folder| (folder, Role::Server)).collect();
         wanted.extend(client.iter().map(|folder| (folder, Role::Client)));
         let mut files = BTreeMap::new();
+
+        // Reuse the existing CA if there is one, so that its earlier certificates stay valid.
         let (authority, certificate) = if key_path.exists() {
             ensure!(
                 !wanted.is_empty(),
@@ -123,6 +126,8 @@ mod folder {
             (authority, certificate)
         };
         let until = SystemTime::now() + *days * Duration::from_secs(24 * 60 * 60);
+
+        // Issue a throwaway certificate to verify that the CA's key matches its certificate.
         let trial = authority.issue(Role::Server, until)?;
         Tls::new(&certificate, &trial.certificate, &trial.key)
             .and_then(|tls| tls.check_for_server())
@@ -133,9 +138,12 @@ mod folder {
                      the certificate with the tool that created them, or choose a new folder"
                 )
             })?;
+
+        // Prepare every file in memory first, so that nothing is written if any of them already exists.
         for (folder, role) in wanted {
-            let (made, path) = (authority.issue(role, until)?, folder.join(stem(role)));
-            files.extend([(path.with_extension("pem"), made.certificate), (path.with_extension("key"), made.key)]);
+            let issued = authority.issue(role, until)?;
+            let path = folder.join(stem(role));
+            files.extend([(path.with_extension("pem"), issued.certificate), (path.with_extension("key"), issued.key)]);
             if text(&folder.join("ca.pem")).ok().as_ref() != Some(&certificate) {
                 files.insert(folder.join("ca.pem"), certificate.clone());
             }

@@ -21,7 +21,7 @@ use crate::{say, status};
 /// The maximum combined size of a call's key and value. A larger log entry would delay heartbeats.
 pub(crate) const BYTES_MAX: usize = 4 << 20;
 /// How long a client uses its cached list of the cluster's members before it asks the servers again.
-const FRESH: Duration = Duration::from_millis(500);
+const MEMBER_CACHE_TTL: Duration = Duration::from_millis(500);
 
 #[derive(Args)]
 pub(crate) struct Options {
@@ -108,10 +108,8 @@ impl ClusterAddresses {
 
 impl Client {
     pub(crate) fn new(options: Options) -> Result<Self> {
-        let (history, known) = (
-            History::open(options.history.as_deref())?,
-            ClusterAddresses { given: options.cluster, ..ClusterAddresses::default() },
-        );
+        let history = History::open(options.history.as_deref())?;
+        let known = ClusterAddresses { given: options.cluster, ..ClusterAddresses::default() };
         Ok(Self {
             shared: Arc::new(Shared { timeout: options.timeout, history, known: Mutex::new(known) }),
             clerk: None,
@@ -141,23 +139,25 @@ impl Client {
     /// lookup has succeeded.
     pub(crate) fn ends(&self) -> Result<Vec<ClientEnd>> {
         let mut known = self.shared.known.lock();
-        let begun = Instant::now();
-        while known.since.is_none_or(|since| since.elapsed() > FRESH) {
+        let started = Instant::now();
+        while known.since.is_none_or(|since| since.elapsed() > MEMBER_CACHE_TTL) {
             match Survey::until(&known.addresses(), |status| status.figures.is_leader) {
                 // Wait for the cluster to form. Until then, its servers cannot serve requests and could still join any
                 // cluster.
                 Ok(survey) if known.ends.is_empty() && !survey.is_formed() => {
                     ensure!(
-                        begun.elapsed() < self.shared.timeout,
+                        started.elapsed() < self.shared.timeout,
                         "the cluster has not formed yet: a majority of its servers must connect to each other first. \
                          Run `status` to check the servers"
                     );
-                    std::thread::sleep(FRESH / 10);
+                    std::thread::sleep(MEMBER_CACHE_TTL / 10);
                     continue;
                 }
                 Ok(survey) => known.ends = survey.ends(),
                 Err(error)
-                    if known.ends.is_empty() && error.is::<NoReplyError>() && begun.elapsed() < self.shared.timeout =>
+                    if known.ends.is_empty()
+                        && error.is::<NoReplyError>()
+                        && started.elapsed() < self.shared.timeout =>
                 {
                     continue;
                 }

@@ -69,7 +69,11 @@ impl Pin {
             return Err(format!("the client and the server belong to different clusters: {why}"));
         }
         // Ignore tokens from a server that has not yet reached a majority, because its folder may have been wiped.
-        if other.is_formed() && own.learn(other) {
+        if !other.is_formed() {
+            return Ok(());
+        }
+        let has_new_tokens = own.learn(other);
+        if has_new_tokens {
             self.revision.fetch_add(1, Ordering::SeqCst);
         }
         Ok(())

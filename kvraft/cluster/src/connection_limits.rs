@@ -15,7 +15,8 @@ pub(crate) fn limits() -> tcp::Limits {
     limits.clients = limits.clients.min(descriptors / 2);
     limits.peers = limits.peers.min(descriptors / 8);
     limits.request_bytes = raft_config::Limits::real_cluster().command_bytes + FRAMING_BYTES;
-    (limits.open_bytes, limits.unread_bytes) = (OPEN_BYTES, UNREAD_BYTES);
+    limits.open_bytes = OPEN_BYTES;
+    limits.unread_bytes = UNREAD_BYTES;
     limits
 }
 

@@ -119,7 +119,8 @@ impl Survey {
     /// refusals. It uses the `pinned` cluster if there is one, and otherwise the cluster at the user-supplied addresses
     /// in `named`.
     fn of_one_cluster(replies: Vec<(String, Reply)>, named: &[String], pinned: Option<ClusterId>) -> Result<Self> {
-        let (mut survey, mut found) = (Self { answers: Vec::new(), refusals: BTreeMap::new() }, Vec::new());
+        let mut survey = Self { answers: Vec::new(), refusals: BTreeMap::new() };
+        let mut found = Vec::new();
         for (address, reply) in replies {
             match reply {
                 Ok(status) => found.push((status.identity.cluster(), address, status)),
@@ -129,7 +130,8 @@ impl Survey {
         // The first reply may select the cluster, so put servers that have not reached a majority last. Their folders
         // may have been wiped, and they must not prevent clients from using the other servers.
         found.sort_by_key(|(cluster, address, _)| (!cluster.is_formed(), !named.contains(address)));
-        let (is_pinned, mut chosen) = (pinned.is_some(), pinned);
+        let is_pinned = pinned.is_some();
+        let mut chosen = pinned;
         for (cluster, address, status) in found {
             let chosen = chosen.get_or_insert_with(|| cluster.clone());
             if let Some(why) = chosen.difference(&cluster) {
@@ -143,8 +145,8 @@ impl Survey {
                 survey
                     .refusals
                     .insert(address, format!("this server and the others belong to different clusters: {why}"));
-            // Skip duplicates, because a server may be queried both by address and by name.
             } else if survey.answers.iter().all(|known| known.identity.address != status.identity.address) {
+                // A server may be queried both by address and by name, so only its first reply is kept.
                 chosen.learn(&cluster);
                 survey.answers.push(status);
             }
@@ -209,32 +211,44 @@ impl Survey {
 /// Requests the status of the `named` addresses and of the members that they report, until a status satisfies
 /// `is_enough`. If `waits_for_named` is true, it then keeps waiting for the remaining `named` addresses. Returns the
 /// replies, and whether every request completed.
-fn collect(named: &[String], compares: bool, is_enough: impl Fn(&Status) -> bool) -> (Vec<(String, Reply)>, bool) {
+fn collect(
+    named: &[String],
+    waits_for_named: bool,
+    is_enough: impl Fn(&Status) -> bool,
+) -> (Vec<(String, Reply)>, bool) {
     let (reply_tx, reply_rx) = mpsc::channel();
-    let (mut due, mut asked, mut replies) = (named.to_vec(), BTreeSet::new(), Vec::<(String, Reply)>::new());
+    let mut to_ask = named.to_vec();
+    let mut asked = BTreeSet::new();
+    let mut replies = Vec::<(String, Reply)>::new();
     // Once a status satisfies `is_enough`, this holds the member addresses that it lists and its arrival time.
     let mut enough: Option<(Vec<String>, Instant)> = None;
     loop {
-        due.drain(..)
-            .filter(|address| asked.insert(address.clone()))
-            .for_each(|due| ask(client_connection::end(due), &reply_tx));
-        let patience = match &enough {
+        for address in to_ask.drain(..) {
+            let is_new = asked.insert(address.clone());
+            if is_new {
+                ask(client_connection::end(address), &reply_tx);
+            }
+        }
+
+        // Once a status has satisfied `is_enough`, only outstanding `named` addresses are worth waiting for.
+        let timeout = match &enough {
             _ if replies.len() == asked.len() => return (replies, true),
             None => ANSWER_TIME,
             Some((members, since)) => {
                 let awaited =
-                    named.iter().filter(|address| compares && replies.iter().all(|(from, _)| from != *address));
+                    named.iter().filter(|address| waits_for_named && replies.iter().all(|(from, _)| from != *address));
                 let time =
                     awaited.map(|address| if members.contains(address) { MEMBER_TIME } else { ANSWER_TIME }).max();
                 let Some(time) = time else { return (replies, false) };
                 time.saturating_sub(since.elapsed())
             }
         };
-        let Ok((address, reply)) = reply_rx.recv_timeout(patience) else { return (replies, false) };
+        let Ok((address, reply)) = reply_rx.recv_timeout(timeout) else { return (replies, false) };
         if let (Ok(status), None) = (&reply, &enough) {
-            due.extend(status.members.configuration.members().map(|(_, address)| address.to_owned()));
+            to_ask.extend(status.members.configuration.members().map(|(_, address)| address.to_owned()));
             if is_enough(status) {
-                enough = Some((due.drain(..).map(|member| tcp::split(&member).1.to_owned()).collect(), Instant::now()));
+                enough =
+                    Some((to_ask.drain(..).map(|member| tcp::split(&member).1.to_owned()).collect(), Instant::now()));
             }
         }
         replies.push((address, reply));

@@ -12,7 +12,7 @@ use anyhow::{Context, Result, ensure};
 use kvraft::{Clerk, ClerkError};
 use serde_json::json;
 
-const BEGINNING: &str = r#"{"process":"#;
+const LINE_PREFIX: &str = r#"{"process":"#;
 
 #[derive(Clone, Copy)]
 pub(crate) enum Call<'a> {
@@ -33,12 +33,14 @@ impl History {
             .create(true)
             .open(path)
             .with_context(|| format!("cannot write {shown}"))?;
+
+        // Check how the file starts, to avoid appending to an unrelated file.
         let mut first = Vec::new();
         if file.metadata()?.is_file() {
-            (&file).take(BEGINNING.len() as u64).read_to_end(&mut first)?;
+            (&file).take(LINE_PREFIX.len() as u64).read_to_end(&mut first)?;
         }
         ensure!(
-            first.is_empty() || first == BEGINNING.as_bytes(),
+            first.is_empty() || first == LINE_PREFIX.as_bytes(),
             "{shown} is not a history file written by this program; choose another file"
         );
         Ok(Self(Some(file)))
@@ -62,25 +64,25 @@ impl History {
             Call::Put(value) => ("put", Some(value)),
             Call::Append(value) => ("append", Some(value)),
         };
-        let note = |kind: &str, value: Option<&str>| {
+        let record_event = |kind: &str, value: Option<&str>| {
             let Some(mut file) = self.0.as_ref() else { return Ok(()) };
             let line = format!(
-                r#"{BEGINNING}{client},"type":"{kind}","f":"{name}","key":{},"value":{}}}"#,
+                r#"{LINE_PREFIX}{client},"type":"{kind}","f":"{name}","key":{},"value":{}}}"#,
                 json!(key),
                 json!(value)
             );
             file.write_all((line + "\n").as_bytes()).context("cannot write the history")
         };
-        note("invoke", written)?;
+        record_event("invoke", written)?;
         let result = match call {
             Call::Get => clerk.get(key).map(Some),
             Call::Put(value) => clerk.put(key, value).map(|()| None),
             Call::Append(value) => clerk.append(key, value).map(|()| None),
         };
         match &result {
-            Ok(read) => note("ok", read.as_deref().or(written))?,
-            Err(ClerkError::NotExecuted(_)) => note("fail", written)?,
-            Err(_) => note("info", written)?,
+            Ok(read) => record_event("ok", read.as_deref().or(written))?,
+            Err(ClerkError::NotExecuted(_)) => record_event("fail", written)?,
+            Err(_) => record_event("info", written)?,
         }
         Ok(result)
     }

@@ -45,13 +45,13 @@ pub(crate) struct Identity {
 impl Identity {
     /// Creates the identities for a new cluster, one per address, with server ids counting up from `min_id`. `tokens`
     /// contains the servers' data folder tokens in the same order. Each identity includes all of the tokens.
-    pub(crate) fn of_new_cluster(addresses: &[String], least: u32, tokens: &[u32]) -> Vec<Self> {
+    pub(crate) fn of_new_cluster(addresses: &[String], min_id: u32, tokens: &[u32]) -> Vec<Self> {
         // Also store the tokens under ids starting at 0. Those entries identify the cluster, even if no server has
         // those ids.
         let tokens: BTreeMap<u32, u32> =
-            [0, least].into_iter().flat_map(|id| (id..).zip(tokens.iter().copied())).collect();
+            [0, min_id].into_iter().flat_map(|id| (id..).zip(tokens.iter().copied())).collect();
         let new = |(id, address)| Self { id, address, first: addresses.to_vec(), tokens: tokens.clone() };
-        (least..).zip(addresses.iter().cloned()).map(new).collect()
+        (min_id..).zip(addresses.iter().cloned()).map(new).collect()
     }
 
     /// Reads the identity from a server's folder. This works even while the server is running.
@@ -168,7 +168,7 @@ impl StoredIdentity {
     /// Adds any new tokens from a peer's cluster id, `other`, to this server's identity file. Returns once the change
     /// is on disk.
     pub(crate) fn learn(&self, other: &ClusterId) -> Result<(), LearnError> {
-        let merged = || {
+        let updated_tokens = || {
             let mut own = self.get().cluster();
             if own.difference(other).is_some() {
                 return Err(LearnError::Differs(own));
@@ -177,20 +177,20 @@ impl StoredIdentity {
         };
         // Usually there are no new tokens. Check before locking the disk, so that this case works even if the disk is
         // full.
-        if merged()?.is_some() {
+        if updated_tokens()?.is_some() {
             let disk = self.disk.try_lock_for(WRITER_TIME).ok_or(LearnError::DiskIsBusy)?;
-            merged()?.into_iter().for_each(|tokens| self.set_tokens(&disk, tokens));
+            updated_tokens()?.into_iter().for_each(|tokens| self.set_tokens(&disk, tokens));
         }
         Ok(())
     }
 
     /// Reserves the lowest free server id that is at least `min_id` for a joining server, and saves the reservation.
     /// `token` identifies the joining server's data folder. Returns `None` if the disk is busy.
-    pub(crate) fn reserve(&self, least: u32, token: u32) -> Option<u32> {
+    pub(crate) fn reserve(&self, min_id: u32, token: u32) -> Option<u32> {
         let disk = self.disk.try_lock_for(WRITER_TIME)?;
         let Identity { first, mut tokens, .. } = self.get();
         let id =
-            (least.max(first.len() as u32)..u32::MAX).find(|id| tokens.get(id).is_none_or(|known| *known == token))?;
+            (min_id.max(first.len() as u32)..u32::MAX).find(|id| tokens.get(id).is_none_or(|known| *known == token))?;
         tokens.insert(id, token);
         self.set_tokens(&disk, tokens);
         Some(id)

@@ -64,7 +64,8 @@ impl Tally {
     }
 
     fn percentile_ms(&self, percent: u64) -> f64 {
-        let (wanted, mut passed) = ((self.calls() * percent).div_ceil(100), 0);
+        let wanted = (self.calls() * percent).div_ceil(100);
+        let mut passed = 0;
         let found = self.times.iter().find(|(_, count)| {
             passed += **count;
             passed >= wanted
@@ -78,33 +79,40 @@ impl Load {
         ensure!(self.gets + self.appends <= 100, "--gets and --appends add up to more than 100 percent");
         client.ends()?;
         // The history checker assumes that all keys start out empty, so a recorded run needs a fresh prefix.
-        let own =
+        let default_prefix =
             if client.has_history() { format!("load-{:08x}/", rand::random::<u32>()) } else { "load/".to_owned() };
-        let (prefix, count, begun) = (self.prefix.as_ref().unwrap_or(&own), AtomicU64::new(0), Instant::now());
+        let prefix = self.prefix.as_ref().unwrap_or(&default_prefix);
+        let count = AtomicU64::new(0);
+        let started = Instant::now();
         let tallies: Result<Vec<Tally>> = std::thread::scope(|scope| {
-            let start = |_| {
-                let (client, count) = (client.sibling(), &count);
-                scope.spawn(move || self.work(client, prefix, count, begun))
+            let spawn_client = |_| {
+                let client = client.sibling();
+                let count = &count;
+                scope.spawn(move || self.work(client, prefix, count, started))
             };
-            let threads: Vec<_> = (0..self.clients).map(start).collect();
+            let threads: Vec<_> = (0..self.clients).map(spawn_client).collect();
             // Refresh the member list periodically, because every member could be replaced before a failed call
             // triggers a refresh.
-            let mut looked = Instant::now();
+            let mut last_refresh = Instant::now();
             while !threads.iter().all(|thread| thread.is_finished()) {
                 std::thread::sleep(Duration::from_millis(5));
-                if looked.elapsed() > Duration::from_secs(1) {
-                    looked = client.ends().map(|_| Instant::now())?;
+                if last_refresh.elapsed() > Duration::from_secs(1) {
+                    last_refresh = client.ends().map(|_| Instant::now())?;
                 }
             }
             threads.into_iter().map(|thread| thread.join().expect("a panic ends the process")).collect()
         });
-        let (seconds, mut all) = (begun.elapsed().as_secs_f64(), Tally::default());
+
+        // Merge the clients' histograms, so that the percentiles cover all calls.
+        let seconds = started.elapsed().as_secs_f64();
+        let mut all = Tally::default();
         for tally in tallies? {
             all.failed += tally.failed;
             tally.times.into_iter().for_each(|(time, count)| *all.times.entry(time).or_default() += count);
         }
-        let (calls, failed, [median, p99, max]) =
-            (all.calls(), all.failed, [50, 99, 100].map(|percent| all.percentile_ms(percent)));
+        let calls = all.calls();
+        let failed = all.failed;
+        let [median, p99, max] = [50, 99, 100].map(|percent| all.percentile_ms(percent));
         let rate = (calls as f64 / seconds).round();
         if self.json {
             say(json!({
@@ -120,11 +128,13 @@ impl Load {
         Ok(())
     }
 
-    fn work(&self, mut client: Client, prefix: &str, count: &AtomicU64, begun: Instant) -> Result<Tally> {
-        let (mut tally, dots) = (Tally::default(), ".".repeat(self.value_bytes as usize));
+    fn work(&self, mut client: Client, prefix: &str, count: &AtomicU64, started: Instant) -> Result<Tally> {
+        let mut tally = Tally::default();
+        let dots = ".".repeat(self.value_bytes as usize);
         loop {
-            let (number, called) = (count.fetch_add(1, Ordering::Relaxed), Instant::now());
-            if self.calls.map_or(called - begun >= self.seconds, |calls| number >= calls) {
+            let number = count.fetch_add(1, Ordering::Relaxed);
+            let called = Instant::now();
+            if self.calls.map_or(called - started >= self.seconds, |calls| number >= calls) {
                 return Ok(tally);
             }
             let key = format!("{prefix}{:08x}", ((number % u64::from(self.keys)) as u32).wrapping_mul(SCATTER));

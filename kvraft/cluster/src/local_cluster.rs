@@ -93,11 +93,12 @@ impl Up {
         // shell may be blocked on input, so in that mode the process exits immediately. The servers then shut down
         // cleanly when their standard input is closed.
         let (signal_tx, signal_rx) = mpsc::channel();
-        let (signalled, has_shell) = (signal_tx.clone(), !local.up.no_shell);
+        let handler_tx = signal_tx.clone();
+        let has_shell = !local.up.no_shell;
         shutdown::on_signal(move |signal| match signal {
             "SIGTERM" if has_shell => std::process::exit(143),
             _ if has_shell => std::process::exit(130),
-            _ => _ = signalled.send(()),
+            _ => _ = handler_tx.send(()),
         })?;
         local.start_all()?;
         client.move_to(local.addresses());
@@ -112,6 +113,8 @@ impl Up {
 
     fn plan(&self) -> Result<(Plan, File)> {
         let path = self.dir.join(PLAN);
+
+        // Save a new cluster's plan, so that a restart uses the same ports.
         if !path.exists() {
             let plan = Plan { version: 1, port: self.port.unwrap_or(PORT), servers: self.servers.unwrap_or(3) };
             let is_taken = !(plan.port..plan.port + plan.servers).all(is_free);
@@ -129,6 +132,8 @@ impl Up {
             let text = serde_json::to_vec(&plan)?;
             open_private_file(&path)?.write_all(&text).inspect_err(|_| _ = fs::remove_file(&path))?;
         }
+
+        // Lock the plan to keep other `up` processes out, then check that it matches the flags.
         let file = File::options().read(true).write(true).open(&path)?;
         file.try_lock()
             .ok()
@@ -169,6 +174,8 @@ impl LocalCluster {
         let Plan { port, servers, .. } = self.plan;
         let mut ports: BTreeMap<u32, u16> = (0..).zip(port..port + servers).collect();
         ports.retain(|id, _| !self.path(*id, "removed").exists());
+
+        // Servers that joined later are not in the plan, so read their ports from their identity files.
         for entry in fs::read_dir(&self.up.dir)? {
             let id = entry?.file_name().to_str().and_then(|name| name.strip_prefix('S')?.parse().ok());
             let Some(id) = id.filter(|id| *id >= u32::from(servers)) else { continue };
@@ -259,6 +266,8 @@ impl LocalCluster {
         if let Some(message) = removal_detection::recorded(&self.path(id, "")) {
             bail!(message);
         }
+
+        // Quote the last error or panic from the log, unless the process was killed by a signal.
         let text = String::from_utf8_lossy(&fs::read(&log)?).into_owned();
         let reason = ["error: ", "thread '"]
             .iter()
@@ -294,7 +303,7 @@ impl LocalCluster {
         ensure!(self.check(id)?.is_some(), "S{id} is not running; start it with `start S{id}`");
         let server = self.servers.get_mut(&id).expect("it runs");
         server.process.iter_mut().try_for_each(shutdown::request)?;
-        server.wait_for_end();
+        server.wait_for_exit();
         say(format!("S{id} was stopped"))
     }
 
@@ -317,13 +326,14 @@ impl LocalCluster {
 
     /// Stops a server that was removed from the cluster, and renames its data folder to end in `.removed`.
     pub(crate) fn retire(&mut self, id: u32) -> Result<()> {
-        let (folder, aside) = (self.path(id, ""), self.path(id, "removed"));
+        let folder = self.path(id, "");
+        let removed_folder = self.path(id, "removed");
         if self.servers.remove(&id).is_none() && !folder.exists() {
             return Ok(());
         }
         fs::create_dir_all(&folder)?;
-        fs::rename(&folder, &aside).with_context(|| format!("cannot move {}", folder.display()))?;
-        say(format!("its data is now in {}", aside.display()))
+        fs::rename(&folder, &removed_folder).with_context(|| format!("cannot move {}", folder.display()))?;
+        say(format!("its data is now in {}", removed_folder.display()))
     }
 }
 
@@ -337,7 +347,7 @@ impl Drop for LocalCluster {
 
 impl Server {
     /// Waits for the process to exit after a shutdown request, and kills it if it takes too long.
-    fn wait_for_end(&mut self) {
+    fn wait_for_exit(&mut self) {
         let deadline = Instant::now() + STOP_TIME;
         while let Some(Ok(None)) = self.process.as_mut().map(Child::try_wait)
             && Instant::now() < deadline
@@ -357,7 +367,7 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         drop(self.process.as_mut().map(|process| process.stdin.take()));
-        self.wait_for_end();
+        self.wait_for_exit();
     }
 }
 

@@ -4,6 +4,8 @@
 //! | Files | Purpose |
 //! |---|---|
 //! | `serve.rs`, `identity_file.rs` | running one server |
+//! | `tuning_flags.rs`, `connection_limits.rs`, `listen_warning.rs` | server settings |
+//! | `metrics.rs`, `metrics_exporter.rs` | server metrics |
 //! | `shutdown.rs`, `removal_detection.rs` | stopping a server |
 //! | `backup.rs`, `restore.rs`, `backup_format.rs`, `offline_data_access.rs` | backups |
 //! | `cluster_id.rs`, `access_control.rs`, `client_connection.rs`, `certs.rs` | authentication and access control |

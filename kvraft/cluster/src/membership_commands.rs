@@ -17,7 +17,7 @@ use crate::{access_control, client_connection, raft_feature_probe, say};
 const POLL: Duration = Duration::from_millis(100);
 /// How long `member add` or `member remove` keeps retrying while it is blocked, for example by a missing leader. The
 /// time that a new server takes to catch up does not count.
-const PATIENCE: Duration = Duration::from_secs(10);
+const STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Subcommand)]
 pub(crate) enum Member {
@@ -57,9 +57,9 @@ impl Member {
                 Change(added.id, Some(added.named_address()))
             }
             Self::Remove { server } => {
-                let (configuration, is_known) =
-                    (survey.configuration(), |status: &Status| status.identity.tokens.contains_key(&server));
-                let exists = configuration.address(server).is_some() || survey.answers.iter().any(is_known);
+                let configuration = survey.configuration();
+                let knows_server = |status: &Status| status.identity.tokens.contains_key(&server);
+                let exists = configuration.address(server).is_some() || survey.answers.iter().any(knows_server);
                 ensure!(exists, "there is no S{server}; run `status` to list the servers");
                 ensure!(
                     configuration.old_and_new().0.keys().ne([&server]),
@@ -105,17 +105,20 @@ fn find(address: &str, cluster: &Survey) -> Result<Identity> {
 impl Change {
     /// Carries out the membership change, and returns the new members.
     fn make(&self, cluster: &[String]) -> Result<Servers> {
-        let (begun, mut moved, mut has_told) = (Instant::now(), Instant::now(), false);
+        let started = Instant::now();
+        let mut last_progress = Instant::now();
+        let mut has_warned = false;
         loop {
             match Survey::all(cluster).and_then(|survey| self.advance(&survey)) {
                 Ok(Some(members)) => return Ok(members),
-                Ok(None) => moved = Instant::now(),
-                Err(error) if moved.elapsed() > PATIENCE => {
+                Ok(None) => last_progress = Instant::now(),
+                Err(error) if last_progress.elapsed() > STALL_TIMEOUT => {
                     return Err(error.context("the membership change did not complete (it is safe to retry)"));
                 }
                 Err(_) => {}
             }
-            if begun.elapsed() > PATIENCE / 2 && !std::mem::replace(&mut has_told, true) {
+            if started.elapsed() > STALL_TIMEOUT / 2 && !has_warned {
+                has_warned = true;
                 eprintln!("still waiting; run `status` to check the servers' progress");
             }
             std::thread::sleep(POLL);
@@ -125,12 +128,15 @@ impl Change {
     /// Takes the next step of the membership change. Returns the new members when it is done, `None` while it is in
     /// progress, and an error if it is blocked.
     fn advance(&self, survey: &Survey) -> Result<Option<Servers>> {
-        let (Self(id, address), leader) = (self, survey.leader().context("there is no leader")?);
+        let Self(id, address) = self;
+        let leader = survey.leader().context("there is no leader")?;
         let Latest { index, configuration } = &leader.members;
-        let (old, asked) = configuration.old_and_new();
+        let (old, proposed) = configuration.old_and_new();
         let mut new = old.clone();
         new.remove(id);
         new.extend(address.clone().map(|address| (*id, address)));
+
+        // Joint consensus needs a majority of both the old and the new members (§6).
         ensure!(survey.has_majority_of(old), "too few members are reachable and writable to form a majority");
         ensure!(
             survey.has_majority_of(&new),
@@ -140,17 +146,19 @@ impl Change {
             address.is_none() || survey.of(*id).is_some(),
             "S{id} is not responding; run `member remove S{id}` to cancel adding it"
         );
-        if *asked != new {
-            let other = asked.keys().find(|other| *other != id && !old.contains_key(other));
+
+        // Propose the change, unless the leader is already working on it.
+        if *proposed != new {
+            let other = proposed.keys().find(|other| *other != id && !old.contains_key(other));
             ensure!(
                 other.is_none(),
                 "another membership change is in progress ({configuration}); wait for it to finish, or remove the \
                  server being added"
             );
             let change = Configuration::CatchingUp { old: old.clone(), new };
-            let is_taken =
+            let is_accepted =
                 client_connection::end(leader.identity.named_address()).call(access_control::CHANGE, &change);
-            ensure!(is_taken == Ok(true), "S{} did not accept the change", leader.identity.id);
+            ensure!(is_accepted == Ok(true), "S{} did not accept the change", leader.identity.id);
             return Ok(None);
         }
         if leader.figures.log.is_none_or(|log| log.committed < *index) {

@@ -80,8 +80,8 @@ impl Metrics {
             serving: OnceLock::new(),
         });
         let [views, disk, members] = [(); 3].map(|()| Arc::clone(&metrics));
-        subscribe_outside(move |view| views.see(view));
-        subscribe_outside(move |activity| disk.see_disk(*activity));
+        subscribe_outside(move |view| views.observe_view(view));
+        subscribe_outside(move |activity| disk.observe_disk(*activity));
         subscribe_outside(move |latest: &Latest| members.seen.lock().members = Some(latest.clone()));
         metrics
     }
@@ -97,9 +97,10 @@ impl Metrics {
         self.serving.get_or_init(|| serving);
     }
 
-    fn see(&self, view: &View) {
+    fn observe_view(&self, view: &View) {
         let ObservedState { figures, campaigned, candidacy, appended, .. } = &mut *self.seen.lock();
-        let (log, last) = (figures.log.get_or_insert_default(), view.last.index);
+        let log = figures.log.get_or_insert_default();
+        let last = view.last.index;
         figures.is_candidate = matches!(view.role, RoleName::Candidate);
         if !matches!(view.role, RoleName::Follower) && view.term > *campaigned {
             *campaigned = view.term;
@@ -108,6 +109,8 @@ impl Metrics {
         if let Some(took) = candidacy.observe(view.role, Instant::now()) {
             self.election_seconds.observe(took.as_secs_f64());
         }
+
+        // Commit latency is measured only on the leader, from the append until the commit.
         if !matches!(view.role, RoleName::Leader) {
             appended.clear();
         } else if last > log.last && appended.len() < TIMED_MAX {
@@ -121,7 +124,7 @@ impl Metrics {
         figures.lag.extend(followers.map(|peer| (peer.server.0, last.saturating_sub(peer.matched))));
     }
 
-    fn see_disk(&self, activity: Activity) {
+    fn observe_disk(&self, activity: Activity) {
         let mut seen = self.seen.lock();
         match activity {
             Activity::Synced { bytes, took } => {
@@ -165,7 +168,8 @@ impl Metrics {
 
     /// Returns the server's current metrics in the Prometheus text format, as served at `/metrics`.
     pub(crate) fn page(&self) -> prometheus::Result<String> {
-        let (registry, figures) = (Registry::new(), self.figures());
+        let registry = Registry::new();
+        let figures = self.figures();
         let is_waiting = figures.is_disk_full || figures.is_snapshot_waiting;
         let mut gauges = vec![
             ("raft_term", "The current term.", figures.term),

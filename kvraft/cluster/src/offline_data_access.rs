@@ -47,20 +47,20 @@ struct SimulatedCluster {
 /// Finds the last log entry and the cluster configurations in a server's stored `files` by starting Raft on them in a
 /// simulation. `first` lists the addresses of the cluster's initial servers.
 pub(crate) fn inspect(files: &Arc<Files>, first: &[String]) -> Result<Contents> {
-    run(files, first, |copies| copies.inspect())
+    run(files, first, |cluster| cluster.inspect())
 }
 
 /// Rewrites a server's `files` so that the `new` servers are the only members, by simulating a membership change.
 pub(crate) fn replace_members(files: &Arc<Files>, first: &[String], new: Servers) -> Result<Files> {
-    let replaced = run(files, first, move |copies| {
-        let present = copies.inspect().configurations.pop()?.configuration;
-        let members = present.members().chain(new.iter().map(|(id, address)| (*id, address.as_str())));
-        let rafts: Vec<_> = members.map(|(id, address)| copies.start(id, node(address))).collect();
+    let replaced = run(files, first, move |cluster| {
+        let current = cluster.inspect().configurations.pop()?.configuration;
+        let members = current.members().chain(new.iter().map(|(id, address)| (*id, address.as_str())));
+        let rafts: Vec<_> = members.map(|(id, address)| cluster.start(id, node(address))).collect();
         for _ in 0..PAUSES_MAX {
             thread::sleep(PAUSE);
-            let latest = copies.published.lock().configurations.iter().max_by_key(|latest| latest.index)?.clone();
-            let (old, asked) = latest.configuration.old_and_new();
-            if *asked != new {
+            let latest = cluster.published.lock().configurations.iter().max_by_key(|latest| latest.index)?.clone();
+            let (old, proposed) = latest.configuration.old_and_new();
+            if *proposed != new {
                 let command = Configuration::CatchingUp { old: old.clone(), new: new.clone() }.to_command();
                 let _ = rafts.iter().find(|raft| raft.start(command.clone().into()).is_ok());
             } else if latest.configuration.next().is_none() {
@@ -89,7 +89,8 @@ fn run<T: Send + 'static>(
         channel_limit: usize::MAX,
         ..Config::lenient(1)
     };
-    let (files, first) = (Arc::clone(files), first.to_vec());
+    let files = Arc::clone(files);
+    let first = first.to_vec();
     simulate(config, move || body(SimulatedCluster::new(&files, first))).result.map_err(|failure| {
         let why = failure.message.lines().next().unwrap_or_default();
         anyhow!(

@@ -18,12 +18,12 @@ use raft_config::{Configuration, Latest, Servers, Timeouts};
 
 /// A span of simulated time that is long enough for several elections.
 const PAUSE: Duration = Duration::from_secs(5);
-const FIRST: usize = 3;
+const INITIAL_SERVERS: usize = 3;
 
 fn start(network: &Network, count: usize) -> (Vec<Node>, Vec<Arc<KvServer>>) {
     let nodes: Vec<Node> = (0..count).map(|id| Node::new(format!("S{id}"))).collect();
     let start = |(id, node): (u32, Node)| {
-        let ends = nodes[..FIRST].iter().map(|peer| network.end(node, *peer)).collect();
+        let ends = nodes[..INITIAL_SERVERS].iter().map(|peer| network.end(node, *peer)).collect();
         let server = node.spawn("start", move || KvServer::new(ends, ServerId(id), node.disk(), Settings::default()));
         let server = server.join().expect("a panic ends the run");
         network.serve(node, server.service());
@@ -38,7 +38,7 @@ fn start(network: &Network, count: usize) -> (Vec<Node>, Vec<Arc<KvServer>>) {
 pub(crate) fn reads_timeouts() -> bool {
     let outcome = simulate(Config::seed(1), || {
         environment::set(Timeouts { election: 2 * PAUSE..4 * PAUSE, heartbeat: PAUSE });
-        start(&Network::new(), FIRST).1.iter().all(|server| server.raft().status().0 == 0)
+        start(&Network::new(), INITIAL_SERVERS).1.iter().all(|server| server.raft().status().0 == 0)
     });
     outcome.result.unwrap_or(false)
 }
@@ -46,12 +46,13 @@ pub(crate) fn reads_timeouts() -> bool {
 /// Checks that this workspace supports membership changes, by replacing all servers of a simulated cluster.
 pub(crate) fn changes_members() -> Result<()> {
     let outcome = simulate(Config::seed(1).time_limit(10 * PAUSE), || {
-        let (network, shown) = (Network::new(), Arc::new(Mutex::new(Vec::new())));
-        let noted = Arc::clone(&shown);
-        watch::subscribe(move |_, latest: &Latest| noted.lock().push(latest.configuration.clone()));
-        let (nodes, servers) = start(&network, 2 * FIRST);
+        let network = Network::new();
+        let published = Arc::new(Mutex::new(Vec::new()));
+        let recorder = Arc::clone(&published);
+        watch::subscribe(move |_, latest: &Latest| recorder.lock().push(latest.configuration.clone()));
+        let (nodes, servers) = start(&network, 2 * INITIAL_SERVERS);
         let mut old: Servers = nodes.iter().map(|node| (node.id().0, node.name().to_string())).collect();
-        let new = old.split_off(&(FIRST as u32));
+        let new = old.split_off(&(INITIAL_SERVERS as u32));
         let command = Configuration::CatchingUp { old, new: new.clone() }.to_command();
         servers
             .iter()
@@ -59,12 +60,14 @@ pub(crate) fn changes_members() -> Result<()> {
             .expect("no server accepted the membership change");
         thread::sleep(PAUSE);
         assert!(
-            shown.lock().contains(&Configuration::Stable(new)),
+            published.lock().contains(&Configuration::Stable(new)),
             "no published `Configurations` contains the new members"
         );
-        nodes[..FIRST].iter().for_each(|node| node.crash());
+
+        // Crash the old members to prove that the new ones can serve a client on their own.
+        nodes[..INITIAL_SERVERS].iter().for_each(|node| node.crash());
         let client = Node::new("client");
-        let ends = nodes[FIRST..].iter().map(|node| network.end(client, *node)).collect();
+        let ends = nodes[INITIAL_SERVERS..].iter().map(|node| network.end(client, *node)).collect();
         let put = client.spawn("client", move || Clerk::new(ends).put("key", "value")).join();
         assert!(matches!(put, Ok(Ok(()))), "a put to the new members failed");
     });

@@ -61,10 +61,10 @@ impl Removal {
     /// starts, so that the configurations in the stored log are included.
     pub(crate) fn listen(id: u32) -> Self {
         let membership = Arc::new(Mutex::new(Membership::default()));
-        let noted = Arc::clone(&membership);
+        let shared = Arc::clone(&membership);
         subscribe_outside(move |Latest { index, configuration }: &Latest| {
             if configuration.is_member(id) {
-                let mut membership = noted.lock();
+                let mut membership = shared.lock();
                 membership.index = membership.index.max(*index);
                 // A server becomes a voter only after its addition is committed.
                 membership.is_certain |= configuration.is_voter(id);
@@ -97,15 +97,16 @@ impl Removal {
 
     /// Waits until this server has been removed, and returns the committed configuration that removed it.
     fn wait(&self, status: impl Fn() -> Status) -> Latest {
-        let (mut committed_before, mut found_before) = (None, None);
+        let mut committed_before = None;
+        let mut found_before = None;
         loop {
             let own = status();
             let committed = own.figures.log.map(|log| log.committed);
             let is_member = own.members.configuration.is_member(self.id);
             self.membership.lock().is_certain |= is_member && committed >= Some(own.members.index);
             // A member whose commit index is advancing is in contact with a leader, so it can skip the check.
-            let is_served = is_member && committed_before.is_some() && committed > committed_before;
-            let found = if is_served { None } else { self.find(own) };
+            let has_leader = is_member && committed_before.is_some() && committed > committed_before;
+            let found = if has_leader { None } else { self.find(own) };
             // Require the same result twice in a row. A status is not read atomically, so its configuration may have
             // been replaced before its commit index was read.
             match found {
@@ -113,7 +114,8 @@ impl Removal {
                 Some(_) => {}
                 None => std::thread::sleep(POLL),
             }
-            (committed_before, found_before) = (committed, found);
+            committed_before = committed;
+            found_before = found;
         }
     }
 
@@ -128,7 +130,7 @@ impl Removal {
         survey.answers.push(own);
         let with_this = survey.answers.iter().filter(|status| status.members.configuration.is_member(self.id));
         let member_at = with_this.map(|status| status.members.index).fold(self.membership.lock().index, u64::max);
-        let has_removed = |status: &&Status| {
+        let proves_removal = |status: &&Status| {
             let Latest { index, configuration } = &status.members;
             !configuration.is_member(self.id)
                 && match status.figures.log {
@@ -145,7 +147,7 @@ impl Removal {
         survey
             .answers
             .iter()
-            .filter(has_removed)
+            .filter(proves_removal)
             .map(|status| &status.members)
             .max_by_key(|latest| latest.index)
             .cloned()

@@ -31,7 +31,8 @@ pub(crate) struct Restore {
 
 impl Restore {
     pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
-        let (source, shown) = (self.source.display(), self.dir.display());
+        let source = self.source.display();
+        let shown = self.dir.display();
         ensure!(!cluster.is_empty(), "specify the addresses of the new servers with --cluster");
         ensure!(BTreeSet::from_iter(cluster).len() == cluster.len(), "--cluster lists the same address twice");
         ensure!(!self.dir.exists(), "{shown} already exists; choose a new folder with --dir");
@@ -100,6 +101,8 @@ fn adopt(files: Arc<Files>, addresses: &[String], disk_ids: &[u32]) -> Result<(A
 
     raft_feature_probe::changes_members()
         .context("the data lists the old servers as members, and replacing them requires a membership change")?;
+
+    // The old and new servers run side by side during the simulated change, so their ids must not overlap.
     let used = stored.iter().flat_map(|latest| latest.configuration.members().map(|(id, _)| id + 1));
     let servers = Identity::of_new_cluster(addresses, used.fold(addresses.len() as u32, u32::max), disk_ids);
     let files = Arc::new(offline_data_access::replace_members(&files, &first, members(&servers))?);

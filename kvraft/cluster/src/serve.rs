@@ -67,7 +67,10 @@ impl Serve {
             note!("stop", "{message}");
             return Ok(());
         }
-        let (metrics, folder) = (Metrics::collect(), self.dir.display());
+        let metrics = Metrics::collect();
+        let folder = self.dir.display();
+
+        // Determine the server's identity first, so that incorrect flags are rejected before Raft starts.
         let stored = StoredIdentity::open(&self.dir)?;
         let is_orphan = stored.is_none() && self.dir.join("journal").exists() && !open_disk(&self.dir)?.is_empty();
         ensure!(!is_orphan, "{folder} contains data, but its identity/journal file is missing. {REPLACE}");
@@ -83,6 +86,8 @@ impl Serve {
         if let Some(address) = &self.metrics {
             metrics_exporter::serve(address, Arc::clone(&metrics))?;
         }
+
+        // A new identity can be saved only once the disk is open, because the disk's id is the server's token.
         let disk = open_disk(&self.dir)?;
         if stored.is_none() && self.join.is_some() {
             identity.id = reserve(identity.id, disk.id(), cluster)?;
@@ -103,6 +108,8 @@ impl Serve {
             }
             gate.check().map_err(Error::msg)?;
         }
+
+        // Start the service, and restrict Raft's RPCs to peers before accepting any connections.
         client_connection::pin(&identity.cluster());
         let host = client_connection::bare_host().with_gate(Arc::clone(&gate) as _);
         let named = |(id, address)| host.end(format!("{}@{address}", identity.name_of(id)));
@@ -124,8 +131,12 @@ impl Serve {
             note!("start", "warning: {warning}");
         }
         note!("start", "S{} is listening on {bound}, with its data in {folder}", identity.id);
-        let (described, measured, asked) = (Arc::clone(&stored), Arc::clone(&metrics), Arc::clone(&gate));
-        removal.watch(self.dir.clone(), shutdown, move || status(&described, &measured, &asked))?;
+        let status_identity = Arc::clone(&stored);
+        let status_metrics = Arc::clone(&metrics);
+        let status_gate = Arc::clone(&gate);
+        removal.watch(self.dir.clone(), shutdown, move || status(&status_identity, &status_metrics, &status_gate))?;
+
+        // Other threads serve the requests. This one keeps the handshake data current and watches for data loss.
         loop {
             gate.check().map_err(Error::msg)?;
             client_connection::pin(&stored.get().cluster());
@@ -137,7 +148,8 @@ impl Serve {
     /// Checks that a restarted server's `--id`, `--join` and `--cluster` flags, if given, match the identity in its
     /// data folder. Also fails if the folder has lost its data.
     fn check(&self, identity: Identity, cluster: &[String]) -> Result<Identity> {
-        let (Identity { id, address, first, .. }, folder) = (&identity, self.dir.display());
+        let Identity { id, address, first, .. } = &identity;
+        let folder = self.dir.display();
         let is_same = match &self.join {
             Some(own) => own == address && *id as usize >= first.len(),
             None => self.id.is_none_or(|own| own == *id) && (cluster.is_empty() || cluster == first),
@@ -156,7 +168,8 @@ impl Serve {
         if let Some(address) = self.join.clone() {
             raft_feature_probe::changes_members()?;
             let survey = Survey::all(cluster)?;
-            let (id, first) = (survey.next_id()?, survey.answers[0].identity.first.clone());
+            let id = survey.next_id()?;
+            let first = survey.answers[0].identity.first.clone();
             let tokens = survey.answers.iter().flat_map(|status| status.identity.tokens.clone()).collect();
             return Ok(Identity { id, address, first, tokens });
         }
@@ -197,14 +210,17 @@ fn service(
     metrics: &Arc<Metrics>,
     gate: &Arc<ServerGate>,
 ) -> Service {
-    let (raft, metrics, gate) = (Arc::clone(server.raft()), Arc::clone(metrics), Arc::clone(gate));
-    let (described, numbers) = (Arc::clone(stored), Arc::clone(stored));
+    let raft = Arc::clone(server.raft());
+    let metrics = Arc::clone(metrics);
+    let gate = Arc::clone(gate);
+    let status_identity = Arc::clone(stored);
+    let reservations = Arc::clone(stored);
     server
         .service()
         .method("cluster.Status", move |()| {
-            serde_json::to_string(&status(&described, &metrics, &gate)).expect("its keys are numbers and texts")
+            serde_json::to_string(&status(&status_identity, &metrics, &gate)).expect("its keys are numbers and texts")
         })
-        .method(RESERVE, move |(least, token): (u32, u32)| numbers.reserve(least, token))
+        .method(RESERVE, move |(min_id, token): (u32, u32)| reservations.reserve(min_id, token))
         .method(CHANGE, move |change: Configuration| {
             raft_feature_probe::changes_members().is_ok() && raft.start(change.to_command().into()).is_ok()
         })
@@ -213,13 +229,13 @@ fn service(
 /// Asks a cluster member to reserve the lowest free server id that is at least `min_id` for this joining server.
 /// `token` identifies this server's data folder. Servers that join at the same time ask the same member, so they get
 /// different ids.
-fn reserve(least: u32, token: u32, cluster: &[String]) -> Result<u32> {
+fn reserve(min_id: u32, token: u32, cluster: &[String]) -> Result<u32> {
     let survey = Survey::all(cluster)?;
     let mut members = survey.configuration().members();
     let (id, address) = members
         .find(|(id, _)| survey.of(*id).is_some_and(|status| !status.figures.is_disk_full))
         .context("no member is responding")?;
-    let reserved = client_connection::end(address).call(RESERVE, &(least, token));
+    let reserved = client_connection::end(address).call(RESERVE, &(min_id, token));
     ensure!(
         reserved != Err(CallError::Refused),
         "S{id} is running an earlier release; upgrade the existing members first"

@@ -40,18 +40,19 @@ enum Line {
 
 /// Runs shell commands until the end of input. If the input is a script, returns an error if any command failed.
 pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
-    let (is_typed, mut failed) = (stdin().is_terminal(), 0);
-    if is_typed {
+    let is_interactive = stdin().is_terminal();
+    let mut failed = 0;
+    if is_interactive {
         say("try: put x 1, get x, status, stop S0, kill S0, member add, member remove S0, help, quit")?;
     }
     let mut lines = stdin().lock().split(b'\n');
     loop {
-        if is_typed {
+        if is_interactive {
             write!(stdout(), "> ").and_then(|()| stdout().flush())?;
         }
         let Some(mut line) = lines.next().transpose()? else { break };
         // In a script, a quoted string may span several lines. Join them so that they are not run as commands.
-        while !is_typed && shlex::bytes::split(&line).is_none() {
+        while !is_interactive && shlex::bytes::split(&line).is_none() {
             let Some(more) = lines.next().transpose()? else { break };
             line.push(b'\n');
             line.extend(more);
@@ -61,13 +62,13 @@ pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
             );
         }
         local.report_ended();
-        match obey(&line, local, client).inspect_err(complain) {
+        match execute(&line, local, client).inspect_err(complain) {
             Ok(ControlFlow::Break(())) => break,
             Ok(ControlFlow::Continue(())) => {}
             Err(_) => failed += 1,
         }
     }
-    ensure!(is_typed || failed == 0, "{failed} of the commands failed");
+    ensure!(is_interactive || failed == 0, "{failed} of the commands failed");
     Ok(())
 }
 
@@ -89,7 +90,7 @@ fn parse(line: &[u8]) -> Result<Option<Line>> {
     }
 }
 
-fn obey(line: &[u8], local: &mut LocalCluster, client: &mut Client) -> Result<ControlFlow<()>> {
+fn execute(line: &[u8], local: &mut LocalCluster, client: &mut Client) -> Result<ControlFlow<()>> {
     match parse(line)? {
         None => {}
         Some(Line::Quit) => return Ok(ControlFlow::Break(())),

@@ -40,11 +40,11 @@ impl Shutdown {
     /// down when standard input is closed.
     pub(crate) fn listen(is_attached: bool) -> Result<Self> {
         let shutdown = Self::default();
-        let signalled = shutdown.clone();
+        let signaled = shutdown.clone();
         on_signal(move |signal| {
             note!("stop", "{signal}: shutting down");
-            signalled.hand_over();
-            signalled.exit()
+            signaled.transfer_leadership();
+            signaled.exit()
         })?;
         if is_attached {
             let detached = shutdown.clone();
@@ -66,7 +66,7 @@ impl Shutdown {
 
     /// Asks this server's Raft to transfer leadership if it is the leader. A Raft that does not implement this RPC
     /// rejects the call immediately.
-    fn hand_over(&self) {
+    fn transfer_leadership(&self) {
         let Some(RunningServer { raft, .. }) = self.0.get() else { return };
         let (reply_tx, reply_rx) = mpsc::channel();
         raft.call_then("transfer", TRANSFER_LEADERSHIP, (), move |(), reply| _ = reply_tx.send(reply));
@@ -107,7 +107,8 @@ pub(crate) fn on_signal(first: impl FnOnce(&str) + Send + 'static) -> Result<()>
         for signal in signals.forever().filter(|signal| *signal != SIGXFSZ) {
             let Some(first) = first.take() else { std::process::exit(128 + signal) };
             let name = if signal == SIGTERM { "SIGTERM" } else { "SIGINT" };
-            if spawn("shutdown", move || first(name)).is_err() {
+            let spawned = spawn("shutdown", move || first(name));
+            if spawned.is_err() {
                 std::process::exit(128 + signal);
             }
         }

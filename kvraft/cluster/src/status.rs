@@ -80,7 +80,8 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
     let answered = survey.answers.iter().map(|status| (status.identity.id, status.identity.address.as_str()));
     for (id, named) in std::collections::BTreeMap::from_iter(answered.chain(configuration.members())) {
         let figures = survey.of(id).map(|status| &status.figures);
-        let (address, refusal) = (tcp::split(named).1, survey.refusal(named).filter(|_| figures.is_none()));
+        let address = tcp::split(named).1;
+        let refusal = survey.refusal(named).filter(|_| figures.is_none());
         let role = match figures {
             None => "no answer",
             Some(figures) if figures.is_leader && is_deposed(survey, figures.term) => "old leader",
@@ -113,22 +114,23 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
     if configuration.next().is_some() && !is_json {
         say(format!("a membership change is in progress: {configuration}"))?;
     }
-    judge(survey)
+    check_health(survey)
 }
 
 /// Returns true if the leader of `term` has been deposed, because a later term has a leader or a majority of the
 /// servers have moved to later terms.
 fn is_deposed(survey: &Survey, term: u64) -> bool {
-    let later = || survey.answers.iter().filter(|status| status.figures.term > term);
-    let is_most =
-        |voters: &Servers| 2 * later().filter(|status| voters.contains_key(&status.identity.id)).count() > voters.len();
-    later().any(|status| status.figures.is_leader || status.figures.follows.is_some())
-        || survey.configuration().voters().any(is_most)
+    let in_later_terms = || survey.answers.iter().filter(|status| status.figures.term > term);
+    let has_later_majority = |voters: &Servers| {
+        2 * in_later_terms().filter(|status| voters.contains_key(&status.identity.id)).count() > voters.len()
+    };
+    in_later_terms().any(|status| status.figures.is_leader || status.figures.follows.is_some())
+        || survey.configuration().voters().any(has_later_majority)
 }
 
 /// Returns a descriptive error if the statuses show that the cluster is unusable: it has no leader, an unreachable
 /// leader, two leaders in one term, or no working majority.
-fn judge(survey: &Survey) -> Result<()> {
+fn check_health(survey: &Survey) -> Result<()> {
     let configuration = survey.configuration();
     let leaders = survey.answers.iter().filter(|status| status.figures.is_leader);
     let mut leaders: Vec<_> = leaders.map(|status| (status.figures.term, status.identity.id)).collect();
@@ -136,6 +138,8 @@ fn judge(survey: &Survey) -> Result<()> {
     if let Some([(term, one), (_, other)]) = leaders.windows(2).find(|pair| pair[0].0 == pair[1].0) {
         bail!("S{one} and S{other} are both leaders in term {term}, which Raft must never allow; stop the clients");
     }
+
+    // The followers may be in contact with a leader that this client cannot reach.
     let has_leader = leaders.last().is_some_and(|(term, _)| !is_deposed(survey, *term));
     let followed =
         survey.answers.iter().filter_map(|status| Some((status.figures.term, status.figures.follows?))).max();
@@ -158,7 +162,9 @@ fn judge(survey: &Survey) -> Result<()> {
 
 /// Returns advice for the operator about members that reject calls, have a full disk, or do not reply.
 fn advice(survey: &Survey) -> String {
-    let (mut refusing, mut full, mut silent) = (Vec::new(), Vec::new(), Vec::new());
+    let mut refusing = Vec::new();
+    let mut full = Vec::new();
+    let mut silent = Vec::new();
     for (id, address) in survey.configuration().members() {
         match survey.of(id) {
             Some(status) if status.figures.is_disk_full => full.push(format!("S{id}")),
@@ -167,13 +173,13 @@ fn advice(survey: &Survey) -> String {
             None => silent.push(format!("S{id}")),
         }
     }
-    let step = |names: Vec<String>, before: &str, after: &str| {
+    let advice_for = |names: Vec<String>, before: &str, after: &str| {
         (!names.is_empty()).then(|| format!("{before} {}{after}", names.join(", ")))
     };
     let steps = [
-        step(refusing, "the connection to", " was rejected (see the reason above)"),
-        step(full, "free up disk space on", ""),
-        step(silent, "start", " (if already running, check the network)"),
+        advice_for(refusing, "the connection to", " was rejected (see the reason above)"),
+        advice_for(full, "free up disk space on", ""),
+        advice_for(silent, "start", " (if already running, check the network)"),
     ];
     Vec::from_iter(steps.into_iter().flatten()).join("; ")
 }

@@ -27,7 +27,8 @@ impl Value {
     /// so even an endless input is rejected.
     pub(crate) fn read(self) -> Result<String> {
         let Some(path) = &self.file else { return Ok(self.value.unwrap_or_default()) };
-        let (limit, mut bytes) = (BYTES_MAX as u64 + 1, Vec::new());
+        let limit = BYTES_MAX as u64 + 1;
+        let mut bytes = Vec::new();
         let (source, read) = if self.is_standard_input() {
             ("standard input".to_owned(), std::io::stdin().take(limit).read_to_end(&mut bytes))
         } else {

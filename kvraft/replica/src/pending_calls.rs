@@ -112,6 +112,8 @@ impl<A> PendingCalls<A> {
                 self.finished.push((callback, result));
             }
         }
+
+        // Discard any answers that none of the remaining submissions could claim.
         self.submissions.remove(self.submissions.binary_search(&submission).expect("`begin` has added it"));
         match self.submissions.first() {
             Some(oldest) => self.unclaimed.retain(|position, _| position.index > oldest.applied_before),
@@ -258,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_retry_takes_the_place_of_the_earlier_try_3a() {
+    fn a_retry_replaces_the_earlier_attempt_3a() {
         let mut calls = waiting_at(&[at(1, 1)]);
         calls.take_over(at(1, 1), Instant::now(), Box::new(drop));
         assert_eq!(results(&mut calls), [Err(Unknown)]);
@@ -268,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_leaves_a_call_in_doubt_3b() {
+    fn a_call_covered_by_a_snapshot_has_an_unknown_outcome_3b() {
         let mut calls = waiting_at(&[at(2, 1), at(3, 1), at(4, 1)]);
         calls.skip_to(3);
         apply(&mut calls, at(4, 1), 8);

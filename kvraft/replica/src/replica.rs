@@ -119,7 +119,7 @@ impl<M: Machine> Replica<M> {
         replica
     }
 
-    /// Returns the Raft peer that supplies the commands.
+    /// The Raft peer that supplies the commands.
     pub fn raft(&self) -> &Arc<Raft> {
         &self.raft
     }
@@ -182,6 +182,7 @@ impl<M: Machine> Replica<M> {
     fn run_service(self: &Arc<Self>, apply: &Receiver<ApplyMsg>) {
         let mut next_expiry = self.answer_deadline();
         loop {
+            // Receive messages in batches, to avoid acquiring the lock once per command.
             let messages: Vec<ApplyMsg> = match apply.recv_deadline(next_expiry) {
                 Ok(first) => std::iter::once(first).chain(apply.try_iter()).take(APPLY_BATCH_MAX).collect(),
                 Err(RecvTimeoutError::Timeout) => Vec::new(),

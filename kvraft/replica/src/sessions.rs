@@ -92,7 +92,7 @@ impl Sessions {
         self.sessions.get(&id).is_some_and(|session| number <= session.number)
     }
 
-    /// Returns the number of open sessions.
+    /// The number of open sessions.
     pub fn count(&self) -> usize {
         self.sessions.len()
     }
@@ -104,7 +104,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_number_is_new_once_3a() {
+    fn a_repeated_sequence_number_is_a_duplicate_3a() {
         let mut sessions = Sessions::new(10);
         let (a, b) = (sessions.open(1), sessions.open(2));
         assert_eq!(sessions.use_number(a, 1, 3), Freshness::New);
@@ -129,7 +129,7 @@ mod tests {
         /// For any order of writes, the session table lets each write execute at most once, and never holds more
         /// sessions than its limit.
         #[test]
-        fn no_number_is_new_twice_3a(calls in prop::collection::vec((0_u64..6, 1_u64..5), 0..60)) {
+        fn no_write_is_executed_twice_3a(calls in prop::collection::vec((0_u64..6, 1_u64..5), 0..60)) {
             let mut sessions = Sessions::new(3);
             let mut executed = BTreeSet::new();
             for (index, (who, number)) in (1..).zip(calls) {

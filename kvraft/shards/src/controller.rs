@@ -60,7 +60,8 @@ impl Controller {
     /// Completes any change that another controller claimed but did not finish (CompleteChange).
     pub fn recover(&mut self) {
         // Reading `next` first guarantees that `current` is at most one configuration behind it.
-        let (next, current) = (self.store.next(), self.store.current());
+        let next = self.store.next();
+        let current = self.store.current();
         if let Some(next) = next.filter(|next| next.config.number > current.config.number) {
             self.complete(&current, &next.config);
         }
@@ -78,7 +79,8 @@ impl Controller {
 
     /// Runs the three phases of a move. Each phase starts only after the previous one is committed (ShardMove).
     fn move_shard(&mut self, moved: Move, current: &ShardConfig, next: &ShardConfig) -> Result<(), Overtaken> {
-        let (Move { shard, from, to, .. }, number) = (moved, next.number);
+        let Move { shard, from, to, .. } = moved;
+        let number = next.number;
         let data = self.step(number, (current, from), FREEZE, &FreezeArgs { shard, number })?;
         let () = self.step(number, (next, to), INSTALL, &InstallArgs { shard, number, data })?;
         self.step(number, (current, from), DELETE, &DeleteArgs { shard, number })

@@ -144,7 +144,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_step_may_be_repeated_and_no_step_takes_a_shard_back() {
+    fn repeated_and_outdated_phases_have_no_effect() {
         use Refusal::{Outdated, WrongGroup};
         let (shard, empty) = (shard_of("k"), Shard::default().encode());
         let freeze = |number| Command::Freeze(FreezeArgs { shard, number });

@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn sessions_keep_their_names_and_their_age_across_a_move() {
+    fn a_move_preserves_session_ids_and_eviction_order() {
         let mut shard = Shard::default();
         let sessions = Vec::from_iter((0..SESSIONS_MAX).map(|_| shard.open_session()));
         assert_eq!(append(&mut shard, sessions[0], 1), Ok(()));

@@ -122,6 +122,8 @@ impl Admission {
             self.note_drop(Cause::TooLarge { bytes: summary.bytes, limit_bytes: Some(self.limits.command_bytes) });
             return then(Err(SubmitError::Lost));
         }
+
+        // A retry of a write that was already executed needs no new log entry (§8).
         let (last_applied, is_executed) = self.look_at_store(summary);
         if is_executed {
             return then(Ok(Answer::Written(WriteOutcome::Done)));
@@ -130,7 +132,8 @@ impl Admission {
         if charge != Charge::Accepted {
             // An entry from an earlier term may be blocking this command, so stop counting such entries and try again.
             // Querying Raft only on this slow path reduces contention on its lock.
-            if !self.check_leadership() {
+            let is_leader = self.check_leadership();
+            if !is_leader {
                 return then(Err(SubmitError::NotTaken));
             }
             charge = self.budget.lock().charge(summary, last_applied);
@@ -154,16 +157,18 @@ impl Admission {
         if summary.bytes > self.limits.command_bytes {
             return Verdict::TooLarge { limit_bytes: self.limits.command_bytes };
         }
-        if !self.check_leadership() {
+        let is_leader = self.check_leadership();
+        if !is_leader {
             return Verdict::NotLeader;
         }
         let (last_applied, is_executed) = self.look_at_store(summary);
-        let (now, expiry) = (Instant::now(), self.replica.answer_deadline());
-        if is_executed || self.budget.lock().take_turn(summary, last_applied, now, expiry) {
-            Verdict::Admitted
-        } else {
-            Verdict::Busy
+        let now = Instant::now();
+        let expiry = self.replica.answer_deadline();
+        if is_executed {
+            return Verdict::Admitted;
         }
+        let has_room = self.budget.lock().take_turn(summary, last_applied, now, expiry);
+        if has_room { Verdict::Admitted } else { Verdict::Busy }
     }
 
     /// Returns the last applied index, and whether the command is a write that the store has already executed.
@@ -181,7 +186,8 @@ impl Admission {
 
     /// Logs why admission control rejected a command, at most once per `NOTE_INTERVAL`.
     fn note_drop(&self, cause: Cause) {
-        let (now, mut last_note) = (Instant::now(), self.last_note.lock());
+        let now = Instant::now();
+        let mut last_note = self.last_note.lock();
         if last_note.is_none_or(|last| now >= last + NOTE_INTERVAL) {
             *last_note = Some(now);
             note!("limits", "rejected a command: {cause}");

@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shared_map_stays_as_it_was_3b() {
+    fn writes_do_not_affect_a_shared_clone_3b() {
         let mut draws = labsim::rand::Stream::new(1, "steps", 0, 0);
         let (mut values, mut plain, mut shared) = (CowMap::default(), BTreeMap::<String, String>::new(), None);
         for step in 0..1000 {

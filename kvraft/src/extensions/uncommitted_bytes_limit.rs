@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn small_and_large_commands_do_not_take_each_others_room_3a() {
+    fn small_and_large_commands_have_separate_budgets_3a() {
         for (first, second) in [(1, LARGE_BYTES), (LARGE_BYTES, 1)] {
             let mut budget = Budget::new(100);
             append(&mut budget, write(1, first), 1, 1);

@@ -73,7 +73,7 @@ fn a_backup_has_every_acknowledged_write_and_becomes_a_new_cluster() {
 }
 
 #[test]
-fn the_folder_of_one_survivor_becomes_a_new_cluster_also_after_changes_of_members() {
+fn a_surviving_folder_can_be_restored_after_membership_changes() {
     let mut machines = Machines::new();
     machines.kill(&[0]);
     machines.replace(0, 3);
@@ -94,7 +94,7 @@ fn the_folder_of_one_survivor_becomes_a_new_cluster_also_after_changes_of_member
 }
 
 #[test]
-fn a_folder_with_a_foreign_journal_or_without_entries_is_refused() {
+fn a_folder_with_a_foreign_journal_or_without_entries_is_rejected() {
     let (folder, cluster, other) = (tempfile::tempdir().unwrap(), new_addresses(1), new_addresses(1));
     let [data, foreign, joined, file, new] =
         ["data", "foreign", "joined", "backup", "new"].map(|name| folder.path().join(name));
@@ -118,7 +118,7 @@ fn a_folder_with_a_foreign_journal_or_without_entries_is_refused() {
 }
 
 #[test]
-fn a_damaged_backup_is_refused() {
+fn a_damaged_backup_is_rejected() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), new_addresses(1));
     let [data, file, new] = ["data", "backup", "new"].map(|name| folder.path().join(name));
     let _server = SingleServer::start(&data, &["--id=0", &cluster]);

@@ -7,7 +7,7 @@ use crate::cluster_fixture::Machines;
 use crate::{eventually, has, ports, run};
 
 #[test]
-fn the_session_of_the_manual_works_and_its_data_stays() {
+fn the_readme_session_works_and_its_data_persists() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
     let up =
         |input: &str| run(&["up", "--timeout=60", "--port", &port, "--dir", folder.path().to_str().unwrap()], input);
@@ -27,7 +27,7 @@ fn the_session_of_the_manual_works_and_its_data_stays() {
 }
 
 #[test]
-fn wrong_input_is_refused_with_the_next_step() {
+fn invalid_input_is_rejected_with_advice() {
     let folder = tempfile::tempdir().unwrap();
     let (path, port) = (folder.path().to_str().unwrap(), ports().to_string());
     std::fs::write(folder.path().join("notes"), "mine").unwrap();

@@ -9,7 +9,7 @@ use crate::server_process_fixture::SingleServer;
 use crate::{eventually, has, ports, run};
 
 #[test]
-fn a_crowd_of_connections_keeps_out_no_peer_client_scraper_or_snapshot() {
+fn a_connection_flood_does_not_block_peers_clients_scrapers_or_snapshots() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
     let [own, peer, metrics] = [port, port + 1, port + 10].map(|port| format!("127.0.0.1:{port}"));
     let cluster = format!("--cluster={own},{peer}");
@@ -38,7 +38,7 @@ fn a_crowd_of_connections_keeps_out_no_peer_client_scraper_or_snapshot() {
 }
 
 #[test]
-fn a_server_raises_its_soft_limit_and_refuses_a_request_that_is_too_large() {
+fn a_server_raises_its_soft_limit_and_rejects_an_oversized_request() {
     let (folder, address) = (tempfile::tempdir().unwrap(), format!("127.0.0.1:{}", ports()));
     let server = SingleServer::spawn(folder.path(), "-S -n 100", &["--id=0", "--cluster", &address]);
     server.wait_for("listening on");

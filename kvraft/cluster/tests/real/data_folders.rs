@@ -70,7 +70,7 @@ fn a_folder_is_for_one_process_and_one_server() {
 }
 
 #[test]
-fn a_full_disk_stops_promises_and_not_the_process() {
+fn a_full_disk_blocks_writes_without_stopping_the_process() {
     let machines = Machines::new();
     let leader = machines.leader();
     machines.set_disk(leader, "full", true);

@@ -6,7 +6,7 @@ use crate::server_process_fixture::SingleServer;
 use crate::{eventually, has, ports, run};
 
 #[test]
-fn a_limit_on_the_size_of_files_is_a_full_disk() {
+fn a_file_size_limit_is_treated_as_a_full_disk() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
     let mut server = SingleServer::spawn(folder.path(), "-f 1200", &["--id=0", &cluster]);
     server.wait_for("leads");
@@ -17,7 +17,7 @@ fn a_limit_on_the_size_of_files_is_a_full_disk() {
 }
 
 #[test]
-fn a_snapshot_that_does_not_fit_is_tried_seldom_and_stops_no_put() {
+fn a_snapshot_that_does_not_fit_is_rarely_retried_and_does_not_block_puts() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
     let [old, new] = ["old", "new"].map(|name| folder.path().join(name));
     let ask = |words: &[&str], input: &str| run(&[words, &["--timeout=60", &cluster]].concat(), input).unwrap();

@@ -40,7 +40,7 @@ pub(crate) fn identity(end: &ClientEnd) -> Value {
 
 /// Makes a call that the server must reject, and returns the server's reason.
 #[track_caller]
-pub(crate) fn turned_away(end: &ClientEnd, method: &'static str) -> String {
+pub(crate) fn rejection_reason(end: &ClientEnd, method: &'static str) -> String {
     eventually("a refusal", || {
         assert_eq!(end.call::<(), ()>(method, &()), Err(CallError::Lost));
         let Some(tcp::Trouble::Refused(why)) = end.trouble() else { return None };
@@ -57,12 +57,12 @@ fn wait_for_line(machines: &Machines, machine: usize, part: &str) {
 }
 
 #[test]
-fn only_a_known_folder_sends_the_calls_of_raft() {
+fn only_a_server_with_a_known_folder_may_send_raft_rpcs() {
     let machines = Machines::new();
     let (address, calls) = (machines.address(0), ["RequestVote", "AppendEntries", "SnapshotPiece"]);
     let anonymous = tcp::end(&address);
     let mut cluster = eventually("all tokens", || Some(identity(&anonymous)).filter(|own| own["tokens"]["1"].is_u64()));
-    calls.iter().for_each(|call| has(&turned_away(&anonymous, call), "only servers in this cluster"));
+    calls.iter().for_each(|call| has(&rejection_reason(&anonymous, call), "only servers in this cluster"));
 
     let as_s1 = |cluster: &Value| Host::default().with_gate(Arc::new(Claim(json!({"server": 1, "cluster": cluster}))));
     // With a valid identity, the call reaches Raft and fails only because its arguments cannot be decoded.
@@ -71,12 +71,12 @@ fn only_a_known_folder_sends_the_calls_of_raft() {
     });
     cluster["tokens"]["1"] = (cluster["tokens"]["1"].as_u64().unwrap() ^ 1).into();
     let (emptied, why) = (as_s1(&cluster).end(&address), "S1 is not using the data folder that S0 expects");
-    calls.iter().for_each(|call| has(&turned_away(&emptied, call), why));
+    calls.iter().for_each(|call| has(&rejection_reason(&emptied, call), why));
     assert_eq!(machines.log(0).matches(why).count(), 1);
 }
 
 #[test]
-fn an_emptied_server_elects_no_stale_server() {
+fn a_wiped_server_cannot_elect_a_stale_server() {
     let mut machines = Machines::new();
     machines.ask("put x old").unwrap();
     let leader = machines.leader();
@@ -96,7 +96,7 @@ fn an_emptied_server_elects_no_stale_server() {
 }
 
 #[test]
-fn a_server_knows_the_folders_that_its_leader_has_met() {
+fn a_server_learns_tokens_from_its_leader() {
     let mut machines = Machines::unstarted();
     machines.cut(|from, _| from != 0);
     [0, 2].into_iter().for_each(|machine| _ = start_empty(&mut machines, machine).unwrap());
@@ -116,7 +116,7 @@ fn a_server_knows_the_folders_that_its_leader_has_met() {
 }
 
 #[test]
-fn an_added_server_that_is_emptied_does_not_answer_under_its_number() {
+fn an_added_server_that_is_wiped_does_not_answer_under_its_old_id() {
     let mut machines = Machines::new();
     let (address, cluster) = (machines.address(3), machines.cluster(3));
     let join =
@@ -131,7 +131,7 @@ fn an_added_server_that_is_emptied_does_not_answer_under_its_number() {
 }
 
 #[test]
-fn a_survivor_keeps_its_data_beside_a_cluster_that_was_begun_anew() {
+fn a_survivor_keeps_its_data_when_the_cluster_is_recreated() {
     let mut machines = Machines::new();
     machines.ask("put x first").unwrap();
     machines.leader();
@@ -163,7 +163,7 @@ fn a_survivor_keeps_its_data_beside_a_cluster_that_was_begun_anew() {
 }
 
 #[test]
-fn a_client_refuses_a_list_of_two_clusters() {
+fn a_client_rejects_addresses_from_two_clusters() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
     let addresses = [port, port + 1].map(|port| format!("127.0.0.1:{port}"));
     let _servers =
@@ -195,7 +195,7 @@ fn a_running_client_stays_with_its_cluster() {
 }
 
 #[test]
-fn servers_with_other_lists_say_so_once_and_status_does_not_ask_for_a_start() {
+fn mismatched_cluster_lists_are_logged_once_and_reported_by_status() {
     let mut machines = Machines::new();
     let list = format!("--cluster={},{},{}", machines.address(3), machines.address(1), machines.address(2));
     machines.start(3, &["--id=0", &list]);
@@ -230,7 +230,7 @@ fn a_server_of_an_earlier_release_is_named_in_the_log() {
 /// A cluster's sole initial server exits if it restarts with a wiped data folder after other servers have joined. The
 /// test gives it a long election timeout so that the others reach it before it can elect itself.
 #[test]
-fn the_emptied_founder_of_a_grown_cluster_ends() {
+fn a_wiped_initial_server_exits_after_the_cluster_has_grown() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
     let [first, second, third] = [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
     let (cluster, data) = (format!("--cluster={first}"), folder.path().join("founder"));

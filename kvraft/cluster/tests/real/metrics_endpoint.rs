@@ -10,7 +10,7 @@ use crate::{has, ports, run};
 const GET: &[u8] = b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n";
 
 #[test]
-fn no_reader_of_metrics_ends_a_server_or_locks_a_scraper_out() {
+fn metrics_clients_cannot_crash_a_server_or_lock_out_a_scraper() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
     let (cluster, metrics) = (format!("--cluster=127.0.0.1:{port}"), format!("127.0.0.1:{}", port + 1));
     let mut server = SingleServer::start(folder.path(), &["--id=0", &cluster, "--metrics", &metrics]);

@@ -9,7 +9,7 @@ use crate::server_process_fixture::SingleServer;
 use crate::{PROGRAM, eventually, has, ports, run};
 
 #[test]
-fn a_signal_ends_a_server_cleanly_at_any_moment_and_a_second_signal_at_once() {
+fn one_signal_stops_a_server_gracefully_and_a_second_stops_it_immediately() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
     assert_eq!(SingleServer::start(folder.path(), &["--id=0", &cluster]).end_by(&["INT"]), Some(0));
 
@@ -25,7 +25,7 @@ fn a_signal_ends_a_server_cleanly_at_any_moment_and_a_second_signal_at_once() {
 }
 
 #[test]
-fn up_ends_its_servers_cleanly_and_keeps_its_files_private() {
+fn up_stops_its_servers_cleanly_and_keeps_its_files_private() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
     let data = folder.path().join("data");
     let flags = ["up", "--timeout=60", "--servers=2", "--port", &port, "--dir", data.to_str().unwrap()];
@@ -50,7 +50,7 @@ fn up_handles_sigterm_while_its_shell_waits() {
 }
 
 #[test]
-fn a_removed_server_says_so_and_ends() {
+fn a_removed_server_logs_its_removal_and_exits() {
     let mut machines = Machines::new();
     machines.start(3, &["--join", &machines.address(3), &machines.cluster(3)]);
     machines.ask(&format!("member add {}", machines.address(3))).unwrap();
@@ -78,7 +78,7 @@ fn a_removed_server_says_so_and_ends() {
 }
 
 #[test]
-fn a_server_that_waits_to_be_added_or_sees_an_older_configuration_goes_on() {
+fn a_server_that_is_not_yet_added_or_sees_an_older_configuration_keeps_running() {
     // The pause is long enough for a server to poll the members twice. `kill` fails if the server has already exited.
     let pause = || std::thread::sleep(Duration::from_millis(2500));
     let mut machines = Machines::new();
@@ -97,7 +97,7 @@ fn a_server_that_waits_to_be_added_or_sees_an_older_configuration_goes_on() {
 }
 
 #[test]
-fn a_leader_hands_over_before_it_ends() {
+fn a_leader_transfers_leadership_before_exiting() {
     let mut machines = Machines::new();
     let term = |machines: &Machines, machine: usize| machines.status()[machine]["figures"]["term"].as_u64();
     let has_handed_over = (0..5).any(|_| {

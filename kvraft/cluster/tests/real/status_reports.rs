@@ -7,7 +7,7 @@ use crate::cluster_fixture::Machines;
 use crate::{eventually, has, run};
 
 #[test]
-fn status_names_a_leader_that_takes_no_connections() {
+fn status_reports_an_unreachable_leader() {
     let mut machines = Machines::unstarted();
     machines.cut(|from, _| from != 2);
     (0..2).for_each(|machine| machines.start(machine, &[&format!("--id={machine}"), &machines.cluster(3)]));

@@ -20,7 +20,7 @@ mod built {
     use serde_json::json;
     use tempfile::TempDir;
 
-    use crate::identity_checks::{Claim, identity, turned_away};
+    use crate::identity_checks::{Claim, identity, rejection_reason};
     use crate::server_process_fixture::SingleServer;
     use crate::{eventually, has, ports, run};
 
@@ -54,7 +54,7 @@ mod built {
     }
 
     #[test]
-    fn an_authority_whose_key_does_not_fit_issues_nothing() {
+    fn an_authority_with_a_mismatched_key_issues_nothing() {
         let (_folder, path) = certificates();
         run(&["certs", &path("theirs")], "").unwrap();
         fs::copy(path("theirs/ca.key"), path("ours/ca.key")).unwrap();
@@ -72,7 +72,7 @@ mod built {
     }
 
     #[test]
-    fn a_leader_hands_over_at_sigterm() {
+    fn a_leader_transfers_leadership_on_sigterm() {
         let ((_folder, path), port) = (certificates(), ports());
         let (cluster, tls) =
             (format!("--cluster=127.0.0.1:{port},127.0.0.1:{}", port + 1), format!("--tls={}", path("ours")));
@@ -87,7 +87,7 @@ mod built {
     }
 
     #[test]
-    fn a_wrong_certificate_is_refused_with_its_cause_on_both_sides() {
+    fn both_sides_report_why_a_certificate_was_rejected() {
         let ((_folder, path), address) = (certificates(), format!("127.0.0.1:{}", ports()));
         let serve =
             |tls: &str| run(&["serve", "--id=0", "--cluster", &address, "--dir", &path("no"), "--tls", &path(tls)], "");
@@ -126,7 +126,7 @@ mod built {
     }
 
     #[test]
-    fn a_clients_certificate_sends_no_call_of_raft_and_changes_no_members() {
+    fn a_client_certificate_allows_neither_raft_rpcs_nor_membership_changes() {
         let ((_folder, path), address) = (certificates(), format!("127.0.0.1:{}", ports()));
         let _server =
             SingleServer::start(Path::new(&path("data")), &["--id=0", "--cluster", &address, "--tls", &path("ours")]);
@@ -135,12 +135,12 @@ mod built {
         assert!(client.check_for_server().is_err());
         let host = Host::default().with_tls(client);
         let end = host.end(&address);
-        has(&turned_away(&end, "AppendEntries"), "only servers in this cluster may send Raft RPCs");
+        has(&rejection_reason(&end, "AppendEntries"), "only servers in this cluster may send Raft RPCs");
         for method in ["cluster.Change", "cluster.Reserve"] {
-            has(&turned_away(&end, method), "a client certificate does not allow membership changes");
+            has(&rejection_reason(&end, method), "a client certificate does not allow membership changes");
         }
         let posing = host.with_gate(Arc::new(Claim(json!({"server": 0, "cluster": identity(&end)})))).end(&address);
-        has(&turned_away(&posing, "AppendEntries"), "presented a client certificate");
+        has(&rejection_reason(&posing, "AppendEntries"), "presented a client certificate");
         let remove = ["member", "remove", "S0", "--cluster", &address, "--tls", &path("user")];
         has(&run(&remove, "").unwrap_err(), "has no server.pem");
     }

@@ -21,7 +21,8 @@ impl<M: Machine> Replica<M> {
         save: impl FnOnce(&Arc<Raft>, Bytes) + Send + 'static,
     ) {
         state.snapshot_policy.begin_snapshot();
-        let (replica, encode) = (Arc::clone(self), state.machine.snapshot_later());
+        let replica = Arc::clone(self);
+        let encode = state.machine.snapshot_later();
         thread::spawn("snapshot", move || {
             let data = encode();
             let snapshot_bytes = data.len();

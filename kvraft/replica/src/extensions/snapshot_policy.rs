@@ -33,7 +33,8 @@ impl SnapshotPolicy {
     /// Records that the service has restored a snapshot of `snapshot_bytes` bytes from Raft, and resets the log size to
     /// 0.
     pub(crate) fn count_installed_snapshot(&mut self, snapshot_bytes: usize) {
-        (self.log_bytes, self.snapshot_bytes) = (0, snapshot_bytes);
+        self.log_bytes = 0;
+        self.snapshot_bytes = snapshot_bytes;
     }
 
     pub(crate) fn is_due(&self) -> bool {
@@ -43,11 +44,13 @@ impl SnapshotPolicy {
     }
 
     pub(super) fn begin_snapshot(&mut self) {
-        (self.log_bytes, self.is_in_progress) = (0, true);
+        self.log_bytes = 0;
+        self.is_in_progress = true;
     }
 
     pub(super) fn finish_snapshot(&mut self, snapshot_bytes: usize) {
-        (self.snapshot_bytes, self.is_in_progress) = (snapshot_bytes, false);
+        self.snapshot_bytes = snapshot_bytes;
+        self.is_in_progress = false;
     }
 }
 
@@ -56,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_is_due_after_so_many_bytes_3b() {
+    fn a_snapshot_is_due_when_the_log_reaches_its_limit_3b() {
         // Columns: the limit, the log size, the last snapshot's size, and whether a snapshot is due.
         let rows = [
             (Some(30), 29, 0, false),

@@ -130,6 +130,8 @@ impl ShardConfig {
             let groups = || self.groups.keys().copied();
             let (emptiest, fullest) =
                 groups().min_by_key(load).zip(groups().max_by_key(load)).expect("there is a group");
+
+            // Reassign shards whose owner has left first, since they have to move anyway.
             let orphan = self.owners.iter().position(|owner| !self.groups.contains_key(owner));
             let surplus = self.owners.iter().position(|owner| *owner == fullest);
             let Some(shard) = orphan.or(surplus.filter(|_| load(&fullest) > load(&emptiest) + 1)) else { return self };
