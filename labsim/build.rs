@@ -1,3 +1,3 @@
-//! Keeps older student crates building: their manifests name this file as their build script. labsim does not use it.
+//! A build script for older student crates, whose manifests refer to this file. labsim itself does not use it.
 
 include!("../tests/build/own_list.rs");

@@ -1,11 +1,10 @@
-//! Lets a replay leave out single faults and preemptions ("decisions") of a run, in order to shrink a failure.
+//! Lets a replay omit individual faults and preemptions ("decisions") from a run in order to shrink a failure.
 //!
-//! A *decision* is something unusual that a run does and could leave out: a message is lost, a thread is preempted, a
-//! server crashes. Each has a [`Name`]. Leaving a decision out (the API says *calm*) does not change the draws of the
-//! others. The ordinary run of a seed keeps all its decisions. [`shrink`](crate::shrink) looks for the fewest that a
-//! failure needs.
+//! A *decision* is an optional disruption in a run, such as a lost message, a preemption or a server crash. Each
+//! decision has a [`Name`]. Omitting one does not affect the random numbers drawn for the others. A normal run keeps
+//! all of its decisions, and [`shrink`](crate::shrink) searches for the smallest subset that still causes a failure.
 //!
-//! labsim names its own decisions. A test names what it does itself with [`keeps`]:
+//! labsim declares its own decisions automatically. A test can declare additional ones with [`keeps`]:
 //!
 //! ```
 //! use labsim::decision::{self, Decider, Kept, Kind, Name};
@@ -20,10 +19,10 @@
 //! assert_eq!(outcome.result.unwrap(), [2]);
 //! ```
 //!
-//! Some choices cannot be left out, and stay with the seed: which ready thread is next, which waiter is woken, the end
-//! of a time slice, and the numbers of [`rand`](crate::rand).
+//! Some choices cannot be omitted, and are always determined by the seed: which ready thread runs next, which waiter is
+//! woken, when a time slice ends, and which numbers [`rand`](crate::rand) returns.
 //!
-//! Boundary: one run. Which decisions to keep is its caller's choice.
+//! Boundary: this module deals with a single run. The caller chooses which decisions to keep.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,26 +34,28 @@ use crate::world::Decisions;
 
 pub use crate::base::decision::{Decision, Kept, Kind, Name, Taken};
 
-/// What is left, at most, of a random delay above its minimum when a replay removes the delay to shrink a failure.
-/// Shorter delays are never removed. If a delay could shrink to zero, a client that retries at once would make more
-/// calls than any real network allows.
+/// When shrinking removes a random delay, up to this much of it remains on top of the minimum delay. Shorter delays are
+/// never removed. If delays could shrink to zero, a client that retries immediately would make more calls than any real
+/// network allows.
 const CALM: Duration = Duration::from_micros(200);
 
-/// Asks whether the fault or other optional event with the id `name` should happen in this run. The answer is false
-/// only in a replay whose [`Decider`] leaves the event out, to shrink a failure. `text` describes the event for
-/// reports.
+/// Returns whether the fault or other optional event identified by `name` should happen in this run. The result is
+/// false only during shrinking, when the replay's [`Decider`] omits the event.
 ///
-/// Draw the numbers of a decision before this is called, so that later draws do not depend on the answer. `text` says
-/// what happens. It is called only in a recorded run, and must not call labsim's locks or clocks.
+/// Draw any random numbers that the event needs before calling this function, so that later draws do not depend on the
+/// result. `text` describes the event for reports. It is called only in a recorded run, and must not use labsim's locks
+/// or clocks.
 #[inline]
 pub fn keeps(name: Name, text: impl Fn() -> String) -> bool {
     dispatch::in_simulation(|core| core.decide(name, text)).unwrap_or(true)
 }
 
-/// Returns the id under which a replay should repeat an event with its original value, such as its time. A `Name`
-/// stores that value as its index. If the run keeps all events of this kind, the result is `now`, the id that the event
-/// would get in this run. Otherwise it is the first kept id of the same kind and owner whose index is at least `least`,
-/// if there is one. Pass the result to [`keeps`].
+/// Looks up the name that an event had in the original run. By storing a value, such as the event's time, as the index
+/// of its `Name`, a test can reuse the original value in a replay.
+///
+/// `now` is the name that the event would get in this run, and is returned if the run keeps all events of that kind.
+/// Otherwise, the result is the first kept name with the same kind and owner and an index of at least `least`, if any.
+/// Pass the result to [`keeps`].
 pub fn recall(now: Name, least: u64) -> Option<Name> {
     let Name(kind, owner, _) = now;
     let recalled = dispatch::with_world(|world| {
@@ -64,21 +65,21 @@ pub fn recall(now: Name, least: u64) -> Option<Name> {
     recalled.flatten().unwrap_or(Some(now))
 }
 
-/// True if this run leaves out no event of `kind`, such as no message loss. That always holds in a seed's ordinary run.
+/// Returns true if this run keeps every event of the given `kind`, as a normal run always does.
 pub fn keeps_all(kind: Kind) -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some_and(|decisions| !decisions.kept.kinds.contains(&kind)))
         != Some(true)
 }
 
-/// True if this run may leave out some faults or preemptions, because a [`Decider`] is installed to shrink a failure.
+/// Returns true if a [`Decider`] is installed, which means that this run may omit faults or preemptions to shrink a
+/// failure.
 #[inline]
 pub fn may_calm() -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some()) == Some(true)
 }
 
-/// Returns how long a randomly delayed message, sync or thread start really waits. That is the drawn delay, or nearly
-/// the minimum `least` if a replay removes the delay to shrink a failure. `text` turns the formatted delay into a
-/// description for reports.
+/// Returns the effective delay of a message, sync or thread start. This is the drawn delay, or a value close to the
+/// minimum `least` if shrinking has removed the delay. `text` turns the formatted delay into a description for reports.
 #[inline]
 pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -> String) -> Duration {
     if !may_calm() || delay.saturating_sub(least) < CALM || keeps(name, || text(millis(delay))) {
@@ -87,8 +88,8 @@ pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -
     least + Duration::from_nanos(nanos(delay.as_nanos() % CALM.as_nanos()))
 }
 
-/// A filter that allows only chosen faults and preemptions in one simulation, and logs those that happen. Clones share
-/// it.
+/// A filter that allows only selected faults and preemptions in one simulation, and logs those that occur. Clones share
+/// the same state.
 #[derive(Clone, Debug)]
 pub struct Decider(Arc<Decisions>);
 
@@ -103,7 +104,7 @@ impl Decider {
     ///
     /// # Panics
     ///
-    /// Panics outside of a simulation, and in a simulation that has a decider already.
+    /// Panics if called outside a simulation, or if a decider is already installed.
     #[track_caller]
     pub fn install(&self) {
         let set = dispatch::in_simulation(|core| core.with_world(|world| world.decisions.set(Arc::clone(&self.0))));
@@ -112,7 +113,7 @@ impl Decider {
 
     /// Returns the faults, preemptions and other optional events that have happened. Call this when the run is over.
     pub fn take(&self) -> Taken {
-        // A run that was abandoned may hold the lock.
+        // Do not block, because an abandoned run may still hold the lock.
         self.0.taken.try_lock().map(|mut taken| std::mem::take(&mut *taken)).unwrap_or_default()
     }
 }

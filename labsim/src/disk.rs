@@ -1,14 +1,14 @@
-//! Gives each node a disk: named files that survive a crash, if they were synced.
+//! Provides each node with a disk: a set of named files whose synced contents survive a crash.
 //!
-//! Writes are buffered until [`sync`](Disk::sync), which makes all of them durable at once, or
-//! none: a crash before it leaves every file as the last sync left it. There are no torn writes and
-//! no lost syncs. Reads see the buffered state.
+//! Writes are buffered until [`sync`](Disk::sync) makes all of them durable atomically. If the node crashes before
+//! then, every file reverts to its state at the last sync. There are no torn writes or lost syncs. Reads see buffered
+//! writes.
 //!
-//! A [`Disk`] is a handle to a node's disk, which is valid until the node crashes: later writes through it have no
-//! effect. In a real world the files live in memory too. Outside of a world, [`Disk::open`] keeps a disk in a folder,
-//! with the same guarantees.
+//! A [`Disk`] is a handle to a node's disk. It is valid until the node crashes, after which writes through it have no
+//! effect. Files are kept in memory, even in a run on OS threads. Outside a run, [`Disk::open`] stores a disk in a real
+//! folder, with the same guarantees.
 //!
-//! Boundary: bytes under names. Does not know what they mean.
+//! Boundary: this module stores named byte strings and does not interpret them.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -42,9 +42,10 @@ pub use crate::world::watchers::{Change, Written};
 const STATE_FILE: &str = "state";
 const SNAPSHOT_FILE: &str = "snapshot";
 
-/// Registers `observer`, which is called for every disk write and sync of this run, on the thread that did it. It must
-/// not wait. It may end the run, change links, and crash any node, so a test can crash a node between two writes.
-/// Observers are called in the order in which they were added. If one ends the run or crashes the writing node, the
+/// Registers `observer` to be called for every disk write and sync in this run, on the thread that performed it.
+///
+/// The observer must not block. It may end the run, change links or crash any node, which lets a test crash a node
+/// between two writes. Observers are called in registration order. If one ends the run or crashes the writing node, the
 /// rest are skipped for that write or sync.
 ///
 /// ```
@@ -73,15 +74,15 @@ const SNAPSHOT_FILE: &str = "snapshot";
 ///
 /// # Panics
 ///
-/// Panics outside of `simulate` and `run_real`.
+/// Panics if called outside `simulate` or `run_real`.
 #[track_caller]
 pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
     let observer: DiskObserver = Arc::new(observer);
     dispatch::on_world(|world| world.watchers.lock().disks.push(observer));
 }
 
-/// Registers `observer`, which is called with the node whenever a sync of a node's disk begins in this run. Nothing of
-/// that sync is durable yet. The observer may do what an observer of writes may do (see [`observe`]).
+/// Registers `observer` to be called with a node's id whenever that node starts a sync in this run, before the data
+/// becomes durable. The same rules apply as for [`observe`].
 ///
 /// ```
 /// use labsim::{Config, disk, node::Node, simulate};
@@ -97,36 +98,35 @@ pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
 ///
 /// # Panics
 ///
-/// Panics outside of `simulate` and `run_real`.
+/// Panics if called outside `simulate` or `run_real`.
 #[track_caller]
 pub fn observe_sync_start(observer: impl Fn(crate::base::ids::NodeId) + Send + Sync + 'static) {
     let observer = Arc::new(observer);
     dispatch::on_world(|world| world.watchers.lock().sync_starts.push(observer));
 }
 
-/// Reads the files of a disk that is stored in a real folder, as its last complete sync wrote them.
+/// Reads the files of a folder-backed disk, as of its last completed sync.
 ///
-/// This takes no lock and changes nothing, so another process may have the disk [open](Disk::open). If that process
-/// writes at the same moment, the folder may seem damaged: then try again.
+/// This function neither locks nor modifies the folder, so it works while another process has the disk
+/// [open](Disk::open). A concurrent write can make the folder appear damaged, in which case you should retry.
 ///
 /// # Errors
 ///
-/// Fails for the reasons that [`OpenError`] lists.
+/// See [`OpenError`] for the possible errors.
 pub fn read_folder(folder: impl AsRef<Path>) -> Result<BTreeMap<String, Vec<u8>>, OpenError> {
     folder_storage::read_files(folder.as_ref())
 }
 
-/// Reads the [id](Disk::id) of a disk that is stored in a real folder. Like [`read_folder`], it takes no lock and
-/// changes nothing.
+/// Reads the [id](Disk::id) of a folder-backed disk. Like [`read_folder`], this neither locks nor modifies the folder.
 ///
 /// # Errors
 ///
-/// Fails for the reasons that [`OpenError`] lists.
+/// See [`OpenError`] for the possible errors.
 pub fn read_folder_id(folder: impl AsRef<Path>) -> Result<u32, OpenError> {
     folder_storage::read_id(folder.as_ref())
 }
 
-/// A handle to a node's disk, which is valid until the node crashes. Clones are the same disk.
+/// A handle to a node's disk. The handle is valid until the node crashes, and clones refer to the same disk.
 ///
 /// ```
 /// use labsim::{Config, node::Node, simulate};
@@ -156,14 +156,14 @@ enum Backing {
 #[derive(Debug)]
 pub struct Staged(Content);
 
-/// A monitoring event of a disk that is stored in a real folder, such as a finished sync or a full file system. The
-/// disk [publishes](crate::watch::subscribe_outside) it to subscribers.
+/// A monitoring event from a folder-backed disk, such as a completed sync or a full file system. The disk
+/// [publishes](crate::watch::subscribe_outside) these events to subscribers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Activity {
     /// A sync has made some writes durable.
     Synced {
-        /// The number of bytes that the sync has written.
+        /// The number of bytes written.
         bytes: usize,
         /// How long the sync took.
         took: Duration,
@@ -174,7 +174,7 @@ pub enum Activity {
     /// A sync that had to wait for free space or a file descriptor has finished.
     HasRoom,
     /// [`Disk::stage`], which writes a large file ahead of time, is blocked because the file system is full or no file
-    /// descriptor is free. Syncs go on as long as their data fits.
+    /// descriptor is available. Syncs still succeed as long as their data fits.
     StageWaits,
     /// A [`Disk::stage`] that had to wait for free space or a file descriptor has finished.
     StageDone,
@@ -185,22 +185,23 @@ impl Disk {
         Self { backing: Backing::Node(incarnation) }
     }
 
-    /// Opens a disk that is stored in a real folder, and creates it if there is none. Only the owner can use the files
-    /// that are created. The folder is locked until the last clone of the `Disk` is dropped.
+    /// Opens the disk stored in `folder`, creating it if necessary. New files are accessible only to their owner. The
+    /// folder stays locked until the last clone of the `Disk` is dropped.
     ///
-    /// What a crash has left of an unfinished sync is cut off. Since some damage looks the same, the bytes are kept in a
-    /// file of the folder, and a [`note!`](crate::note!) names that file.
+    /// If a crash interrupted a sync, the partially written data is removed. Some kinds of corruption look the same, so
+    /// the removed bytes are saved to a file in the folder, and its name is logged with [`note!`](crate::note!).
     ///
-    /// While the file system is full or the process has no free file descriptor, [`sync`](Self::sync) and
-    /// [`stage`](Self::stage) wait; on any other error they panic. Images and delays are only for the disks of nodes.
+    /// [`sync`](Self::sync) and [`stage`](Self::stage) block while the file system is full or the process is out of
+    /// file descriptors, and panic on any other error. Unlike a node's disk, this disk does not support images or sync
+    /// delays.
     ///
     /// # Errors
     ///
-    /// Fails for the reasons that [`OpenError`] lists.
+    /// See [`OpenError`] for the possible errors.
     ///
     /// # Panics
     ///
-    /// Panics in a simulation, because the seed would no longer decide the run.
+    /// Panics if called in a simulation, because real files would make the run nondeterministic.
     pub fn open(folder: impl AsRef<Path>) -> Result<Self, OpenError> {
         assert!(mode() != Mode::Simulated, "a simulation cannot use real files; use `Node::disk`");
         Ok(Self { backing: Backing::Directory(Arc::new(Directory::open(folder.as_ref())?)) })
@@ -214,7 +215,7 @@ impl Disk {
         }
     }
 
-    /// Returns the file's contents, unsynced writes included. A missing file is empty.
+    /// Returns the file's contents, including unsynced writes. A missing file is treated as empty.
     #[track_caller]
     pub fn read(&self, file: &str) -> Vec<u8> {
         let bytes = match &self.backing {
@@ -225,7 +226,7 @@ impl Disk {
         bytes
     }
 
-    /// The file's length in bytes; 0 if there is none.
+    /// Returns the file's length in bytes, or 0 if it does not exist.
     #[track_caller]
     pub fn len(&self, file: &str) -> usize {
         match &self.backing {
@@ -234,13 +235,13 @@ impl Disk {
         }
     }
 
-    /// True if the disk holds nothing, as on a new node.
+    /// Returns true if the disk contains no files, as is the case on a new node.
     #[track_caller]
     pub fn is_empty(&self) -> bool {
         self.files().is_empty()
     }
 
-    /// Returns the names of the files and their lengths in bytes, unsynced writes included.
+    /// Returns each file's name and length in bytes, including unsynced writes.
     #[track_caller]
     pub fn files(&self) -> Vec<(String, usize)> {
         let list = |disk: &mut DiskEntry| disk.files.iter().map(|(name, bytes)| (name.clone(), bytes.len())).collect();
@@ -250,8 +251,8 @@ impl Disk {
         }
     }
 
-    /// Returns how many bytes were written to the disk (for a real folder, since it was opened). It counts appended
-    /// bytes, and the whole of each replaced file.
+    /// Returns the number of bytes written to the disk, counting appended bytes and the full size of each replacement.
+    /// For a folder-backed disk, the count starts when the disk is opened.
     #[track_caller]
     pub fn written_bytes(&self) -> u64 {
         match &self.backing {
@@ -260,8 +261,8 @@ impl Disk {
         }
     }
 
-    /// Returns how many of the [written bytes](Self::written_bytes) have replaced `file` with the contents that it
-    /// already had. Only the disk of a node counts them.
+    /// Returns how many of the [written bytes](Self::written_bytes) were spent replacing `file` with identical
+    /// contents. Always returns 0 for a folder-backed disk.
     #[doc(hidden)]
     #[track_caller]
     pub fn rewritten_bytes(&self, file: &str) -> u64 {
@@ -271,26 +272,26 @@ impl Disk {
         }
     }
 
-    /// Adds `bytes` at the end of a file, which is made if there is none.
+    /// Appends `bytes` to a file, creating the file if it does not exist.
     #[track_caller]
     pub fn append(&self, file: &str, bytes: &[u8]) {
         self.write(file, usize::MAX, |content| content.extend_from_slice(bytes));
     }
 
-    /// Cuts a file to its first `len` bytes. A shorter file stays as it is.
+    /// Truncates a file to `len` bytes. A shorter file is left unchanged.
     #[track_caller]
     pub fn truncate(&self, file: &str, len: usize) {
         self.write(file, len, |content| content.truncate(len));
     }
 
-    /// Replaces the whole content of a file, which is made if there is none.
+    /// Replaces a file's entire contents, creating the file if it does not exist.
     #[track_caller]
     pub fn replace(&self, file: &str, bytes: Vec<u8>) {
         self.write(file, 0, |content| *content = bytes);
     }
 
-    /// Writes large contents ahead of time, so that `replace_staged` can later make them a file's contents quickly. The
-    /// contents are `parts`, concatenated. No file changes yet, and other threads can sync meanwhile.
+    /// Writes the concatenation of `parts` ahead of time, so that `replace_staged` can later replace a large file
+    /// quickly. No file changes yet, and other threads can sync in the meantime.
     pub fn stage(&self, parts: &[&[u8]]) -> Staged {
         match &self.backing {
             Backing::Node(_) => Staged(Content::Bytes(parts.concat())),
@@ -298,8 +299,8 @@ impl Disk {
         }
     }
 
-    /// Replaces a file by contents that were [staged](Self::stage) on this disk. The next sync is quick, however large
-    /// the contents are.
+    /// Replaces a file with contents that were [staged](Self::stage) on this disk. The next sync is fast regardless of
+    /// their size.
     #[track_caller]
     pub fn replace_staged(&self, file: &str, staged: Staged) {
         match &self.backing {
@@ -308,12 +309,13 @@ impl Disk {
         }
     }
 
-    /// Makes every write so far durable, all at once.
+    /// Atomically makes all previous writes durable.
     ///
-    /// When it returns, all that any thread wrote before the call survives a crash, also if another
-    /// thread's sync was under way. If a crash comes first, none of it has happened.
-    /// Takes the time set by [`set_sync_delay`](Self::set_sync_delay), and may be called with a
-    /// lock held: a disk does not need another thread to answer.
+    /// Once this returns, everything that any thread wrote before the call will survive a crash, even if another
+    /// thread's sync was in progress. If the node crashes first, all unsynced writes are lost.
+    ///
+    /// A sync takes the time configured with [`set_sync_delay`](Self::set_sync_delay). You may hold a lock during the
+    /// call, because a sync does not depend on a response from another thread.
     #[track_caller]
     pub fn sync(&self) {
         if let Backing::Directory(directory) = &self.backing {
@@ -339,8 +341,8 @@ impl Disk {
         }
     }
 
-    /// Saves the two byte strings of the labs, atomically and durably: Raft's
-    /// state, and the service's snapshot. [`load`](Self::load) reads them.
+    /// Saves Raft's state and the service's snapshot, atomically and durably. Use [`load`](Self::load) to read them
+    /// back.
     #[track_caller]
     pub fn save(&self, state: Vec<u8>, snapshot: Vec<u8>) {
         self.replace(STATE_FILE, state);
@@ -423,15 +425,14 @@ impl Disk {
         incarnation
     }
 
-    /// Runs `f` on the in-memory state of a node's disk. Returns None instead if the node has crashed since this handle
-    /// was made.
+    /// Calls `f` with the in-memory state of a node's disk. Returns `None` if the node has crashed since this handle
+    /// was created.
     #[track_caller]
     fn with<R>(&self, f: impl FnOnce(&mut DiskEntry) -> R) -> Option<R> {
         let incarnation = self.incarnation();
         dispatch::on_world(|world| {
             let mut disks = world.disks.lock();
-            // Checked with the disks locked: a crash that comes later loses what is
-            // written now.
+            // Check while holding the disk lock, so that a crash after the check is certain to discard this write.
             if !world.is_current(incarnation) {
                 return None;
             }

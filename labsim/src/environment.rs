@@ -1,10 +1,10 @@
-//! A store of settings with one value for each type, for code whose constructor has no argument for them.
+//! A store of settings keyed by type, for configuring code that cannot receive them as constructor arguments.
 //!
-//! These values are to a run what environment variables are to a process. A value that is set in a run is seen by all
-//! of its threads, and by no other run. A value that is set outside of a run is seen by all threads that belong to no
+//! These settings are like environment variables, but scoped to a run. A value set during a run is visible to all
+//! threads in that run, and to no other run. A value set outside a run is visible to all threads that are not part of a
 //! run.
 //!
-//! Boundary: keeps values of any type. Knows none of them, and takes no step.
+//! Boundary: this module stores values of any type without interpreting them, and performs no simulator operations.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use crate::world::Values;
 
 static OUTSIDE: Values = Mutex::new(Vec::new());
 
-/// Stores `value` as the setting of the type `T` for the calling thread's run, and replaces an earlier one.
+/// Stores `value` as the current run's setting of type `T`, replacing any previous value.
 ///
 /// ```
 /// use labsim::{Config, environment, simulate};
@@ -34,7 +34,7 @@ static OUTSIDE: Values = Mutex::new(Vec::new());
 /// ```
 pub fn set<T: Any + Send + Sync>(value: T) {
     let value = Arc::new(value);
-    // The former value is dropped with no table locked.
+    // Drop the previous value only after the table has been unlocked.
     let _former: Vec<_> = with(|values| {
         let former = values.extract_if(.., |other| other.is::<T>()).collect();
         values.push(Arc::clone(&value) as _);
@@ -42,8 +42,7 @@ pub fn set<T: Any + Send + Sync>(value: T) {
     });
 }
 
-/// Returns a clone of the value of type `T` that `environment::set` has stored for the calling thread's run, if there
-/// is one.
+/// Returns a clone of the current run's setting of type `T`, if one has been stored with [`set`].
 pub fn get<T: Any + Clone>() -> Option<T> {
     with(|values| values.iter().find(|value| value.is::<T>()).cloned())?.downcast_ref().cloned()
 }

@@ -1,33 +1,31 @@
 //! Overrides C library functions, so that std's clocks and randomness come from the simulation. Linux with glibc only.
 //!
-//! What std takes from the machine comes from a few functions of the C library. A
-//! program that calls [`interpose!`](crate::interpose!) defines functions of those
-//! names itself, and the linker takes these instead of the library's:
+//! std accesses the clock, randomness and threads through a few C library functions. A program that invokes
+//! [`interpose!`](crate::interpose!) defines its own functions with the same names, and the linker uses those instead:
 //!
-//! | function | std's name for it | inside a simulation |
+//! | function | used by | inside a simulation |
 //! |---|---|---|
 //! | `getrandom` | the keys of `HashMap`, the seed of `rand::rng()` | drawn from the seed |
-//! | `clock_gettime` | `Instant::now`, `SystemTime::now` | virtual time; each reading costs a step of it |
-//! | `nanosleep`, `clock_nanosleep` | `thread::sleep` | the run fails, and names the thread and the place |
-//! | `pthread_create` | `thread::spawn` | the same |
-//! | `exit` | `process::exit` | the same, and then the process ends |
+//! | `clock_gettime` | `Instant::now`, `SystemTime::now` | virtual time; each reading advances it slightly |
+//! | `nanosleep`, `clock_nanosleep` | `thread::sleep` | the run fails, and reports the thread and source location |
+//! | `pthread_create` | `thread::spawn` | the run fails in the same way |
+//! | `exit` | `process::exit` | the run fails in the same way, and then the process exits |
 //!
-//! Outside of a simulation, and for clocks of CPU time, each forwards to the library's
-//! own function: the cost is a jump.
+//! Outside a simulation, and for CPU-time clocks, each override forwards to the original function at the cost of one
+//! extra jump.
 //!
-//! Not covered: a program that is linked statically, one that makes system calls
-//! by itself, and other systems. There `--check-determinism` finds what differs.
+//! This does not work for statically linked programs, for direct system calls, or on other platforms. In those cases,
+//! use `--check-determinism` to detect nondeterminism.
 //!
-//! Boundary: unsafe code, by the C library's contracts. Draws and readings come
-//! from the core.
+//! Boundary: this module contains unsafe code that relies on the C library's contracts. Random numbers and clock
+//! readings come from the simulator core.
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[doc(hidden)]
 pub use self::glibc::*;
 
-/// Makes std's clocks, its `HashMap` and `rand::rng()` obey the seed inside simulations. It also makes
-/// `std::thread::sleep` and `spawn` fail there. Call it once, at the top level of a library or program that runs
-/// simulations:
+/// Makes std's clocks, `HashMap` and `rand::rng()` deterministic inside simulations, and makes `std::thread::sleep` and
+/// `spawn` fail there. Invoke it once, at the top level of a library or program that runs simulations:
 ///
 /// ```
 /// labsim::interpose!();
@@ -45,8 +43,8 @@ pub use self::glibc::*;
 /// # }
 /// ```
 ///
-/// It defines functions named as in the C library, so a program can call it only
-/// once. On systems other than Linux with glibc it does nothing.
+/// The macro defines symbols with the same names as C library functions, so a program can invoke it only once. It does
+/// nothing on platforms other than Linux with glibc.
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 #[macro_export]
 macro_rules! interpose {
@@ -68,14 +66,12 @@ macro_rules! interpose {
         pub mod interposed {
             use $crate::interposed::{Start, c_int, c_uint, c_void, pthread_attr_t, pthread_t, timespec};
             $(
-                // SAFETY: each name is one of the C library's and each signature is the
-                // library's for that name, so that every caller gets what the
-                // function's contract says. That this definition is called, and not the
-                // library's, follows from how symbols are looked up: the program's come
-                // first.
+                // SAFETY: each function has the same name and signature as a C library function, and upholds that
+                // function's contract for every caller. This definition takes precedence because symbol lookup searches
+                // the program before its libraries.
                 #[unsafe(no_mangle)]
                 unsafe extern "C" fn $name($($argument: $type),+) -> $result {
-                    // SAFETY: passed on as it came.
+                    // SAFETY: the caller's arguments are forwarded unchanged.
                     unsafe { $crate::interposed::$name($($argument),+) }
                 }
             )+
@@ -83,8 +79,8 @@ macro_rules! interpose {
     };
 }
 
-/// Does nothing on this platform. On Linux with glibc, it makes std's clocks and randomness obey the seed. Run
-/// `--check-determinism` to find what does not obey the seed here.
+/// Does nothing on this platform. On Linux with glibc, this macro makes std's clocks and randomness deterministic.
+/// Here, use `--check-determinism` to detect nondeterminism instead.
 #[cfg(not(all(target_os = "linux", target_env = "gnu")))]
 #[macro_export]
 macro_rules! interpose {
@@ -105,32 +101,32 @@ mod glibc {
     /// The start routine of a POSIX thread.
     pub type Start = extern "C" fn(*mut c_void) -> *mut c_void;
 
-    /// What the monotonic clocks show at virtual time zero. It is a day, so that a program can subtract an hour.
+    /// The reading of the monotonic clocks at virtual time zero. Starting at one day lets a program subtract, say, an
+    /// hour from the current time.
     const MONOTONIC_ORIGIN: Duration = Duration::from_secs(24 * 60 * 60);
-    /// What the calendar clocks show at virtual time zero: the start of 2024, as Unix time.
+    /// The reading of the calendar clocks at virtual time zero: the start of 2024, as Unix time.
     const CALENDAR_ORIGIN: Duration = Duration::from_secs(1_704_067_200);
 
-    /// Returns the address of the C library's original function of this name, which the program has overridden.
+    /// Returns the address of the C library's original version of an overridden function.
     #[cold]
     fn look_up(name_and_nul: &'static str) -> *mut c_void {
         crate::base::std_use_hints::IS_INTERPOSED.store(true, Ordering::Relaxed);
-        // SAFETY: the name is a C string, and RTLD_NEXT is a handle that
-        // `dlsym` takes.
+        // SAFETY: the name is NUL-terminated, and `RTLD_NEXT` is a valid handle for `dlsym`.
         let found = unsafe { libc::dlsym(libc::RTLD_NEXT, name_and_nul.as_ptr().cast()) };
         if found.is_null() {
-            // Nothing can be printed or unwound from within `exit` or a clock.
+            // Abort, because it is not possible to print or unwind from inside `exit` or a clock function.
             std::process::abort();
         }
         found
     }
 
-    /// Defines replacements for C library functions such as `clock_gettime`. In a simulation, each runs the given
-    /// block. It calls the original function outside of a simulation, and also if the block ends without a `return`.
+    /// Defines replacements for C library functions such as `clock_gettime`. In a simulation, each replacement runs the
+    /// given block. Outside a simulation, or if the block does not `return`, it calls the original function.
     macro_rules! functions {
         ($(fn $name:ident($($argument:ident: $type:ty),+) -> $result:ty $simulated:block)+) => {$(
             /// # Safety
             ///
-            /// The caller must meet the contract of the C library's function of this name.
+            /// The caller must uphold the contract of the C library function with the same name.
             pub unsafe fn $name($($argument: $type),+) -> $result {
                 static NEXT: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
                 if mode() == Mode::Simulated $simulated
@@ -139,9 +135,8 @@ mod glibc {
                     next = look_up(concat!(stringify!($name), "\0"));
                     NEXT.store(next, Ordering::Relaxed);
                 }
-                // SAFETY: the address is that of the C library's function of this name,
-                // which is never unloaded and has this signature. The arguments are the
-                // caller's, which keeps that function's contract.
+                // SAFETY: `next` points to the C library function with this name, which is never unloaded and has this
+                // signature. The caller guarantees that the arguments satisfy its contract.
                 unsafe {
                     std::mem::transmute::<*mut c_void, unsafe extern "C" fn($($type),+) -> $result>(next)($($argument),+)
                 }
@@ -154,8 +149,8 @@ mod glibc {
             for at in (0..length).step_by(8) {
                 let bytes = sim::with(sim::Core::draw_entropy).to_le_bytes();
                 let count = bytes.len().min(length - at);
-                // SAFETY: `count` bytes are left of the caller's buffer, from `at` on,
-                // and `bytes` holds as many. They are different objects.
+                // SAFETY: the caller's buffer has at least `count` bytes starting at `at`, `bytes` is at least that
+                // long, and the two do not overlap.
                 unsafe { std::ptr::copy_nonoverlapping(bytes.as_ptr(), buffer.cast::<u8>().add(at), count) };
             }
             return length as isize;
@@ -168,7 +163,7 @@ mod glibc {
                 | libc::CLOCK_MONOTONIC_RAW
                 | libc::CLOCK_MONOTONIC_COARSE
                 | libc::CLOCK_BOOTTIME => Some(MONOTONIC_ORIGIN),
-                _ => None, // A clock of CPU time.
+                _ => None, // CPU-time clocks are not simulated.
             };
             if let Some(origin) = origin {
                 let now = origin + Duration::from_nanos(sim::with(sim::Core::read_clock));
@@ -197,12 +192,12 @@ mod glibc {
             });
         }
 
-        // The process ends a little later, when the code that runs the simulation has reported what happened.
+        // Delay the exit until the code that started the simulation has reported what happened.
         fn exit(status: c_int) -> ! {
             let may_go = sim::with(|core| core.leave_program(status));
             set_mode(Mode::Outside);
             let code = may_go.recv().ok().flatten();
-            // SAFETY: has no preconditions.
+            // SAFETY: `exit` has no preconditions.
             unsafe { exit(code.unwrap_or(if status == 0 { 1 } else { status })) }
         }
     }

@@ -1,16 +1,18 @@
-//! The network links between nodes, as settings that decide whether each message is lost, delayed or duplicated.
+//! Models the network links between nodes, whose settings determine whether each message is lost, delayed or
+//! duplicated.
 //!
-//! There is a link in each direction between any two nodes, and each has its own [`Link`], which tests
-//! change while the world runs. A link carries nothing by itself. The code that moves messages calls
-//! [`send`] for each one, which returns its fate. The fate is drawn from the link's data by a stream for
-//! that one message, so one message more or less on a link does not change the fates of the others.
+//! Every pair of nodes is connected by one link in each direction. Each link has its own [`Link`] settings, which tests
+//! can change during a run. Links do not transport messages themselves. Instead, the transport code calls [`send`] for
+//! each message to learn its [`Fate`]. Each message uses its own random stream, so the numbers drawn for one message do
+//! not affect the fates of the others.
 //!
-//! A link treats a message in this order. A cut loses the message. Otherwise it may be lost by chance, and gets a
-//! random delay. By chance it also gets the reordering delay, so that later messages overtake it, and a second copy
-//! with a delay of its own. If the link is held, a message that is due also waits until the link is released, and
-//! survives cuts meanwhile.
+//! A link applies its settings in the following order. If the link is cut, the message is dropped. Otherwise, the
+//! message is either lost at random or given a random delay. It may also get an extra reordering delay, which lets
+//! later messages overtake it, and a duplicate with its own delay. Finally, if the link is held when the message is
+//! due, the message waits until the link is released, and survives any cuts in the meantime.
 //!
-//! Boundary: decides fates. Knows neither bytes nor senders.
+//! Boundary: this module only decides what happens to messages. It never sees their contents or the code that sends
+//! them.
 
 use std::panic::Location;
 use std::time::Duration;
@@ -28,14 +30,14 @@ use crate::{decision, dispatch, real, record, sim};
 
 pub use crate::base::link::{Fate, Link};
 
-/// The present state of the link from `from` to `to`.
+/// Returns the current settings of the link from `from` to `to`.
 #[track_caller]
 pub fn get(from: Node, to: Node) -> Link {
     dispatch::on_world(|world| world.links.with_link(from.id(), to.id(), Link::clone))
 }
 
-/// Changes the link from `from` to `to`, for messages that are sent from now on. Clearing [`Link::held`] releases the
-/// held messages at once.
+/// Changes the link from `from` to `to`. The new settings apply to messages sent afterward. Clearing [`Link::held`]
+/// releases any held messages immediately.
 ///
 /// ```
 /// use labsim::{Config, links, node::Node, simulate};
@@ -49,9 +51,9 @@ pub fn get(from: Node, to: Node) -> Link {
 #[track_caller]
 pub fn change(from: Node, to: Node, change: impl FnOnce(&mut Link)) {
     if dispatch::is_dying() {
-        return; // A dying thread has no effect on others.
+        return; // A thread that is being killed must not affect other threads.
     }
-    // On a copy: no table is locked while the caller's code runs.
+    // Modify a copy, so that the link table is not locked while the caller's code runs.
     let mut link = get(from, to);
     change(&mut link);
     replace(from, to, link);
@@ -65,7 +67,7 @@ fn replace(from: Node, to: Node, link: Link) {
         let former = world.links.replace(from.id(), to.id(), link);
         record_change(from.id(), to.id(), &former, &now);
         if former.held && !now.held {
-            // With this lock held, no thread is between its check and its wait.
+            // Holding this lock prevents a lost wakeup: no thread can be between checking `held` and starting to wait.
             let _checking = gate(world).checking.lock();
             gate(world).released.notify_all();
         }
@@ -88,15 +90,15 @@ fn record_change(from: NodeId, to: NodeId, former: &Link, now: &Link) {
 /// Decides whether the next message over the link is lost, delayed or duplicated. The caller delivers the message
 /// itself.
 ///
-/// A message from a node to itself arrives at once.
+/// A message from a node to itself arrives immediately.
 #[track_caller]
 pub fn send(from: Node, to: Node) -> Fate {
     send_as(from, to, true, &|| format!("a message from {} to {}", from.name(), to.name()))
 }
 
-/// Decides whether the next message over the link is lost, delayed or duplicated, as [`send`] does, with two more
-/// parameters. The message may be duplicated only if `may_double` is true. `what` returns a description of the message,
-/// which reports use to name such a fault (a [decision]).
+/// Like [`send`], but with two more parameters. The message can be duplicated only if `may_duplicate` is true.
+/// `describe` returns a description of the message, which reports use when they list a fault (a [decision]) that
+/// affected it.
 #[track_caller]
 pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String) -> Fate {
     dispatch::check();
@@ -109,8 +111,8 @@ pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String
     })
 }
 
-/// Removes the loss, duplicate or delay from a message's `fate`, if the replay leaves that fault out to shrink a
-/// failure. `what` describes the message for reports.
+/// Removes from a message's `fate` any loss, duplicate or delay that the shrinker has omitted from this replay.
+/// `describe` returns a description of the message for reports.
 #[cold]
 fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -> String) -> Fate {
     let (number, least) = world.links.last_sent(from, to);
@@ -133,14 +135,13 @@ fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -
     }
 }
 
-/// True if the link from `from` to `to` is not cut. A node is never cut off from itself.
+/// Returns true if the link from `from` to `to` is not cut. A node is never cut off from itself.
 #[track_caller]
 pub fn is_up(from: Node, to: Node) -> bool {
     from == to || dispatch::on_world(|world| world.links.with_link(from.id(), to.id(), |link| link.up))
 }
 
-/// True if the link takes no time and holds nothing back at present, so that its
-/// messages arrive at once.
+/// Returns true if the link currently neither delays nor holds messages, so that they arrive immediately.
 #[track_caller]
 pub fn is_instant(from: Node, to: Node) -> bool {
     let is_instant = |link: &Link| !link.held && link.is_quick();
@@ -152,8 +153,8 @@ pub fn is_instant(from: Node, to: Node) -> bool {
 ///
 /// # Panics
 ///
-/// Panics outside of a run. Fails the run if the calling thread holds a lock, unless the [`Rules`](crate::Rules) allow
-/// that.
+/// Panics if called outside a run. Fails the run if the calling thread holds a lock, unless the [`Rules`](crate::Rules)
+/// allow that.
 #[track_caller]
 pub fn travel(duration: Duration) {
     let place = Location::caller();
@@ -170,9 +171,11 @@ pub fn travel(duration: Duration) {
     }
 }
 
-/// Sleeps for a message's travel time, as [`travel`] does, and returns true. If a simulated thread is killed meanwhile,
-/// this may return false, which is much faster than unwinding it. The caller must then return from the thread's body at
-/// once: it may drop its values, and do nothing else. Joining the thread gives the value that its body has returned.
+/// Like [`travel`], but returns true when the sleep completes.
+///
+/// If a simulated thread is killed while sleeping, this function may return false instead of unwinding the thread,
+/// because returning is much faster. The caller must then return from the thread's closure immediately, doing nothing
+/// but dropping its values. Joining the thread yields the closure's return value.
 #[must_use = "the thread must return if it was killed"]
 #[track_caller]
 pub fn travel_unless_killed(duration: Duration) -> bool {
@@ -190,7 +193,7 @@ pub fn travel_unless_killed(duration: Duration) -> bool {
     })
 }
 
-/// Blocks while the link's `held` flag is set. The code that delivers a message calls this before the delivery.
+/// Blocks while the link's `held` flag is set. Call this before delivering a message.
 #[track_caller]
 pub fn wait_until_released(from: Node, to: Node) {
     let wait = |world: &World| {
@@ -202,7 +205,7 @@ pub fn wait_until_released(from: Node, to: Node) {
     record::quietly(|| dispatch::on_world(wait));
 }
 
-/// Blocks as [`wait_until_released`] does, but not past `deadline`. Returns false if the link is still held then.
+/// Like [`wait_until_released`], but gives up at `deadline`. Returns false if the link is still held at that point.
 #[must_use = "a message on a link that is still held must not be delivered"]
 #[track_caller]
 pub fn is_released_before(from: Node, to: Node, deadline: Instant) -> bool {

@@ -1,19 +1,18 @@
 //! Simulates nodes: machines that run threads, and can crash and restart.
 //!
-//! A node has a name, a disk, and links to the other nodes. A *life* of a node is the time from a start to the next
-//! crash. Threads belong to the life in which they were spawned, and die with it: no thread of a crashed node takes
-//! another step. Their destructors run, but have no effect on other threads. A restart begins the next life, with what
-//! the disk has kept.
+//! A node has a name, a disk, and links to the other nodes. An *incarnation* of a node lasts from startup until the
+//! next crash. Each thread belongs to the incarnation that it was spawned in, and performs no further operations once
+//! that incarnation crashes. Its destructors still run, but have no effect on other threads. A restart begins a new
+//! incarnation with the data that was synced to disk.
 //!
-//! On OS threads a crash takes effect at the thread's next call into labsim, and wakes the thread
-//! if it waits in one. Until then its effects on disk and links are void.
+//! On OS threads, a crash takes effect at each thread's next call into labsim, and interrupts any labsim call that the
+//! thread is blocked in. Until then, the thread's changes to disks and links are ignored.
 //!
-//! A node can also be *paused*, as a process is when its virtual machine moves to
-//! another host, and its clock can go wrong. A lease that relies on running without
-//! a pause, or on a correct clock, breaks here.
+//! A node can also be *paused*, like a process during a virtual machine migration, and its clock can drift or jump.
+//! These faults break leases that assume uninterrupted execution or an accurate clock.
 //!
-//! Boundary: knows lives and thread start. What connects nodes is in
-//! [`links`](crate::links), what they store is in [`disk`](crate::disk).
+//! Boundary: this module manages incarnations and starts threads. See [`links`](crate::links) for the network and
+//! [`disk`](crate::disk) for storage.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -36,7 +35,7 @@ pub use crate::base::ids::NodeId;
 pub use crate::base::unwinding::Crashed;
 pub use crate::dispatch::direct_node_calls::visit;
 
-/// A handle to a simulated machine of the current run. Copies name the same machine.
+/// A handle to a simulated machine in the current run. Copies refer to the same machine.
 ///
 /// ```
 /// use labsim::{Config, node::Node, simulate, thread, time::Duration};
@@ -48,7 +47,7 @@ pub use crate::dispatch::direct_node_calls::visit;
 ///         let _ = tx.send("done");
 ///     });
 ///     server.crash();
-///     rx.recv() // The worker died, and its end of the channel with it.
+///     rx.recv() // The crash killed the worker, which dropped the sender.
 /// });
 /// assert!(outcome.result.unwrap().is_err());
 /// ```
@@ -58,11 +57,11 @@ pub struct Node {
 }
 
 impl Node {
-    /// Adds a node to the current run. It is up, and has an empty disk.
+    /// Adds a node to the current run. The new node is up and has an empty disk.
     ///
     /// # Panics
     ///
-    /// Panics outside of `simulate` and `run_real`.
+    /// Panics if called outside `simulate` or `run_real`.
     #[track_caller]
     pub fn new(name: impl Into<Arc<str>>) -> Self {
         let name = name.into();
@@ -70,7 +69,7 @@ impl Node {
         Self { id }
     }
 
-    /// The machine that the calling thread belongs to, if any.
+    /// Returns the node that the calling thread belongs to, if any.
     pub fn current() -> Option<Self> {
         dispatch::direct_node_calls::acting_incarnation()
             .ok()
@@ -95,17 +94,18 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// If the node is down, and in the cases of [`visit`].
+    /// Returns an error if the node is down, and whenever [`visit`] would.
     #[track_caller]
     pub fn visit<T>(self, call: impl FnOnce() -> T) -> Result<T, Crashed> {
         dispatch::direct_node_calls::visit_host(self.current_incarnation().ok().flatten().ok_or(Crashed)?, false, call)
     }
 
-    /// Runs `call` as [`visit`](Self::visit) does, for code that may need the node's other threads, such as a method that
-    /// asks an event loop through a channel. If the node crashes, those threads never answer. So `call` then ends at its
-    /// present or next wait for a channel, a condition or a time, and a panic in it does not fail the run.
+    /// Like [`visit`](Self::visit), but for code that may depend on the node's other threads, such as a method that
+    /// sends a request to an event loop. If the node crashes, those threads will never respond. In that case, `call` is
+    /// aborted at its current or next wait on a channel, condition variable or timer, and a panic in `call` does not
+    /// fail the run.
     ///
-    /// On OS threads a wait is not ended, unless the crash closes its channel.
+    /// On OS threads, a wait is interrupted only if the crash disconnects the channel that it is waiting on.
     ///
     /// ```
     /// use labsim::{Config, channel, node::{Crashed, Node}, simulate};
@@ -119,48 +119,48 @@ impl Node {
     ///
     /// # Errors
     ///
-    /// If `call` has ended in this way, and in the cases of [`visit`](Self::visit).
+    /// Returns an error if `call` was aborted by a crash, and whenever [`visit`](Self::visit) would.
     #[track_caller]
     pub fn visit_while_up<T>(self, call: impl FnOnce() -> T) -> Result<T, Crashed> {
         dispatch::direct_node_calls::visit_host(self.current_incarnation().ok().flatten().ok_or(Crashed)?, true, call)
     }
 
-    /// The node's number.
+    /// Returns the node's id.
     pub fn id(self) -> NodeId {
         self.id
     }
 
-    /// Returns the first node of the current run that has this name.
+    /// Returns the first node in the current run with the given name.
     #[track_caller]
     pub fn named(name: &str) -> Option<Self> {
         let count = dispatch::on_world(|world| world.nodes.lock().nodes.len());
         (0..).take(count).map(|id| Self { id: NodeId(id) }).find(|node| *node.name() == *name)
     }
 
-    /// The node's name.
+    /// Returns the node's name.
     #[track_caller]
     pub fn name(self) -> Arc<str> {
         dispatch::on_world(|world| world.nodes.lock().name(self.id))
     }
 
-    /// True until the node crashes, and again once it is restarted.
+    /// Returns true if the node is up: it has never crashed, or has been restarted since its last crash.
     #[track_caller]
     pub fn is_up(self) -> bool {
         dispatch::begin_operation(std::panic::Location::caller());
         dispatch::on_world(|world| world.nodes.lock().get(self.id).up)
     }
 
-    /// How often the node has been restarted.
+    /// Returns the number of times that the node has been restarted.
     ///
-    /// Two readings that agree prove that it did not restart between them.
+    /// If two calls return the same number, the node did not restart between them.
     #[track_caller]
     pub fn incarnation(self) -> u32 {
         dispatch::begin_operation(std::panic::Location::caller());
         dispatch::on_world(|world| world.nodes.lock().get(self.id).incarnation)
     }
 
-    /// True if the node is up and has been restarted exactly `incarnation` times. The call never switches threads, so a loop
-    /// that polls only this never ends.
+    /// Returns true if the node is up and has been restarted exactly `incarnation` times. This method never switches
+    /// threads, so a loop that does nothing but poll it will spin forever.
     #[track_caller]
     pub fn is_in_incarnation(self, incarnation: u32) -> bool {
         dispatch::on_world(|world| world.is_current(Incarnation { node: self.id, number: incarnation }))
@@ -218,13 +218,12 @@ impl Node {
 
     /// Crashes the node. Does nothing if it is down.
     ///
-    /// When this returns, none of its threads will take another step, and what
-    /// was not synced to its disk is gone. Does not return if the caller is one
-    /// of its own threads.
+    /// Once this returns, the node's threads perform no further operations, and its unsynced writes are lost. If the
+    /// calling thread belongs to the node, this method does not return.
     #[track_caller]
     pub fn crash(self) {
         let take_down = |world: &World| {
-            // Down first: a write that comes too late finds its life over.
+            // Mark the node as down before discarding unsynced data, so that any later write is rejected.
             let incarnation = world.nodes.lock().take_down(self.id);
             if let Some(disk) = world.disks.lock().get_mut(&self.id) {
                 disk.lose_unsynced();
@@ -234,9 +233,9 @@ impl Node {
         self.change("crash", take_down, Core::crash, real::crash);
     }
 
-    /// The shared implementation of `crash`, `pause` and `resume`, which it records as an event named `kind`. `change`
-    /// updates the node's state, and returns the affected incarnation, if any. Then `simulated` (in a simulation) or
-    /// `real` (on OS threads) kills, pauses or resumes that incarnation's threads.
+    /// Implements `crash`, `pause` and `resume`, and records an event of the given `kind`. `change` updates the node's
+    /// state and returns the affected incarnation, if any. Then `simulated` (in a simulation) or `real` (on OS threads)
+    /// kills, pauses or resumes that incarnation's threads.
     #[track_caller]
     fn change(
         self,
@@ -247,7 +246,7 @@ impl Node {
     ) {
         dispatch::check();
         if dispatch::is_dying() {
-            return; // A dying thread has no effect on others.
+            return; // A thread that is being killed must not affect other threads.
         }
         let Some(incarnation) = dispatch::on_world(change) else { return };
         record::machine(kind, self.id);
@@ -257,7 +256,8 @@ impl Node {
         }
     }
 
-    /// Restarts a crashed node. It begins with no threads, and with what its disk has kept.
+    /// Restarts a crashed node. The node starts with no threads, and its disk contains the data that was synced before
+    /// the crash.
     ///
     /// # Panics
     ///
@@ -266,7 +266,7 @@ impl Node {
     pub fn restart(self) {
         dispatch::check();
         if dispatch::is_dying() {
-            return; // A dying thread has no effect on others.
+            return; // A thread that is being killed must not affect other threads.
         }
         let was_up = dispatch::on_world(|world| world.nodes.lock().get_mut(self.id).begin_incarnation());
         assert!(!was_up, "cannot restart {self} while it is up; crash it first");
@@ -276,14 +276,16 @@ impl Node {
     /// Pauses the node, as if the operating system had stopped the process. Does nothing if it is
     /// paused or down.
     ///
-    /// When this returns, none of its threads will take another step until [`resume`](Self::resume). Meanwhile its
-    /// timers come due and wake-ups arrive, but its threads notice only when they go on. A lock that they hold stays
-    /// taken, and a notification that one of them has received is not passed to others. Threads that are started on the
-    /// node begin when it is resumed. Links, disk and clock are untouched. If the caller is one of its threads, this
-    /// returns when the node is resumed; an observer of a lock is paused as soon as the lock is released.
+    /// Once this returns, the node's threads perform no operations until [`resume`](Self::resume) is called. Timers
+    /// still expire and wakeups still arrive, but the threads do not notice until they resume. They keep any locks that
+    /// they hold, and a notification sent to one of them is not passed on to another thread. Threads spawned on a
+    /// paused node start when it resumes. The node's links, disk and clock are unaffected.
     ///
-    /// On OS threads a pause takes effect at each thread's next call into labsim, or where that
-    /// returns from a wait.
+    /// If the calling thread belongs to the node, this method blocks until the node is resumed. If it is called from a
+    /// lock's observer, the thread pauses as soon as the lock is released.
+    ///
+    /// On OS threads, a pause takes effect when a thread next calls into labsim or wakes up from a blocking labsim
+    /// call.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, thread, time::{Duration, Instant}};
@@ -309,37 +311,36 @@ impl Node {
         self.change("pause", pause, |core, incarnation| core.pause(incarnation, place), real::pause);
     }
 
-    /// Lets the threads of a paused node go on. Does nothing if it is not
-    /// paused. A crash ends a pause, too.
+    /// Resumes the threads of a paused node. Does nothing if the node is not paused. A crash also ends a pause.
     #[track_caller]
     pub fn resume(self) {
         let resume = |world: &World| world.nodes.lock().change_paused(self.id, false);
         self.change("resume", resume, Core::resume, real::resume);
     }
 
-    /// True from [`pause`](Self::pause) until [`resume`](Self::resume) or a crash.
+    /// Returns true if the node has been [paused](Self::pause), and has not [resumed](Self::resume) or crashed since.
     #[track_caller]
     pub fn is_paused(self) -> bool {
         dispatch::begin_operation(std::panic::Location::caller());
         dispatch::on_world(|world| world.nodes.lock().get(self.id).paused)
     }
 
-    /// Makes the node's clock run faster by `rate_ppm` parts per million from now on, or slower if the number is
-    /// negative. A new node has the rate 0.
+    /// Makes the node's clock run fast by `rate_ppm` parts per million, or slow if the value is negative. The initial
+    /// value is 0.
     ///
-    /// On the node's threads [`Instant::now`](crate::time::Instant::now) reads this clock, and
-    /// sleeps, time-outs and deadlines go by it, those that are under way included. It continues
-    /// from what it shows, and runs on through pauses, crashes and restarts.
+    /// The node's threads use this clock for [`Instant::now`](crate::time::Instant::now), and for all sleeps, timeouts
+    /// and deadlines, including those already in progress. The clock continues from its current reading, and keeps
+    /// running through pauses, crashes and restarts.
     ///
-    /// All else goes by the world's time: links, disks, notes, limits,
-    /// [`Outcome::elapsed`](crate::Outcome::elapsed), and threads without a node. On OS threads a
-    /// wait that is under way keeps its end.
+    /// Everything else uses the run's global clock: links, disks, notes, limits,
+    /// [`Outcome::elapsed`](crate::Outcome::elapsed), and threads that do not belong to a node. On OS threads, waits
+    /// that are already in progress are not affected.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, thread, time::Duration};
     /// let outcome = simulate(Config::seed(1), || {
     ///     let hasty = Node::new("hasty");
-    ///     hasty.set_clock_rate(250_000); // Four seconds seem five to it.
+    ///     hasty.set_clock_rate(250_000); // This clock counts five seconds for every four that pass.
     ///     hasty.spawn("sleeper", || thread::sleep(Duration::from_secs(5))).join().unwrap();
     /// });
     /// assert_eq!(outcome.elapsed.as_secs(), 4);
@@ -347,8 +348,8 @@ impl Node {
     ///
     /// # Panics
     ///
-    /// If the rate is beyond 900,000 either way: a clock that stands still or
-    /// runs back is not a clock.
+    /// Panics if `rate_ppm` is outside `-900_000..=900_000`. The limit ensures that a clock never stops or runs
+    /// backward.
     #[track_caller]
     pub fn set_clock_rate(self, rate_ppm: i32) {
         let max = NodeClock::RATE_PPM_MAX;
@@ -361,8 +362,8 @@ impl Node {
 
     /// Makes the node's clock jump forward by `ahead`. The timeouts of its threads expire that much earlier.
     ///
-    /// There is no way to put a clock back, since the clock of a running machine is monotonic. To have one node behind
-    /// the others, put the other clocks forward.
+    /// A clock cannot be set back, because a running machine's clock is monotonic. To make one node lag behind, advance
+    /// the clocks of all the others.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, time::{Duration, Instant}};
@@ -376,7 +377,7 @@ impl Node {
     ///
     /// # Panics
     ///
-    /// If the clock would show more than 584 years.
+    /// Panics if the clock's reading would exceed 584 years.
     #[track_caller]
     pub fn put_clock_forward(self, ahead: Duration) {
         self.change_clock(|clock, now| {
@@ -388,7 +389,7 @@ impl Node {
     fn change_clock(self, change: impl FnOnce(NodeClock, u64) -> NodeClock) {
         dispatch::check();
         if dispatch::is_dying() {
-            return; // A dying thread has no effect on others.
+            return; // A thread that is being killed must not affect other threads.
         }
         let now = dispatch::in_simulation(Core::now).unwrap_or_else(time::machine_nanos);
         let (former, clock) = dispatch::on_world(|world| {
@@ -406,11 +407,11 @@ impl Node {
     ///
     /// # Panics
     ///
-    /// If the node is down.
+    /// Panics if the node is down.
     #[track_caller]
     pub fn disk(self) -> Disk {
         if mode() == Mode::Real {
-            real::check(); // A thread that died with the node has no disk to ask for.
+            real::check(); // If the caller's node has crashed, terminate the thread instead of panicking below.
         }
         let incarnation = self.current_incarnation();
         let incarnation =

@@ -1,10 +1,11 @@
 //! The `note!` macro, a print statement for students that adds the time, the node and the thread.
 //!
-//! A world hands out its last notes with its outcome, so that a failed test shows what its servers did
-//! just before. Outside of a world a note goes to standard error at once, with the Unix time, by which
-//! the logs of several processes can be merged; or to [a listener](crate::watch::subscribe_outside) for [`Note`]s.
+//! A run's outcome includes its most recent notes, so a failed test can show what the servers did just before the
+//! failure. Outside a run, notes are written to standard error immediately, with a Unix timestamp so that logs from
+//! several processes can be merged. If [a listener](crate::watch::subscribe_outside) has subscribed to [`Note`]s, it
+//! receives them instead.
 //!
-//! Boundary: stores lines. Whether they are shown, and how, is the caller's choice.
+//! Boundary: this module stores log lines. The caller decides whether and how to display them.
 
 use std::fmt;
 use std::sync::atomic::Ordering;
@@ -21,12 +22,12 @@ pub use crate::sim::PRINTED;
 #[doc(hidden)]
 pub const NOTES_KEPT: usize = 1000;
 
-/// The longest text or topic of a note, in bytes; the rest is cut off.
+/// The maximum length of a note's text or topic, in bytes. Longer strings are truncated.
 const TEXT_BYTES_MAX: usize = 500;
 
 /// Logs a line under a topic, with the time, node and thread: `note!("vote", "granted to {candidate}")`.
 ///
-/// Takes no virtual time and is no step: a note never changes what a run does.
+/// Writing a note takes no virtual time and is not a simulator operation, so it never changes a run's behavior.
 ///
 /// ```
 /// use labsim::{Config, node::Node, note, simulate};
@@ -45,18 +46,20 @@ macro_rules! note {
     };
 }
 
-/// Logs a line under a topic. [`note!`](crate::note!) is the short way to call this.
+/// Logs a line under a topic. The [`note!`](crate::note!) macro is a shorthand for this function.
 pub fn write(topic: &str, text: fmt::Arguments<'_>) {
     write_as(record::Class::Normal, topic, text);
 }
 
-/// Logs a line like [`write()`], as an event of this `class`. The class says which events a full record drops first.
+/// Like [`write()`], but records the note with the given `class`, which determines how soon it is dropped from a full
+/// event log.
 pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
     let text = shortened(text.to_string());
     if dispatch::in_simulation(Core::is_dying) == Some(true) {
-        return; // A note by a destructor of a dead thread would mislead.
+        return; // Notes from a killed thread's destructors would be misleading.
     }
-    // A note in a direct call into a node's code belongs to that node, and not to the caller's.
+    // A note written during a direct call into a node's code is attributed to that node rather than to the caller's
+    // node.
     let host = dispatch::direct_node_calls::host().map(|host| host.node);
     let note = Note {
         at: dispatch::elapsed(),
@@ -92,7 +95,7 @@ pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
     }
 }
 
-/// Prints each further note of the calling thread's run with `println!` as soon as it is written.
+/// Makes the current run print each subsequent note with `println!` as soon as it is written.
 #[doc(hidden)]
 pub fn print_as_written() {
     dispatch::on_world(|world| world.prints_notes.store(true, Ordering::Relaxed));
@@ -110,8 +113,8 @@ fn shortened(mut text: String) -> String {
 /// Adds the lines that the program prints to the [record] of this run, as notes with the topic
 /// [`PRINTED`]. Does nothing if the run is not recorded.
 ///
-/// `new_lines` returns the lines that were printed since its last call, and must not call into labsim. It is called
-/// before each event and at the end of each thread's turn, which takes no step.
+/// `new_lines` must return the lines printed since it was last called, and must not call into labsim. It is called
+/// before each event and at the end of each thread's turn. These calls do not count as simulator operations.
 ///
 /// ```
 /// use labsim::{Config, node::Node, note, simulate};

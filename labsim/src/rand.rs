@@ -1,19 +1,18 @@
-//! Random numbers that derive from the run's seed. Each node, and each message on a link, draws from its own stream.
+//! Random numbers derived from the run's seed. Each node, and each message on a link, draws from its own stream.
 //!
-//! The seed is the only entropy of a simulation. If all draws came from one generator, one message more would shift
-//! every later draw, and a failing run could not be shrunk step by step. So a [`Stream`] is keyed by
-//! `(seed, name, owner, index)`: each message of a link has one, and so has each life of a node. The choices of the
-//! scheduler are keyed by thread in the same way.
+//! The seed is a simulation's only source of entropy. If all numbers came from one generator, a single extra message
+//! would shift every later draw, and a failing run could not be shrunk incrementally. Instead, each message on a link
+//! and each incarnation of a node gets its own [`Stream`], keyed by `(seed, name, owner, index)`. Similarly, the
+//! scheduler's choices are keyed by thread.
 //!
-//! The generator is ChaCha with 8 rounds. The library's distributions change
-//! between versions, so they are made here from `next_u64` alone, and a
-//! golden test pins what they return.
+//! The generator is ChaCha with 8 rounds. The `rand` crate's distributions change between versions, so labsim
+//! implements its own on top of `next_u64`, and a golden test pins their output.
 //!
-//! Students draw with the free functions of this module. In a simulation and
-//! in a real world they draw from the stream of the calling thread's node and
-//! life; outside of both, from the operating system.
+//! Student code should use the free functions in this module. During a run, whether simulated or on OS threads, they
+//! draw from the stream of the calling thread's node incarnation. Outside a run, they use randomness from the operating
+//! system.
 //!
-//! Boundary: knows seeds and names. Does not know which code draws, or why.
+//! Boundary: this module deals only with seeds and stream names, regardless of who uses the numbers and why.
 
 use std::convert::Infallible;
 use std::ops::Range;
@@ -38,20 +37,21 @@ pub fn next_u64() -> u64 {
 ///
 /// # Panics
 ///
-/// If `n` is 0.
+/// Panics if `n` is 0.
 #[track_caller]
 pub fn below(n: u64) -> u64 {
     below_with(n, dispatch::draw)
 }
 
-/// Returns true with the probability `p`, which is clamped to the range from 0 to 1.
+/// Returns true with probability `p`, which is clamped to `0.0..=1.0`.
 pub fn chance(p: f64) -> bool {
     chance_of(p, dispatch::draw())
 }
 
-/// Draws a duration from `range`, to the nanosecond and without its end. An empty range yields its start.
+/// Draws a duration from the half-open `range`, with nanosecond resolution. Returns `range.start` if the range is
+/// empty.
 ///
-/// This is how an election timeout is drawn:
+/// For example, to choose an election timeout:
 ///
 /// ```
 /// use std::time::Duration;
@@ -62,8 +62,8 @@ pub fn between(range: Range<Duration>) -> Duration {
     between_with(range, below)
 }
 
-/// Returns a generator that implements the traits of the `rand` crate. Unlike `rand::rng()`, it follows the seed on every
-/// operating system.
+/// Returns a generator that implements the `rand` crate's traits. Unlike with `rand::rng()`, the seed determines its
+/// output on every operating system.
 ///
 /// ```
 /// use rand::RngExt;

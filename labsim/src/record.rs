@@ -1,42 +1,45 @@
 //! Keeps the event log ("record") of a run: what happened, in order, and the causes of each event.
 //!
-//! labsim records what it does itself, labrpc records the messages, and observers of the run add
-//! what they find: [`emit`] adds an event, and [`amend`] adds fields to one.
-//! [`Config::record`](crate::Config::record) turns it on, in simulations only: in a real world the
-//! causes cannot be known. Recording takes no step, draws nothing and changes no hash.
+//! labsim records its own activity, labrpc records messages, and observers can record their findings. [`emit`] adds an
+//! event, and [`amend`] adds fields to an existing one. Enable recording with
+//! [`Config::record`](crate::Config::record). It is available only in simulations, because causes cannot be tracked on
+//! OS threads. Recording performs no simulator operations or random draws, and does not change the run's hash.
 //!
-//! **Causes.** Each thread has a last event. It is the cause of the next event that the thread emits, which then
-//! replaces it. A new thread inherits the last event of the thread that spawns it. A woken thread takes over the last
-//! event of the thread that wakes it, by a notification, a message, an unpark or its end. If the notifying thread holds
-//! a lock, its last event at the moment of the unlock counts, since the woken thread sees nothing new before. A thread
-//! that waited for a lock keeps its own. Causes are numbers of earlier events. A cause that is missing from the record
-//! was dropped.
+//! **Causes.** labsim tracks each thread's *last event*. When a thread emits an event, its last event is recorded as
+//! the cause, and the new event becomes the last event. A new thread inherits the last event of its parent. A thread
+//! that is woken by a notification, message, unpark or thread exit inherits the last event of the waker. If a notifying
+//! thread holds a lock, its last event at the time of the unlock is used, because the woken thread cannot see any
+//! changes until then. A thread that waited for a lock keeps its own last event. Causes are stored as event numbers. If
+//! a cause is missing from the record, that event was dropped.
 //!
 //! | kind | fields | when |
 //! |---|---|---|
-//! | `thread`, `thread_end` | `name` | a thread takes its first step; it has returned |
-//! | `timer` | `waited_us`, `place` | a thread of a node goes on because its time was up |
+//! | `thread`, `thread_end` | `name` | a thread starts running or returns |
+//! | `timer` | `waited_us`, `place` | a node's thread wakes up because its timer expired |
 //! | `lock_wait` | `lock`, `place`; `holder`, `holder_node`, `holder_place`; `until_us`, if it was woken | a thread begins to wait for a lock |
-//! | `preempt` | `place`; `time_slice`, if that was over | a thread lost the processor where it could have gone on |
-//! | `stall`, `stall_end` | `target`, `place` | a thread [stalls](crate::stall) in this node's code after the critical section that began there, or goes on |
-//! | `decision` | `name`, `text` | a run takes a [decision](crate::decision) that it keeps by name |
-//! | `write` | `file`, `before`, `after`, `place` | a file was written, lengths in bytes |
+//! | `preempt` | `place`; `time_slice`, if the time slice expired | a thread is preempted |
+//! | `stall`, `stall_end` | `target`, `place` | a thread [stalls](crate::stall) in `target`'s code after the critical section at `place`, or resumes |
+//! | `decision` | `name`, `text` | an individually kept [decision](crate::decision) takes effect |
+//! | `write` | `file`, `before`, `after`, `place` | a file was written; the lengths are in bytes |
 //! | `sync` | `version`, `files`, `place` | the written files are durable; see [`disk::version_of`](crate::disk::version_of) |
 //! | `crash`, `restart`, `pause`, `resume` | `target`, if it is not the thread's own node | |
 //! | `cut`, `heal` | `from`, `to` | a link was cut or healed, and not changed otherwise |
-//! | `link` | `from`, `to`, and all of [`Link`](crate::links::Link); delays in `_us`, as `[from, to]` | any other change |
+//! | `link` | `from`, `to`, and all fields of [`Link`](crate::links::Link); delays in `_us`, as `[from, to]` | any other link change |
 //! | `note` | `topic`, `text`; `server`, in a direct call into that node | see [`note!`](crate::note!) and [`record_printed`](crate::note::record_printed) |
 //! | `fail` | `failure`, `message`, `place`, `node_name`; `threads`; `cycle` | the run has failed |
 //!
-//! **Locks and threads.** A lock has one number throughout a run. `threads` lists the thread that fails, those that hold
-//! a lock, and those that wait without a time-out, 100 at most. Each has `name`, `node`, `at_us`, and `holds`: a `lock` and
-//! a `place` for each lock, in the order of taking. A thread that waits does so since `at_us`, at `place`; its `waits_for`
-//! is `lock` (with the field `lock`), `condvar`, `receive`, `send`, `thread` or `time`. The list is missing if a thread had
-//! to be stopped from outside. `cycle` lists, in the same way, threads that took locks in orders that can deadlock.
+//! **Locks and threads.** Each lock keeps the same number throughout a run. The `threads` field lists up to 100
+//! threads: the failing thread, threads that hold a lock, and threads that are waiting without a timeout. Each entry
+//! contains `name`, `node`, `at_us` and `holds`, which lists a `lock` and a `place` for each held lock in acquisition
+//! order. For a waiting thread, `at_us` and `place` give the time and location at which the wait began, and `waits_for`
+//! is `lock` (with an additional `lock` field), `condvar`, `receive`, `send`, `thread` or `time`. The list is omitted
+//! if a thread had to be stopped forcibly. The `cycle` field uses the same format to list threads whose lock order can
+//! deadlock.
 //!
-//! `thread`, `thread_end`, `lock_wait`, `preempt`, `stall` and `stall_end` have a cause, but are never one.
+//! `thread`, `thread_end`, `lock_wait`, `preempt`, `stall` and `stall_end` events have a cause, but never cause other
+//! events.
 //!
-//! Boundary: keeps events. Kinds that other crates emit are defined there.
+//! Boundary: this module only stores events. Other crates define the event kinds that they emit.
 
 use std::panic::Location;
 
@@ -50,7 +53,7 @@ pub use crate::dispatch::is_dying;
 #[doc(hidden)]
 pub use crate::sim::value_flow as flow;
 
-/// True if the current run records its events. A run on OS threads never does.
+/// Returns true if the current run records its events. A run on OS threads never does.
 #[inline]
 pub fn is_on() -> bool {
     dispatch::in_simulation(|core| core.config.record) == Some(true)
@@ -59,7 +62,7 @@ pub fn is_on() -> bool {
 /// Records an event whose cause is the calling thread's last event, and returns its number. Returns 0 if the run is not
 /// recorded, or the thread is being killed.
 ///
-/// `fields` is not called if nothing is recorded. It must not emit.
+/// `fields` is called only if the event is recorded, and must not emit events itself.
 ///
 /// ```
 /// use labsim::{Config, record, simulate, thread};
@@ -78,7 +81,7 @@ pub fn emit(kind: &'static str, fields: impl FnOnce() -> Vec<Field>) -> u64 {
     emit_as(Class::Normal, kind, fields)
 }
 
-/// Records an event as [`emit`] does, with the importance `class`, which decides how soon a full event log drops it.
+/// Like [`emit`], but with the given `class`, which determines how soon the event is dropped from a full event log.
 pub fn emit_as(class: Class, kind: &'static str, fields: impl FnOnce() -> Vec<Field>) -> u64 {
     write(class, kind, Causes::Last, fields)
 }
@@ -89,9 +92,9 @@ pub fn emit_caused_by(kind: &'static str, causes: &[u64], fields: impl FnOnce() 
     write(Class::Normal, kind, Causes::These(causes), fields)
 }
 
-/// Records an event as `emit_caused_by` does, but also works in a destructor of a thread whose node has crashed. The
-/// crash is then added to `causes`. Use it to log, for example, the loss of a message that the thread held. Nothing is
-/// recorded once the run is over, when all threads are unwound without a crash.
+/// Like `emit_caused_by`, but also works in a destructor that runs because the thread's node has crashed. In that case,
+/// the crash is added to `causes`. Use it, for example, to log the loss of a message that the thread held. Nothing is
+/// recorded when threads are unwound at the end of the run.
 pub fn emit_dying(kind: &'static str, causes: &[u64], fields: impl FnOnce() -> Vec<Field>) -> u64 {
     if !is_on() || sim::with(sim::Core::has_failed) {
         return 0;
@@ -112,8 +115,8 @@ fn write(class: Class, kind: &'static str, causes: Causes<'_>, fields: impl FnOn
     sim::with(|core| core.emit(class, kind, causes, fields))
 }
 
-/// Adds fields to the recorded event `number`, or overwrites those that it has. An observer uses this to add what the
-/// emitting code did not know. Does nothing if there is no such event, or it was dropped.
+/// Adds fields to the recorded event `number`, overwriting any with the same names. An observer can use this to add
+/// information that was not available to the emitting code. Does nothing if the event does not exist or was dropped.
 #[inline]
 pub fn amend(number: u64, fields: impl FnOnce() -> Vec<Field>) {
     fn store(number: u64, fields: Vec<Field>) {
@@ -124,35 +127,36 @@ pub fn amend(number: u64, fields: impl FnOnce() -> Vec<Field>) {
     }
 }
 
-/// Sets the importance of the event `number`, which decides how soon a full event log drops it. Does nothing if there
-/// is no such event.
+/// Sets the class of the event `number`, which determines how soon it is dropped from a full event log. Does nothing if
+/// there is no such event.
 pub fn set_class(number: u64, class: Class) {
     if number != 0 && is_on() {
         dispatch::on_world(|world| world.record.lock().set_class(number, class));
     }
 }
 
-/// Returns the number of the calling thread's latest recorded event, or 0 if there is none. The next event that the
-/// thread records will name it as its cause.
+/// Returns the number of the calling thread's last event, or 0 if there is none. That event will be the cause of the
+/// next one that the thread records.
 pub fn last() -> u64 {
     if is_on() { sim::with(sim::Core::last_event) } else { 0 }
 }
 
-/// Converts a source location to a field value `file:line:column`, which events share. Returns [`Value::Nothing`] if
-/// the run is not recorded.
+/// Converts a source location to a shared field value of the form `file:line:column`. Returns [`Value::Nothing`] if the
+/// run is not recorded.
 pub fn place(place: &'static Location<'static>) -> Value {
     if is_on() { dispatch::on_world(|world| world.record.lock().place(place)) } else { Value::Nothing }
 }
 
-/// Returns the fields that locate the code behind an event: `section` is where the calling thread last took a lock, and
-/// `waker_section` is the same for the thread that last woke it, or spawned it on the same node. [`flow`] explains `waker`.
+/// Returns fields that identify the code responsible for an event. `section` is where the calling thread last acquired
+/// a lock. `waker_section` is the corresponding location for the thread that last woke it, or that spawned it on the
+/// same node. See [`flow`] for the `waker` field.
 #[doc(hidden)]
 pub fn sections() -> Vec<Field> {
     if is_on() { sim::with(sim::Core::section_fields) } else { Vec::new() }
 }
 
-/// Runs the closure `waits` without recording its timeouts and lock waits in the run's event log. A library uses this
-/// for its internal waits, which are not the calling program's own.
+/// Runs the closure `waits` without recording its timeouts and lock waits. Libraries use this to keep their internal
+/// waits out of the calling program's event log.
 pub fn quietly<R>(waits: impl FnOnce() -> R) -> R {
     if !is_on() {
         return waits();

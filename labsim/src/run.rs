@@ -1,6 +1,6 @@
-//! The two entry points that start one run: `simulate` and `run_real`.
+//! The two entry points for starting a single run: `simulate` and `run_real`.
 //!
-//! Boundary: hands a body to an engine.
+//! Boundary: this module only passes a closure to the simulator or to the real-time engine.
 
 use std::panic::Location;
 
@@ -11,10 +11,9 @@ use crate::{dispatch, real, sim, thread};
 
 /// Runs `body` as the main thread of a deterministic simulation, and returns the outcome.
 ///
-/// Returns when `body` has returned, when anything in the world failed, or when a limit of `config`
-/// was passed, whichever comes first. Threads that are still alive are then unwound. The same
-/// `config` and the same program yield the same outcome, [`Outcome::hash`] included, on every
-/// machine.
+/// The run ends when `body` returns, a failure occurs, or a limit in `config` is exceeded, whichever comes first. Any
+/// remaining threads are then unwound. The same `config` and program produce the same outcome on every machine,
+/// including the same [`Outcome::hash`].
 ///
 /// ```
 /// use labsim::{Config, simulate, thread, time::Duration};
@@ -27,26 +26,26 @@ use crate::{dispatch, real, sim, thread};
 /// assert!(outcome.elapsed >= Duration::from_secs(60));
 /// ```
 ///
-/// It may also be called inside a simulation, even by an observer: the outer simulation is stopped meanwhile, and does
-/// not notice (see [`Disk::restore`](crate::disk::Disk::restore) for an example). Its CPU time counts for the outer
-/// simulation too.
+/// Simulations can be nested, even from within an observer (see [`Disk::restore`](crate::disk::Disk::restore) for an
+/// example). The outer simulation is suspended while the inner one runs. It is otherwise unaffected, except that the
+/// inner simulation's CPU time counts toward its own.
 ///
 /// # Panics
 ///
-/// If `config` allows no thread, or has a preemption rate of one in 0.
+/// Panics if `config` has a thread limit of 0 or a preemption rate of `OneIn(0)`.
 #[track_caller]
 pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
     config.assert_valid();
     dispatch::panic_hook::install();
-    // Only this line depends on the body's type, and is compiled for each body.
+    // Box the closure, so that only this line is compiled separately for each closure type.
     sim::simulate(config, thread::boxed(body), Location::caller())
 }
 
-/// Runs `body` on OS threads and in real time, with the same nodes, links and disks as a simulation has.
+/// Runs `body` on OS threads in real time, with the same nodes, links and disks as in a simulation.
 ///
-/// The program is the same as for [`simulate`], but it runs with the machine's own scheduling and clock, so no seed
-/// reproduces the run. The seed still feeds [`rand`](crate::rand) and the links. [`Config::time_limit`] counts real
-/// time; steps, threads and stacks are not limited.
+/// This accepts the same programs as [`simulate`], but uses the operating system's scheduler and clock, so the run is
+/// not reproducible. The seed is still used for [`rand`](crate::rand) and for link faults. [`Config::time_limit`]
+/// applies to real time, and the limits on operations, threads and stack size are ignored.
 ///
 /// ```
 /// use labsim::{Config, Outcome, channel, run_real, simulate, thread};
@@ -67,6 +66,6 @@ pub fn simulate<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Se
 pub fn run_real<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send + 'static) -> Outcome<T> {
     assert!(mode() == Mode::Outside, "cannot call `run_real` inside `simulate` or another `run_real`");
     dispatch::panic_hook::install();
-    // Only this line depends on the body's type, and is compiled for each body.
+    // Box the closure, so that only this line is compiled separately for each closure type.
     real::run_boxed(config, thread::boxed(body), Location::caller())
 }

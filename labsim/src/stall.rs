@@ -1,9 +1,10 @@
-//! Stalls one thread just after an unlock, while all other threads go on.
+//! Stalls one thread just after it releases a lock, while all other threads keep running.
 //!
-//! Threaded code often reads in one critical section, and acts in the next as if nothing could have changed in between.
-//! The scheduler puts only a few steps into that gap. A stall holds the gap open for as long as the change takes.
+//! A common concurrency bug is to read state in one critical section and act on it in the next, as if nothing could
+//! have changed in between. The scheduler normally runs only a few operations in that gap. A stall widens the gap
+//! enough for the state to change.
 //!
-//! Boundary: stops and resumes threads. The caller decides which thread stalls, and what it waits for.
+//! Boundary: this module suspends and resumes threads. The caller decides which thread stalls, and until when.
 
 use std::panic::Location;
 use std::time::Duration;
@@ -11,13 +12,14 @@ use std::time::Duration;
 use crate::dispatch;
 pub use crate::sim::{Stall, Unlock};
 
-/// Calls `policy` whenever a thread has released the last lock that it holds. If `policy` returns a duration, the thread
-/// stalls for at most that long, on the simulation's clock. A later call replaces the policy.
+/// Calls `policy` whenever a thread releases its last held lock. If `policy` returns a duration, the thread stalls for
+/// at most that long, as measured by the simulation's clock. Calling this function again replaces the policy.
 ///
-/// The policy runs on the releasing thread, and must not wait, lock or fail. It takes no step, so a run in which no thread
-/// stalls is the same run as without a policy. The wait on a `Condvar` is no unlock. On OS threads no thread stalls.
+/// The policy runs on the releasing thread, and must not block, acquire locks or fail the run. Calling it is not a
+/// simulator operation, so a policy that never stalls a thread does not change the run. Waiting on a `Condvar` does not
+/// count as releasing a lock. This function has no effect on OS threads.
 ///
-/// While a thread stalls, other threads may wait for it without counting as stuck.
+/// Threads that are waiting for a stalled thread are not reported as stuck.
 ///
 /// ```
 /// use labsim::sync::{Arc, Mutex};
@@ -40,14 +42,16 @@ pub use crate::sim::{Stall, Unlock};
 /// assert_eq!(outcome.result.unwrap(), -10);
 /// ```
 pub fn at_unlocks(policy: impl FnMut(&Unlock<'_>) -> Option<Duration> + 'static) {
-    // The former policy is dropped with the cell free.
+    // Drop the previous policy only after its cell is no longer borrowed.
     let _former = dispatch::in_simulation(|core| core.set_stall_policy(Box::new(policy)));
 }
 
-/// Stalls the calling thread for at most `limit`, on the simulation's clock. First it passes the stall's handle to `begins`,
-/// which must not wait, lock or fail. So an observer, which may take no step, can wake a thread that waits for it.
+/// Stalls the calling thread for at most `limit`, as measured by the simulation's clock.
 ///
-/// On OS threads this is [`thread::sleep`](crate::thread::sleep), and `begins` is not called.
+/// The stall's handle is first passed to `begins`, which must not block, acquire locks or fail the run. An observer can
+/// use the handle to wake the thread, even though observers cannot perform simulator operations.
+///
+/// On OS threads, this is equivalent to [`thread::sleep`](crate::thread::sleep), and `begins` is not called.
 #[track_caller]
 pub fn current_thread(limit: Duration, begins: impl FnOnce(Stall)) {
     let place = Location::caller();
@@ -57,8 +61,8 @@ pub fn current_thread(limit: Duration, begins: impl FnOnce(Stall)) {
 }
 
 impl Stall {
-    /// Lets the stalled thread go on after `delay`, unless the stall ends sooner or is over. Takes no step, so the
-    /// listener of an observed lock may call it.
+    /// Resumes the stalled thread after `delay`, unless the stall has ended by then. This is not a simulator operation,
+    /// so an observed lock's listener may call it.
     pub fn end_within(self, delay: Duration) {
         dispatch::in_simulation(|core| core.end_stall(self, delay));
     }

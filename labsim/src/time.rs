@@ -1,21 +1,20 @@
-//! Defines `Instant` on virtual time, which advances as threads take steps and jumps ahead when all of them wait.
+//! Defines an `Instant` based on virtual time, which advances with each operation and jumps ahead when all threads are
+//! blocked.
 //!
-//! A simulated thread never waits for the machine. Each of its steps costs
-//! about a microsecond of virtual time, and when every thread is blocked, the
-//! clock is set to the earliest deadline. A ten-second election therefore costs
-//! microseconds, and two runs of one seed see the same moments in the same order.
+//! A simulated thread never waits in real time. Each operation takes about a microsecond of virtual time, and when
+//! every thread is blocked, the clock jumps to the earliest deadline. A ten-second election therefore takes only
+//! microseconds to simulate, and two runs with the same seed observe exactly the same times.
 //!
-//! Outside a simulation the same [`Instant`] reads the machine's monotonic
-//! clock. The two kinds never mix: comparing or subtracting them panics.
+//! Outside a simulation, [`Instant`] reads the system's monotonic clock. Virtual and real instants cannot be mixed:
+//! comparing or subtracting them panics.
 //!
-//! A node may have a clock of its own, which goes fast or slow
-//! ([`Node::set_clock_rate`](crate::node::Node::set_clock_rate)) or ahead. Its
-//! threads read that clock and wait by it. Moments of two nodes can be compared, as
-//! numbers that two machines disagree about.
+//! A node can have its own clock, which may run fast or slow
+//! ([`Node::set_clock_rate`](crate::node::Node::set_clock_rate)) or jump ahead. The node's threads use that clock for
+//! both readings and timeouts. Instants from different nodes can be compared, but as with real machines, their clocks
+//! may disagree.
 //!
-//! Boundary: reads clocks and compares moments. Waiting is in
-//! [`thread`](crate::thread), [`sync`](crate::sync) and
-//! [`channel`](crate::channel).
+//! Boundary: this module reads clocks and compares instants. For blocking operations, see [`thread`](crate::thread),
+//! [`sync`](crate::sync) and [`channel`](crate::channel).
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -29,7 +28,7 @@ use crate::real;
 
 pub use std::time::Duration;
 
-/// A moment in time. In a simulation it is the virtual time since the run began.
+/// A point in time. In a simulation, it is measured in virtual time since the start of the run.
 ///
 /// ```
 /// use labsim::time::{Duration, Instant};
@@ -39,21 +38,19 @@ pub use std::time::Duration;
 ///     thread::sleep(nap);
 ///     begun.elapsed() - nap
 /// });
-/// // Half an hour, which took no time, and a step or two.
+/// // The half-hour sleep takes no real time, and overshoots by only an operation or two.
 /// assert!(outcome.result.unwrap() < Duration::from_micros(10));
 /// ```
 #[derive(Clone, Copy)]
 pub struct Instant {
-    /// The distance in nanoseconds between this instant and the zero of its clock. If `is_before` is set, the instant
-    /// lies that far before the zero.
+    /// The distance from the clock's origin, in nanoseconds. `is_before` gives the direction.
     nanos: u64,
-    /// Whether the instant lies before the zero of its clock, so that `nanos` counts backwards. Subtracting a
-    /// `Duration` can lead there.
+    /// Whether the instant is before the clock's origin, which can happen after subtracting a `Duration`.
     is_before: bool,
     clock: Clock,
 }
 
-/// Which clock a moment was read from.
+/// The clock that an instant was read from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Clock {
     Virtual,
@@ -61,8 +58,8 @@ enum Clock {
 }
 
 impl Instant {
-    /// Returns the current time on the clock of the caller's node, which is virtual in a simulation. There it takes a
-    /// step, so two readings by one thread always differ.
+    /// Returns the current time on the calling node's clock. In a simulation, the time is virtual and reading it counts
+    /// as an operation, so two readings by the same thread always differ.
     #[track_caller]
     pub fn now() -> Self {
         match mode() {
@@ -82,33 +79,34 @@ impl Instant {
         }
     }
 
-    /// Returns the time from the start of the simulation to this moment, or zero if it is earlier. Returns `None` for a
-    /// moment of the real clock. Takes no step.
+    /// Returns the time from the start of the simulation to this instant, saturating at zero. Returns `None` if the
+    /// instant came from the real clock. This is not a simulator operation.
     pub fn since_start(self) -> Option<Duration> {
         (self.clock == Clock::Virtual).then(|| Duration::from_nanos(self.virtual_nanos()))
     }
 
-    /// Creates the virtual `Instant` that lies `nanos` nanoseconds after the start of a simulation.
+    /// Creates a virtual `Instant` at `nanos` nanoseconds after the start of a simulation.
     pub(crate) fn at(nanos: u64) -> Self {
         Self { nanos, is_before: false, clock: Clock::Virtual }
     }
 
-    /// Returns the nanoseconds from the start of the simulation to this moment. Panics for a moment of the real clock.
+    /// Returns the nanoseconds from the start of the simulation to this instant. Panics if the instant came from the
+    /// real clock.
     #[track_caller]
     pub(crate) fn virtual_nanos(self) -> u64 {
         self.same_clock(&Self::at(0));
         if self.is_before { 0 } else { self.nanos }
     }
 
-    /// Converts a `std::time::Instant` to an `Instant` of the machine's real clock.
+    /// Converts a `std::time::Instant` to an `Instant` on the real clock.
     pub(crate) fn from_std(moment: std::time::Instant) -> Self {
         let origin = machine_origin();
         let nanos = (moment.max(origin) - moment.min(origin)).as_nanos() as u64;
         Self { nanos, is_before: moment < origin, clock: Clock::Machine }
     }
 
-    /// Converts an `Instant` of the machine's real clock to a `std::time::Instant`. Returns `None` if it is too far in
-    /// the future for std. Panics for a virtual one.
+    /// Converts an `Instant` on the real clock to a `std::time::Instant`. Returns `None` if it is too far in the future
+    /// for std to represent. Panics if the instant is virtual.
     #[track_caller]
     pub(crate) fn to_std(self) -> Option<std::time::Instant> {
         self.same_clock(&Self { nanos: 0, is_before: false, clock: Clock::Machine });
@@ -116,19 +114,19 @@ impl Instant {
         if self.is_before { origin.checked_sub(apart).or(Some(origin)) } else { origin.checked_add(apart) }
     }
 
-    /// Returns the time from `earlier` to this moment, or zero if `earlier` is later.
+    /// Returns the time from `earlier` to this instant, or zero if `earlier` is later.
     #[track_caller]
     pub fn duration_since(&self, earlier: Instant) -> Duration {
         self.saturating_duration_since(earlier)
     }
 
-    /// Returns the time from `earlier` to this moment, or zero if `earlier` is later.
+    /// Returns the time from `earlier` to this instant, or zero if `earlier` is later.
     #[track_caller]
     pub fn saturating_duration_since(&self, earlier: Instant) -> Duration {
         self.checked_duration_since(earlier).unwrap_or_default()
     }
 
-    /// Returns the time from `earlier` to this moment, or `None` if `earlier` is later.
+    /// Returns the time from `earlier` to this instant, or `None` if `earlier` is later.
     #[track_caller]
     pub fn checked_duration_since(&self, earlier: Instant) -> Option<Duration> {
         self.same_clock(&earlier);
@@ -136,18 +134,18 @@ impl Instant {
             .then(|| Duration::from_nanos(nanos(self.signed().abs_diff(earlier.signed()))))
     }
 
-    /// Returns the time that has passed since this moment, or zero if it is in the future.
+    /// Returns the time that has passed since this instant, or zero if it is in the future.
     #[track_caller]
     pub fn elapsed(&self) -> Duration {
         Self::now().saturating_duration_since(*self)
     }
 
-    /// Returns the moment `duration` later, or `None` if that is past the end of the clock (584 years).
+    /// Returns `self + duration`, or `None` if the result exceeds the clock's range of 584 years.
     pub fn checked_add(&self, duration: Duration) -> Option<Instant> {
         self.moved(duration.as_nanos() as i128)
     }
 
-    /// Returns the moment `duration` earlier, or `None` if that is over a century before the clock began.
+    /// Returns `self - duration`, or `None` if the result is more than a century before the clock's origin.
     pub fn checked_sub(&self, duration: Duration) -> Option<Instant> {
         self.moved(-(duration.as_nanos() as i128))
     }
@@ -181,7 +179,7 @@ fn panic_for_two_clocks(one: Clock, other: Clock) -> ! {
     );
 }
 
-/// Nanoseconds on the machine's monotonic clock since the first call in this process.
+/// Returns the nanoseconds elapsed on the system's monotonic clock since the first call in this process.
 pub(crate) fn machine_nanos() -> u64 {
     machine_origin().elapsed().as_nanos() as u64
 }
@@ -262,8 +260,8 @@ impl Sub for Instant {
     }
 }
 
-/// Formats the instant as seconds with three decimals, such as `12.345s`. It truncates and does not round, so that an
-/// event is never shown later than it was.
+/// Formats the instant as seconds with three decimal places, such as `12.345s`. The value is truncated rather than
+/// rounded, so an event never appears later than it happened.
 impl fmt::Display for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}{}", if self.is_before { "-" } else { "" }, Seconds(self.nanos))

@@ -1,10 +1,10 @@
 //! Lets the code under test publish values, and lets checkers in the same run listen to them and fail the run.
 //!
-//! The code under test publishes values, preferably from a lock that does so by itself
-//! ([`Mutex::observed`](crate::sync::Mutex::observed)). The code that judges the run listens, and
-//! stops it with [`fail`] at the first wrong step. They share the type of the value.
+//! The code under test publishes values, preferably through a lock that does so automatically
+//! ([`Mutex::observed`](crate::sync::Mutex::observed)). A checker subscribes to these values, and calls [`fail`] as
+//! soon as it sees a violation. The two sides only need to agree on the value's type.
 //!
-//! Boundary: carries values of any type. Knows none of them.
+//! Boundary: this module delivers values of any type without interpreting them.
 
 use std::any::{Any, TypeId};
 use std::sync::Arc;
@@ -23,8 +23,8 @@ pub use crate::world::watchers::Seen;
 
 /// Calls `listener` with every `V` that is published in this run from now on.
 ///
-/// It runs on the publishing thread, at once and to the end: it must not wait,
-/// lock, or publish. It may call [`fail`].
+/// The listener runs synchronously on the publishing thread, and must not block, acquire locks or publish. It may call
+/// [`fail`].
 ///
 /// ```
 /// use labsim::{Config, FailureKind, fail, simulate, sync::Mutex, watch};
@@ -44,17 +44,17 @@ pub use crate::world::watchers::Seen;
 ///
 /// # Panics
 ///
-/// If the caller is in no run, simulated or real.
+/// Panics if called outside `simulate` or `run_real`.
 #[track_caller]
 pub fn subscribe<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'static) {
     subscribe_with_owner(move |seen, _, value| listener(seen, value));
 }
 
-/// Calls `listener` with every `V` that is published from now on, as [`subscribe`] does. The listener is also told the
-/// node that the value belongs to, which may differ from the node of the publishing thread.
+/// Like [`subscribe`], but the listener also receives the node that owns the value, which may differ from the
+/// publishing thread's node.
 ///
-/// The owner of an observed lock is the node on which the lock was made, whichever thread releases it. The owner of a
-/// value that is given to [`publish`] is the [current](crate::node::Node::current) node.
+/// An observed lock is owned by the node that created it, regardless of which thread releases it. A value passed to
+/// [`publish`] is owned by the [current](crate::node::Node::current) node.
 ///
 /// ```
 /// use labsim::{Config, node::Node, simulate, sync::Mutex, watch};
@@ -72,7 +72,7 @@ pub fn subscribe<V: 'static>(mut listener: impl FnMut(&Seen, &V) + Send + 'stati
 ///
 /// # Panics
 ///
-/// If the caller is in no run, simulated or real.
+/// Panics if called outside `simulate` or `run_real`.
 #[track_caller]
 pub fn subscribe_with_owner<V: 'static>(listener: impl FnMut(&Seen, Option<NodeId>, &V) + Send + 'static) {
     let entry = entry(listener);
@@ -82,14 +82,14 @@ pub fn subscribe_with_owner<V: 'static>(listener: impl FnMut(&Seen, Option<NodeI
 /// The listeners for values that threads publish outside of any run.
 static OUTSIDE: Mutex<Vec<(TypeId, Listener)>> = Mutex::new(Vec::new());
 
-/// Calls `listener` with every `V` published outside of any run, until the process ends; [`subscribe`] does so inside
-/// one. So a real server can derive metrics from the values that its tests check.
+/// Calls `listener` with every `V` that is published outside a run, until the process exits. This lets a real server
+/// derive metrics from the same values that its tests check. Inside a run, use [`subscribe`].
 pub fn subscribe_outside<V: 'static>(mut listener: impl FnMut(&V) + Send + 'static) {
     OUTSIDE.lock().push(entry(move |_, _, value| listener(value)));
 }
 
-/// Publishes the result of the closure `value` to all listeners that have subscribed to its type. It is for values that
-/// are not behind a `Mutex::observed`, which publishes at each unlock. Takes no simulation step.
+/// Publishes the result of the closure `value` to all listeners that have subscribed to its type. Use this for values
+/// that are not protected by a `Mutex::observed`, which publishes on every unlock. This is not a simulator operation.
 pub fn publish<V: 'static>(value: impl FnOnce() -> V) {
     Watch::of_current_node().publish(value);
 }
@@ -130,8 +130,8 @@ impl Watch {
         while let Some(FoundListener { listener, next }) = found {
             let seen =
                 Seen { at: dispatch::elapsed(), node: dispatch::incarnation().map(|incarnation| incarnation.node) };
-            // In a simulation no other thread runs while an observer does. So a locked listener
-            // means that it has published itself.
+            // In a simulation, no other thread runs while a listener does. If the listener is already locked, it must
+            // therefore have published a value from inside its own callback.
             let mut listener = match mode() {
                 Mode::Simulated => listener.try_lock().expect("a listener must not publish values"),
                 Mode::Real | Mode::Outside => listener.lock(),
@@ -145,7 +145,7 @@ impl Watch {
 /// A listener's handle, cloned from the table of listeners so that the table is not locked while it runs.
 struct FoundListener {
     listener: Listener,
-    /// The index, in the table of listeners, of the next one that has subscribed to the same type, if there is one.
+    /// The table index of the next listener for the same type, if any.
     next: Option<usize>,
 }
 
@@ -158,30 +158,31 @@ fn find_listener(wanted: TypeId, from: usize) -> Option<FoundListener> {
     dispatch::with_world(|world| among(&world.watchers.lock().listeners)).unwrap_or_else(|| among(&OUTSIDE.lock()))
 }
 
-/// Returns a line for each thread of `node` that waits without a time-out, saying what it waits for. Takes no step, and
-/// is empty outside of simulations.
+/// Returns a one-line description of each thread on `node` that is blocked without a timeout. Returns an empty list
+/// outside a simulation. This is not a simulator operation.
 pub fn waiting_threads(node: NodeId) -> Vec<String> {
     waiting_thread_infos(node).iter().map(ToString::to_string).collect()
 }
 
-/// Describes each thread of `node` that is blocked without a time-out, and what it waits for. Takes no simulation step,
-/// and returns an empty list outside of simulations.
+/// Returns details about each thread on `node` that is blocked without a timeout. Returns an empty list outside a
+/// simulation. This is not a simulator operation.
 pub fn waiting_thread_infos(node: NodeId) -> Vec<WaitingThread> {
     dispatch::in_simulation(|core| core.waiting_threads(node)).unwrap_or_default()
 }
 
-/// Returns whether a thread that belongs to `node` or visits it holds a lock, or `None` outside of simulations. Takes no
-/// step.
+/// Returns whether any thread on `node`, including a visiting thread, holds a lock. Returns `None` outside a
+/// simulation. This is not a simulator operation.
 pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
     dispatch::in_simulation(|core| core.is_lock_held_on(node))
 }
 
-/// Installs a callback that decides whether a [`Hazard`], a risky act such as a wait under a lock, fails the run.
-/// `listener` returns true to tolerate the act, and false to fail the run as usual. Does nothing on OS threads, where
+/// Installs a callback that decides whether a [`Hazard`], such as blocking while holding a lock, fails the run.
+/// `listener` returns true to tolerate the hazard, or false to fail the run as usual. Does nothing on OS threads, where
 /// hazards are not detected.
 ///
-/// The listener runs on the thread at fault, and must not wait, lock, or fail. Once a wait under a lock is tolerated, a
-/// thread that waits long for a lock is stuck only if the holder's own wait has no end in sight.
+/// The listener runs on the offending thread, and must not block, acquire locks or fail the run. Once blocking while
+/// holding a lock has been tolerated, a long wait for a lock is reported as stuck only if the lock's holder is itself
+/// blocked indefinitely.
 ///
 /// ```
 /// use labsim::{Config, simulate, sync::Mutex, thread, time::Duration, watch::{self, HazardKind}};
@@ -193,26 +194,26 @@ pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
 /// }).result.unwrap();
 /// ```
 pub fn tolerate(listener: impl FnMut(&Hazard) -> bool + 'static) {
-    // The former listener is dropped with the cell free.
+    // Drop the previous listener only after its cell is no longer borrowed.
     let _former = dispatch::in_simulation(|core| core.hazard_listener.replace(Some(Box::new(listener))));
 }
 
-/// Fails the run with `message`. It is meant for checkers that watch the run and have found an error.
+/// Fails the run with `message`. Checkers call this when they detect an error.
 ///
-/// The outcome carries `message`, and `payload` for a caller that knows its type. The failure's
-/// place is where the calling thread took the lock that it holds, if it holds one. Only the first
-/// failure of a run counts. Does not return, unless the calling thread is unwinding already.
+/// The outcome contains both `message` and `payload`, which a caller that knows its type can downcast. If the calling
+/// thread holds a lock, the failure's source location is where that lock was acquired. Only the first failure in a run
+/// is reported. This function does not return unless the calling thread is already unwinding.
 ///
 /// # Panics
 ///
-/// If the caller is in no run, simulated or real.
+/// Panics if called outside `simulate` or `run_real`.
 #[track_caller]
 pub fn fail(message: impl Into<String>, payload: impl Any + Send) {
     let place = std::panic::Location::caller();
     if dispatch::is_dying() {
-        return; // A failure in a destructor of a dead thread does not count.
+        return; // Ignore failures raised by a killed thread's destructors.
     }
-    // If an observer fails the run, the critical section that ends now is at fault.
+    // If an observer fails the run, blame the critical section that is just ending.
     let section = dispatch::in_simulation(Core::locks_held).unwrap_or_default().last().map(ToString::to_string);
     let here = dispatch::failure(FailureKind::Raised, message);
     let failure = Failure { payload: Some(Box::new(payload)), place: section, ..here };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::scheduler::{Preemption, Scheduler};
 use super::tolerance_rules::Rules;
 
-/// The configuration of a run. Everything that is not fixed here is drawn from the seed.
+/// The configuration of a run. Anything that is not set here is chosen at random, based on the seed.
 ///
 /// ```
 /// use labsim::time::Duration;
@@ -24,68 +24,70 @@ pub struct Config {
     pub seed: u64,
     /// The scheduler, which chooses the next thread to run. With `None`, the seed picks a scheduler.
     pub scheduler: Option<Scheduler>,
-    /// A shorthand for `scheduler`: it selects the scheduler that picks threads at random, and preempts them at this
+    /// A shorthand for setting `scheduler` to one that picks threads at random and preempts them at this
     /// [rate](Scheduler::Rate).
     pub preemption: Option<Preemption>,
-    /// The total time for which the scheduler may delay runnable threads in one run, as a busy machine does. A program
-    /// whose timeouts have this much slack is not affected.
+    /// The total time by which the scheduler may delay runnable threads in one run, to imitate a busy machine. A
+    /// program whose timeouts have this much slack is not affected.
     pub delay_limit: Duration,
-    /// The usual mistakes, such as sleeping with a lock held, that this run tolerates instead of failing.
+    /// Which likely bugs, such as sleeping while holding a lock, this run tolerates instead of failing.
     pub rules: Rules,
-    /// The run fails if it lasts longer than this: in virtual time if it is simulated, and else in real time.
+    /// The run fails if it lasts longer than this. The limit is in virtual time for a simulation, and in real time
+    /// otherwise.
     pub time_limit: Duration,
-    /// The run fails after this many steps. A step is an operation that labsim sees, such as taking a lock, or a return
-    /// from a wait.
+    /// The run fails after this many operations. An operation is an action that is visible to labsim, such as acquiring
+    /// a lock or returning from a wait.
     pub step_limit: u64,
-    /// Bytes of stack for each simulated thread.
+    /// The stack size of each simulated thread, in bytes.
     pub stack_bytes: usize,
     /// How many simulated threads may exist at once.
     pub thread_limit: usize,
-    /// The real time that a run may compute without a simulator step before it is abandoned as hung. Such a run is in a
-    /// loop that never calls labsim, or in a wait that labsim does not control. The limit is off under a debugger.
+    /// How much real time may pass without a simulator operation before the run is considered hung and abandoned. This
+    /// catches loops that never call labsim, and blocking calls that labsim does not control. The limit is disabled
+    /// under a debugger.
     pub stall_limit: Duration,
-    /// The CPU time after which the run fails. Simulations that the run starts count too. The failure names the thread
-    /// and the place in which the run was sampled most often. The verdict depends on how fast the machine is. The limit
-    /// is off under a debugger. Where the system does not report a thread's CPU time (Linux does), real time counts
-    /// instead.
+    /// The run fails after using this much CPU time, including the time of any nested simulations. The failure reports
+    /// the thread and source location that were sampled most often. Whether a run reaches this limit depends on the
+    /// speed of the machine. The limit is disabled under a debugger. On systems that, unlike Linux, do not report
+    /// per-thread CPU time, real time is used instead.
     ///
-    /// Time in which the OS thread is asleep counts as well, unless it prints: nothing else in a
-    /// simulation waits for the machine.
+    /// Time that the OS thread spends blocked also counts, unless it is printing. A simulation has no other legitimate
+    /// reason to block in the operating system.
     pub cpu_limit: Duration,
-    /// The run is abandoned if the process's memory grows by this many bytes. It is checked a few times a second, on
-    /// Linux only.
+    /// The run is abandoned if the process's memory usage grows by this many bytes. Usage is checked a few times per
+    /// second, and only on Linux.
     pub memory_limit: u64,
-    /// The run fails if a thread is stuck for this long. A thread is stuck while it waits for a lock, or for a
-    /// condition variable whose condition has come true without a notification.
+    /// The run fails if a thread is stuck for this long. A thread counts as stuck while it waits for a lock, or while
+    /// it waits on a condition variable whose condition became true without a notification.
     pub stuck_after: Duration,
-    /// The run fails if a thread waits this long without a timeout. `None`, the default, lets idle threads wait for
-    /// ever.
+    /// The run fails if a wait that has no timeout lasts this long. The default, `None`, lets idle threads wait
+    /// forever.
     pub wait_limit: Option<Duration>,
-    /// If true, the run fails if threads take locks in orders that may lead to a deadlock, though perhaps not in this
-    /// run ([`FailureKind::Deadlock`](crate::FailureKind::Deadlock)).
+    /// If true, the run fails with [`FailureKind::Deadlock`](crate::FailureKind::Deadlock) when threads acquire locks
+    /// in an inconsistent order that could deadlock, even if no deadlock occurs in this run.
     pub lock_order: bool,
-    /// The number of steps after which a thread that spins in a few source lines, with no idle moment, fails the run as
-    /// a busy loop. See also [`Rules::messages_are_work`].
+    /// The run fails with a busy loop if a thread spins on a few source lines for this many operations with no idle
+    /// time. See also [`Rules::messages_are_work`].
     pub busy_limit: u64,
     /// If true, a failure includes the stack of each thread.
     pub stacks: bool,
-    /// The most messages that one simulated channel may hold, bounded or not. The send of one more fails the run.
+    /// The maximum number of messages in any simulated channel, bounded or not. Exceeding it fails the run.
     pub channel_limit: usize,
-    /// If true, the outcome has a trace of all thread switches, so that two runs can be compared step by step. The
-    /// trace takes 32 bytes for each switch.
+    /// If true, the outcome includes a trace of all thread switches, so that two runs can be compared in detail. The
+    /// trace uses 32 bytes per switch.
     pub trace: bool,
     /// If true, the run records its events and their causes (see [`record`](mod@crate::record)). Recording costs time
-    /// and memory, and does not change the run. A run on OS threads records nothing.
+    /// and memory, but does not change the run. A run on OS threads records nothing.
     pub record: bool,
-    /// The most events that a run's event log keeps. Beyond it, the least important [`Class`](crate::record::Class) is
-    /// dropped first.
+    /// The maximum number of events in a run's event log. When the log is full, events of the least important
+    /// [`Class`](crate::record::Class) are dropped first.
     pub record_limit: usize,
 }
 
 impl Config {
-    /// Returns the default configuration with `seed`. Its limits are an hour of virtual time, a billion steps, a minute
-    /// of CPU time, 20,000 threads, a million messages in a channel and 200,000 events in a record. Stacks have 256
-    /// KiB.
+    /// Returns the default configuration for `seed`. The limits are an hour of virtual time, a billion operations, a
+    /// minute of CPU time, 20,000 threads, a million messages per channel and 200,000 recorded events. The stack size
+    /// is 256 KiB.
     pub fn seed(seed: u64) -> Self {
         Self {
             seed,
@@ -112,9 +114,9 @@ impl Config {
         }
     }
 
-    /// Returns a tolerant configuration for code that was written for OS threads. [`check`](fn@crate::check) uses it.
-    /// It has [`Rules::STD`], 50 ms of scheduling delays, stacks of 2 MiB, and a year of virtual time. Long waits are
-    /// no failure.
+    /// Returns the lenient configuration that [`check`](fn@crate::check) uses, which suits code written for OS threads.
+    /// It applies [`Rules::STD`] and allows 50 ms of scheduling delays, 2 MiB stacks and a year of virtual time. Long
+    /// waits do not fail the run.
     pub fn lenient(seed: u64) -> Self {
         Self {
             rules: Rules::STD,
@@ -128,7 +130,7 @@ impl Config {
         }
     }
 
-    /// Returns the scheduler of this run: the configured scheduler, or else the scheduler that the seed draws.
+    /// Returns the configured scheduler or, if none is configured, the one that the seed selects.
     pub fn chosen_scheduler(&self) -> Scheduler {
         self.fixed_scheduler().unwrap_or_else(|| Scheduler::of_seed(self.seed, !self.delay_limit.is_zero()))
     }

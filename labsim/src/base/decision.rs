@@ -1,7 +1,7 @@
 //! Identifies a run's random events ("decisions"), such as lost messages, so that a replay can omit them to shrink a
 //! failure.
 //!
-//! The module `decision` explains what a decision is.
+//! See the `decision` module for an introduction to decisions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,17 +13,16 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Kind {
-    /// The test plays one of its scenarios (a scripted sequence of faults and calls), or one repetition of a scenario.
-    /// A replay that shrinks a failure may skip it.
+    /// The test runs one of its scenarios (a scripted sequence of faults and calls), or one repetition of a scenario.
+    /// Shrinking may skip it.
     Scenario,
-    /// The test uses more servers, clients or threads than the minimum. A replay that shrinks a failure may use
-    /// fewer.
+    /// The test uses more than the minimum number of servers, clients or threads. Shrinking may reduce the number.
     Size,
     /// The test causes a fault, such as a crash or a cut link.
     Fault,
-    /// A client of the test makes a call. A replay that shrinks a failure may skip the call.
+    /// A test client makes a call. Shrinking may skip the call.
     Operation,
-    /// The test waits for a while. A replay that shrinks a failure may leave the wait out.
+    /// The test waits for a while. Shrinking may skip the wait.
     Pause,
     /// A message is lost.
     Loss,
@@ -33,16 +32,16 @@ pub enum Kind {
     Delay,
     /// A disk sync takes longer than the disk's minimum delay.
     SlowSync,
-    /// A new thread starts later than its node's minimum delay.
+    /// A new thread takes longer to start than its node's minimum start delay.
     LateStart,
-    /// A waiting thread wakes up although nobody has notified it (a spurious wake-up).
+    /// A waiting thread wakes up without being notified (a spurious wakeup).
     WakeUp,
-    /// A runnable thread loses the processor.
+    /// A running thread is preempted.
     Preemption,
 }
 
 impl Kind {
-    /// Each kind with the name that stands for it in a replay file, in the order of the variants.
+    /// Each kind and its name in a saved run, in declaration order.
     const WORDS: [(Self, &str); 12] = [
         (Self::Scenario, "scenario"),
         (Self::Size, "size"),
@@ -58,22 +57,23 @@ impl Kind {
         (Self::Preemption, "preemption"),
     ];
 
-    /// Returns all kinds: first the kinds that a test decides, then the kinds that the simulator decides.
+    /// Returns all kinds, listing those that a test controls before those that the simulator controls.
     pub fn all() -> impl Iterator<Item = Self> {
         Self::WORDS.into_iter().map(|(kind, _)| kind)
     }
 
-    /// Returns the name that stands for this kind in a replay file, such as `slow-sync`.
+    /// Returns the name of this kind in a saved run, such as `slow-sync`.
     pub fn word(self) -> &'static str {
         Self::WORDS[self as usize].1
     }
 
-    /// True if this kind is a fault of a machine, a link or a disk.
+    /// Returns true if this kind is a machine, link or disk fault.
     pub fn is_fault(self) -> bool {
         matches!(self, Self::Fault | Self::Loss | Self::Duplicate | Self::Delay | Self::SlowSync)
     }
 
-    /// True if events of this kind change the time at which a thread runs. Reports count them all as preemptions.
+    /// Returns true if events of this kind change the time at which a thread runs. Reports count them all as
+    /// preemptions.
     pub fn is_preemption(self) -> bool {
         matches!(self, Self::LateStart | Self::WakeUp | Self::Preemption)
     }
@@ -82,8 +82,8 @@ impl Kind {
 /// Identifies one random event of a run, such as a lost message. It holds the event's kind, its owner (a link, thread
 /// or client), and its index among the owner's events.
 ///
-/// The owner is the smallest thing that keeps its identity when others are taken out of the run: a link, a thread, a
-/// client. Decisions with one name are kept or left out together.
+/// The owner is the smallest entity whose identity is unaffected when other parts of the run are removed. Decisions
+/// that share a name are kept or omitted together.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Name(pub Kind, pub u64, pub u64);
 
@@ -116,24 +116,23 @@ pub struct Decision {
 /// keeps none.
 #[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
 pub struct Kept {
-    /// The kinds of random events, such as message losses, that the replay keeps entirely.
+    /// The kinds, such as message loss, for which the replay keeps every event.
     pub kinds: BTreeSet<Kind>,
-    /// The individual random events, such as one lost message, that the replay keeps in addition to the whole kinds in
-    /// `kinds`.
+    /// Individual events, such as one lost message, that the replay keeps in addition to those covered by `kinds`.
     pub names: BTreeSet<Name>,
-    /// A salt that changes the numbers which nodes draw from [`rand`](crate::rand), and so their random timeouts. 0
-    /// gives the seed's ordinary numbers. The search for a smaller failing run cannot remove a timeout as it removes a
-    /// fault, so it tries several salts instead.
+    /// A salt that changes the numbers that nodes draw from [`rand`](crate::rand), and therefore their random timeouts.
+    /// A salt of 0 leaves the numbers unchanged. Unlike a fault, a timeout cannot be removed, so the shrinker tries
+    /// several salts instead.
     pub variant: u64,
 }
 
 impl Kept {
-    /// Returns a `Kept` that keeps every random event, which gives the seed's ordinary run.
+    /// Returns a `Kept` that keeps every random event, and therefore reproduces the seed's original run.
     pub fn all() -> Self {
         Self { kinds: Kind::all().collect(), ..Self::default() }
     }
 
-    /// True if the replay keeps the random event `name`.
+    /// Returns true if the replay keeps the random event `name`.
     pub fn has(&self, name: Name) -> bool {
         self.kinds.contains(&name.kind()) || self.names.contains(&name)
     }
@@ -150,14 +149,13 @@ pub struct Taken {
     /// True if some node has drawn a random number in this run, for example for a timeout. Only then is it worth
     /// replaying the run with [other random numbers](Kept::variant).
     pub has_variants: bool,
-    /// The time and description of each event that the replay keeps by name (`Kept::names`). Empty unless the run
-    /// records events.
+    /// The time and description of each event that the replay keeps individually (see `Kept::names`). Empty unless the
+    /// run is recorded.
     pub story: Vec<Decision>,
 }
 
 impl Taken {
-    /// The most random events of one kind, such as lost messages, whose ids are listed for a run. Further ones are only
-    /// counted.
+    /// The maximum number of event ids that are listed for each kind. Any further events are only counted.
     pub const LISTED_MAX: usize = 100_000;
 
     /// Counts the run's random events whose kind satisfies `is_counted`.
@@ -179,8 +177,8 @@ impl fmt::Display for Taken {
     }
 }
 
-/// A random delay of a message, a disk sync or a thread's start, with its id and its lower bound. A replay that
-/// shrinks a failure may shorten the delay to that bound.
+/// The random delay of a message, disk sync or thread start, along with its id and lower bound. Shrinking may reduce
+/// the delay to about that bound.
 #[derive(Clone, Copy)]
 pub(crate) struct Drawn {
     pub(crate) name: Name,

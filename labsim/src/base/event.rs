@@ -1,6 +1,6 @@
 //! Defines the types of a run's event log: the events, their fields and their causes.
 //!
-//! The module `record` lists the kinds.
+//! The `record` module documents the event kinds.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use super::ids::NodeId;
 /// Something that happened in a run.
 #[derive(Clone, PartialEq, Debug, Serialize)]
 pub struct Event {
-    /// The number of the event, counted from 1 through the whole run. Dropping an event does not renumber the others.
+    /// The event's sequence number within the run, starting at 1. Dropping an event does not renumber the others.
     pub number: u64,
     /// The virtual time of the event. It is serialized as `at_us`, in microseconds.
     #[serde(rename = "at_us", serialize_with = "as_micros")]
@@ -35,12 +35,12 @@ pub struct Event {
 pub type Field = (&'static str, Value);
 
 impl Event {
-    /// The value of the field `name`.
+    /// Returns the value of the field `name`.
     pub fn field(&self, name: &str) -> Option<&Value> {
         self.fields.iter().find(|(known, _)| *known == name).map(|(_, value)| value)
     }
 
-    /// The value of the field `name`, if it is a number.
+    /// Returns the value of the field `name`, if it is a number.
     pub fn number_of(&self, name: &str) -> Option<u64> {
         match self.field(name)? {
             Value::Number(number) => Some(*number),
@@ -48,7 +48,7 @@ impl Event {
         }
     }
 
-    /// The value of the field `name`, if it is a text.
+    /// Returns the value of the field `name`, if it is a string.
     pub fn text_of(&self, name: &str) -> Option<&str> {
         match self.field(name)? {
             Value::Text(text) => Some(text),
@@ -62,20 +62,20 @@ impl Event {
 #[derive(Clone, PartialEq, Debug, Serialize)]
 #[serde(untagged)]
 pub enum Value {
-    /// No value, as for `None`.
+    /// The absence of a value. `None` converts to this variant.
     Nothing,
-    /// True or false.
+    /// A boolean.
     Flag(bool),
     /// An unsigned number, such as a count, an index or a size.
     Number(u64),
     /// A probability, or another fraction.
     Fraction(f64),
-    /// A text.
+    /// A string.
     Text(Cow<'static, str>),
-    /// A text that many events share, such as a source location from [`place`](crate::record::place).
+    /// A string shared by many events, such as a source location from [`place`](crate::record::place).
     #[serde(serialize_with = "as_text")]
     Shared(Arc<str>),
-    /// Several numbers.
+    /// A list of numbers.
     Numbers(Vec<u64>),
     /// A list of values.
     List(Vec<Value>),
@@ -89,8 +89,8 @@ pub enum Value {
 pub enum Class {
     /// The least important events. When the run's event log is full, they are dropped first, beginning with the oldest.
     Detail,
-    /// Events of ordinary importance. When the run's event log is full and has no `Detail` event left, they are
-    /// dropped, beginning with the oldest.
+    /// Events of normal importance. They are dropped, oldest first, when the event log is full and no `Detail` events
+    /// remain.
     Normal,
     /// The most important events, which are kept even when the run's event log is full.
     Milestone,
@@ -99,13 +99,13 @@ pub enum Class {
 /// The recorded events of a run, with the names of its threads and nodes.
 #[derive(Clone, PartialEq, Default, Debug, Serialize)]
 pub struct Record {
-    /// The events, in the order of their numbers.
+    /// The events, sorted by number.
     pub events: Vec<Event>,
-    /// The threads that the events name.
+    /// The threads that the events refer to.
     pub threads: Vec<ThreadName>,
-    /// The name of each node, by its number.
+    /// The node names, indexed by node number.
     pub nodes: Vec<String>,
-    /// How many events were dropped, because there were too many.
+    /// The number of events that were dropped because the log was full.
     pub dropped: u64,
 }
 
@@ -119,7 +119,7 @@ pub struct ThreadName {
 }
 
 impl Record {
-    /// Returns the event with this number, or None if it was dropped because the event log was full.
+    /// Returns the event with this number, or `None` if it was dropped because the event log was full.
     pub fn event(&self, number: u64) -> Option<&Event> {
         self.events.binary_search_by_key(&number, |event| event.number).ok().map(|at| &self.events[at])
     }

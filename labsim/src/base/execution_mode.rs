@@ -1,9 +1,9 @@
-//! A thread-local that says whether the calling thread runs in a simulation, in a real-time run, or outside of any run.
+//! A thread-local that tracks whether the calling thread is in a simulation, in a real-time run, or outside any run.
 //!
-//! There are three modes. A *simulated* thread is a coroutine under a seeded scheduler. A *real* thread is an OS thread
-//! that belongs to a world of nodes and links, in real time. Any other thread is *outside*: for it, labsim's types are
-//! those of parking_lot, crossbeam-channel and std and nothing more. The choice is made at run time, so that one build
-//! of a student's code runs in all three modes.
+//! There are three modes. A *simulated* thread is a coroutine driven by a seeded scheduler. A *real* thread is an OS
+//! thread that runs in real time in a world of nodes and links. Any other thread is *outside*, where labsim's types
+//! behave just like their counterparts in parking_lot, crossbeam-channel and std. The mode is selected at run time, so
+//! the same build of a student's code works in all three.
 //!
 //! `sim` and `real` set the mode, and `dispatch` reads it.
 

@@ -14,9 +14,9 @@ use super::node_clock::{Seconds, nanos};
 use super::stack_traces::Stack;
 use crate::base::stack_traces;
 
-/// The first thing that went wrong in a run, caught where it happened.
+/// The first thing that went wrong in a run, captured at the point where it happened.
 ///
-/// `docs/failures.md` of this crate shows a report of each kind.
+/// This crate's `docs/failures.md` shows an example report for each kind of failure.
 ///
 /// ```
 /// use labsim::{Config, FailureKind, node::Node, simulate, thread};
@@ -33,58 +33,58 @@ pub struct Failure {
     pub kind: FailureKind,
     /// One or more lines that describe what happened.
     pub message: String,
-    /// The source file, line and column of the failure, if one place is to blame. The path is relative to the workspace
-    /// root, if the file lies below it, and has slashes on all systems. A place that was read from a stack has no column.
+    /// The source file, line and column of the failure, if a single location is responsible. Paths inside the workspace
+    /// are relative to its root, and use forward slashes on all platforms. A location taken from a stack trace has no
+    /// column.
     pub place: Option<String>,
-    /// The time of the failure since the start of the run. It is virtual time, or real time in a run on OS threads.
+    /// The time from the start of the run to the failure. This is virtual time, except in a run on OS threads.
     pub at: Duration,
     /// The name of the failing thread's node, if it has one.
     pub node: Option<String>,
     /// The name of the thread in which the failure happened.
     pub thread: String,
-    /// The failing thread's stack, without the frames of labsim and std. A panic has it if `RUST_BACKTRACE` is set or
-    /// the run records events. Other failures have it only if the stack was needed to find their source location.
+    /// The failing thread's stack trace, excluding labsim and std frames. For a panic, it is captured if
+    /// `RUST_BACKTRACE` is set or the run is recorded. For other failures, it is captured only if it was needed to find
+    /// the source location.
     pub backtrace: Option<String>,
-    /// The stack of each thread that was alive, if [`Config::stacks`](crate::Config::stacks) asked for
-    /// them.
+    /// The stack trace of each live thread, if [`Config::stacks`](crate::Config::stacks) is enabled.
     pub stacks: Vec<ThreadStack>,
-    /// The value that a test or a checker has passed to [`fail`](crate::fail) along with its message, if that is how
-    /// the run failed.
+    /// The payload that a test or checker passed to [`fail`](crate::fail), if such a call ended the run.
     pub payload: Option<Box<dyn Any + Send>>,
     /// Remarks that may explain the failure, such as scheduling delays, earlier panics, statics that were reset, and
     /// uses of std that a simulation does not control.
     pub remarks: Vec<String>,
-    /// The return addresses from which `backtrace` is made when the run is over. Resolving them to text takes more
-    /// stack than a simulated thread has left.
+    /// The return addresses that are resolved into `backtrace` after the run. Resolving them needs more stack space
+    /// than a simulated thread has available.
     pub(crate) addresses: Vec<usize>,
-    /// The unresolved return addresses of each thread, from which `stacks` is made when the run is over.
+    /// The return addresses of each thread, which are resolved into `stacks` after the run.
     pub(crate) raw_stacks: Vec<RawStack>,
-    /// The line of labsim that detected the failure. It tells failures of one kind apart, such as the step limit and
-    /// the thread limit.
+    /// The source line in labsim that detected the failure. It distinguishes failures of the same kind, such as
+    /// exceeding the operation limit and exceeding the thread limit.
     pub(crate) check: CallSite,
-    /// The places where the threads of a deadlock wait, or take their locks.
+    /// The source locations where the threads involved in a deadlock wait or acquire their locks.
     pub(crate) waits: BTreeSet<CallSite>,
-    /// True if this run has reset a `static` that an earlier run in the process had used. The failure may stem from
-    /// that, so the seed may pass when it runs alone.
+    /// True if this run reset a `static` that an earlier run in the same process had used. The reset may have caused
+    /// the failure, so the seed may pass when run on its own.
     pub(crate) follows_static_reset: bool,
 }
 
 /// A thread's name and node, and the return addresses on its stack.
 pub(crate) type RawStack = (String, Vec<usize>);
 
-/// The stack of one thread at the time when the run failed.
+/// The stack trace of one thread at the time of the failure.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct ThreadStack {
-    /// The thread's name and node, as the failure's message has them.
+    /// The thread's name and node, as they appear in the failure message.
     pub thread: String,
-    /// The thread's frames outside of labsim and std, one on each line.
+    /// The thread's frames, one per line, excluding those in labsim and std.
     pub stack: String,
 }
 
 /// The kinds of failure that labsim itself distinguishes.
 ///
-/// `Debug` prints the name of the variant (`BusyLoop`), for programs. `Display` prints lower-case words (`busy loop`),
-/// for people.
+/// `Debug` prints the machine-readable variant name (`BusyLoop`), and `Display` prints a human-readable form
+/// (`busy loop`).
 ///
 /// ```
 /// use labsim::FailureKind;
@@ -93,39 +93,40 @@ pub struct ThreadStack {
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FailureKind {
-    /// A thread panicked, or was about to end the process by an abort or a crash such as a segmentation fault.
+    /// A thread panicked, or was about to terminate the process with an abort or a crash such as a segmentation fault.
     Panic,
-    /// No thread can run, and no timer will change that. Or threads take locks in orders that lead
-    /// to a deadlock under another schedule ([`Config::lock_order`](crate::Config::lock_order)).
+    /// All threads are blocked, and no timer will wake any of them. This kind is also reported for a lock order that
+    /// would deadlock under a different schedule (see [`Config::lock_order`](crate::Config::lock_order)).
     Deadlock,
-    /// A thread held a lock during an operation that may wait for long, such as a sleep or an RPC.
+    /// A thread held a lock during an operation that can block for a long time, such as a sleep or an RPC.
     LockHeld,
-    /// A thread waits for something that will never come, while other threads keep running.
+    /// A thread is waiting for something that will never happen, while other threads keep running.
     Stuck,
-    /// Threads run on and on without making progress.
+    /// Threads keep running without making progress.
     BusyLoop,
-    /// The program did something that a simulation cannot control. It used std's threads or sleep, waited for a lock of
-    /// std, blocked on input or output, or ended the process.
+    /// The program did something that a simulation cannot control. It used std's threads or sleep, blocked on a std
+    /// lock or on I/O, or exited the process.
     OutsideWorld,
     /// A thread needed more stack than [`Config::stack_bytes`](crate::Config::stack_bytes).
     StackOverflow,
-    /// The process grew by more than [`Config::memory_limit`](crate::Config::memory_limit). Or its memory kept growing
-    /// while no thread called labsim for [`Config::stall_limit`](crate::Config::stall_limit).
+    /// The process's memory usage grew by more than [`Config::memory_limit`](crate::Config::memory_limit), or it kept
+    /// growing while no thread called labsim for [`Config::stall_limit`](crate::Config::stall_limit).
     Memory,
     /// The clock passed [`Config::time_limit`](crate::Config::time_limit).
     TimeLimit,
     /// The run's CPU time, plus the time that its OS thread slept, exceeded
     /// [`Config::cpu_limit`](crate::Config::cpu_limit).
     CpuLimit,
-    /// The run has more steps, threads or messages in a channel than the [`Config`](crate::Config) allows.
+    /// The run exceeded a [`Config`](crate::Config) limit on operations, threads or messages per channel.
     Limit,
     /// The test, or a checker that observes the run, called [`fail`](crate::fail).
     Raised,
 }
 
 impl FailureKind {
-    /// True if this kind of failure depends on the host machine, so the same seed may fail earlier, later, or not at
-    /// all. The same is true of any [`abandoned`](crate::Outcome::abandoned) run, whose threads could not be unwound.
+    /// Returns true if this kind of failure depends on the host machine, so the same seed may fail earlier, later, or
+    /// not at all. The same is true of any [`abandoned`](crate::Outcome::abandoned) run, whose threads could not be
+    /// unwound.
     pub fn depends_on_machine(self) -> bool {
         matches!(self, Self::CpuLimit | Self::Memory)
     }
@@ -169,9 +170,9 @@ impl Failure {
         }
     }
 
-    /// Prepares the failure for printing: resolves its stack addresses to text, and makes its source path relative.
-    /// Pass `on_fiber` from a simulated thread, whose stack is too small to resolve symbols, so that an OS thread does
-    /// it.
+    /// Prepares the failure for printing by resolving its stack addresses and making its source path relative. Set
+    /// `on_fiber` when calling from a simulated thread. Such a thread's stack is too small for symbol resolution, so
+    /// the work is moved to an OS thread.
     pub(crate) fn resolved(mut self, on_fiber: bool) -> Self {
         if !on_fiber {
             self = self.with_stacks();
@@ -212,10 +213,10 @@ impl fmt::Display for Failure {
     }
 }
 
-/// Prints what `Display` prints, but with the kind as the name of its variant.
+/// Formats the failure like `Display`, prefixed with the variant name of its kind.
 impl fmt::Debug for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Many messages begin with the kind: it is printed once.
+        // Many messages already begin with the kind, so avoid printing it twice.
         let text = self.to_string();
         let rest = text.strip_prefix(&format!("{}: ", self.kind)).unwrap_or(&text);
         write!(f, "{:?}: {rest}", self.kind)

@@ -6,19 +6,19 @@ use std::time::Duration;
 use super::event::Field;
 use super::random_stream::Stream;
 
-/// The faults and delays of the network from one node to another. By default the link is up, and has none.
+/// The fault and delay settings for messages from one node to another. By default, a link is up and has no faults or
+/// delays.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Link {
-    /// False if the link is cut, so that no message that leaves now arrives.
+    /// False if the link is cut. Messages sent while it is cut never arrive.
     pub up: bool,
     /// The probability that a message is lost.
     pub loss: f64,
     /// The range from which each message's delay is drawn. An empty range means no delay.
     pub delay: Range<Duration>,
-    /// The probability that a message arrives twice, the second copy with a
-    /// delay of its own.
+    /// The probability that a message arrives twice. The duplicate gets its own random delay.
     pub duplicate: f64,
-    /// The probability that a message is delayed by `reorder_delay` in addition, so that later messages overtake it.
+    /// The probability that a message gets an extra delay from `reorder_delay`, which lets later messages overtake it.
     pub reorder: f64,
     /// The range from which the extra delay of a reordered message is drawn.
     pub reorder_delay: Range<Duration>,
@@ -78,7 +78,7 @@ impl Link {
         Fate::Arrives { after, again_after }
     }
 
-    /// True if the link neither delays, duplicates nor reorders messages.
+    /// Returns true if the link neither delays, duplicates nor reorders messages.
     pub(crate) fn is_quick(&self) -> bool {
         self.delay.is_empty() && self.duplicate <= 0.0 && self.reorder <= 0.0
     }
@@ -90,18 +90,18 @@ impl Default for Link {
     }
 }
 
-/// What a link does to one message: it drops the message, or delivers it after a delay.
+/// What happens to a message on a link: it is either dropped or delivered after a delay.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Fate {
-    /// The link was cut when the message left.
+    /// The link was down when the message was sent.
     Cut,
-    /// The message was lost although its link is up.
+    /// The message was lost even though the link was up.
     Lost,
-    /// The message arrives after a delay, and perhaps a second time.
+    /// The message arrives after a delay, and may be duplicated.
     Arrives {
-        /// How long the message travels.
+        /// The delay until the message arrives.
         after: Duration,
-        /// How long a second copy travels, if there is one.
+        /// The delay until the duplicate arrives, if there is one.
         again_after: Option<Duration>,
     },
 }

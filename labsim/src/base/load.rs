@@ -1,13 +1,13 @@
-//! Measures the load of the machine, so that wall-clock limits do not count the time spent waiting for a processor.
+//! Measures system load, so that wall-clock limits can exclude time spent waiting for a CPU.
 //!
-//! On a busy machine a thread that could run waits for a processor. That time says nothing about
-//! the program, so code with a limit on the machine's clock asks a [`Load`] how much of the time
-//! counts. Work makes progress only while its threads have a processor ([`Load::work`]). A thread
-//! that waits for another one needs only a moment of that thread's time ([`Load::wait`]).
+//! On a busy machine, a runnable thread may have to wait for a CPU. That is not the program's fault, so code that
+//! enforces a wall-clock limit asks a [`Load`] how much of the elapsed time to count. There are two cases. A
+//! computation makes progress only while its threads are running ([`Load::work`]). A thread that waits for another
+//! thread only needs that thread to run briefly ([`Load::wait`]).
 //!
-//! Linux reports this for each thread, in `/proc/PID/task/TID/stat` and `schedstat` (see
-//! `sched-stats` in the kernel's documentation). On other systems nothing is known, and all time
-//! counts. `LAB_WATCHDOG=clock` has Linux behave like them.
+//! Linux reports per-thread scheduling statistics in `/proc/PID/task/TID/stat` and `schedstat` (see `sched-stats` in
+//! the kernel documentation). On other systems, the statistics are unavailable and all elapsed time counts. Set
+//! `LAB_WATCHDOG=clock` to get the same behavior on Linux.
 //!
 //! `sim/watchdog` uses these measurements. They are public because the test runner uses them for its worker processes.
 
@@ -16,7 +16,7 @@ use std::fs;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::Duration;
 
-/// The text in the panic message of a run that cannot start because the OS refuses to create a thread.
+/// The panic message used when a run cannot start because the OS fails to create a thread.
 pub const REFUSED: &str = "failed to spawn an OS thread";
 
 /// How often [`receive`] checks whether a thread of this process is starved of CPU time.
@@ -25,46 +25,46 @@ const CHECK_EVERY: Duration = Duration::from_millis(50);
 /// The CPU usage of one thread, as the operating system reports it.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 pub struct Usage {
-    /// The time for which the thread has had a processor.
+    /// The total CPU time that the thread has used.
     pub cpu: Duration,
-    /// The time for which the thread was runnable but had no processor. A wait that still goes on is not included.
+    /// The total time that the thread has spent waiting for a CPU, excluding any wait that is still in progress.
     pub waited: Duration,
-    /// How often the thread touched a page that was not in memory.
+    /// The number of minor page faults.
     pub page_faults: u64,
-    /// How many page faults needed a read from a disk.
+    /// The number of page faults that required a disk read.
     pub major_faults: u64,
-    /// True if the thread does not want a processor, because it is in a system call or waits for a lock.
+    /// True if the thread is not runnable, because it is blocked in a system call or on a lock.
     pub is_asleep: bool,
     /// The CPU time that the thread has used since the previous sample.
     pub ran: Duration,
-    /// The time for which the thread was runnable but had no processor, since the previous sample.
+    /// The time that the thread has spent waiting for a CPU since the previous sample.
     pub was_kept: Duration,
     /// True if the thread has had a major page fault since the previous sample.
     pub was_swapped: bool,
 }
 
-/// Samples the threads of a process, to find out how long they had to wait for a processor.
+/// Samples the threads of a process to measure how long they wait for a CPU.
 #[derive(Debug, Default)]
 pub struct Load {
-    /// The id of the sampled process, or None for this process.
+    /// The id of the sampled process, or `None` for this process.
     process: Option<u32>,
     threads: BTreeMap<i32, Usage>,
 }
 
 impl Load {
-    /// Creates a sampler of this process's threads, except the calling thread.
+    /// Creates a sampler for all threads in this process except the calling thread.
     pub fn of_this_process() -> Self {
         Self::default()
     }
 
-    /// Creates a sampler of the threads of the process with this id.
+    /// Creates a sampler for the process with the given id.
     pub fn of(process: u32) -> Self {
         Self { process: Some(process), ..Self::default() }
     }
 
-    /// Returns how much of `passed`, the real time since the last call, counts against a time limit on the sampled
-    /// threads' work. The time that a thread spent waiting for a processor is subtracted. The first call has no earlier
-    /// sample, and returns zero.
+    /// Returns how much of `passed`, the real time since the last call, counts toward a time limit on a computation.
+    /// Time spent waiting for a CPU is subtracted. The first call returns zero, because there is no earlier sample to
+    /// compare with.
     pub fn work(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
             let kept_waiting = self.threads.values().map(|usage| usage.kept_waiting(passed)).max();
@@ -72,8 +72,8 @@ impl Load {
         })
     }
 
-    /// Returns how much of `passed`, the time since the last call, counts against a timeout. That is all of it, or zero
-    /// if some runnable thread got no processor in all that time.
+    /// Returns how much of `passed`, the real time since the last call, counts toward a timeout. The result is zero if
+    /// some runnable thread got no CPU time during that interval, and all of `passed` otherwise.
     pub fn wait(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
             let is_stuck = is_first || self.threads.values().any(Usage::had_no_turn);
@@ -81,8 +81,8 @@ impl Load {
         })
     }
 
-    /// Takes a new sample of each thread's CPU usage. Returns whether it is the first sample, or None if the OS reports
-    /// no usage.
+    /// Takes a new sample of each thread's CPU usage. Returns whether it is the first sample, or `None` if the OS
+    /// reports no usage.
     fn sample(&mut self) -> Option<bool> {
         let now = self.read()?;
         let before = std::mem::take(&mut self.threads);
@@ -96,12 +96,12 @@ impl Load {
         self.threads.get(&id)
     }
 
-    /// True if the system has reported the usage of threads.
+    /// Returns true if the OS has reported per-thread usage.
     pub(crate) fn is_known(&self) -> bool {
         !self.threads.is_empty()
     }
 
-    /// Reads the usage of each thread. Returns None where the system does not report it.
+    /// Reads the usage of each thread. Returns `None` where the system does not report it.
     fn read(&self) -> Option<BTreeMap<i32, Usage>> {
         if !cfg!(target_os = "linux") || std::env::var_os("LAB_WATCHDOG").is_some_and(|value| value == "clock") {
             return None;
@@ -126,8 +126,7 @@ impl Usage {
         if self.is_asleep { passed.saturating_sub(self.ran) } else { Duration::ZERO }
     }
 
-    /// Compares this sample of a thread's CPU usage with the `earlier` one, and returns it with the differences filled
-    /// in (`ran`, `was_kept` and `was_swapped`).
+    /// Returns this sample with `ran`, `was_kept` and `was_swapped` computed relative to the `earlier` sample.
     fn since(self, earlier: &Self) -> Self {
         Self {
             ran: self.cpu.saturating_sub(earlier.cpu),
@@ -137,32 +136,32 @@ impl Usage {
         }
     }
 
-    /// True if the thread was runnable but got no CPU time since the previous sample. Waiting for swapped pages counts
-    /// too, because no thread can run while the machine reads them back.
+    /// Returns true if the thread was runnable but has had no CPU time since the previous sample. A major page fault
+    /// also counts, because a thread cannot run while its pages are being swapped in.
     fn had_no_turn(&self) -> bool {
         self.was_swapped || !self.is_asleep && self.ran.is_zero()
     }
 
-    /// Returns how much of `passed`, the time since the previous sample, the thread spent waiting for a processor.
+    /// Returns how much of `passed`, the time since the previous sample, the thread spent waiting for a CPU.
     fn kept_waiting(&self, passed: Duration) -> Duration {
         let rest = passed.saturating_sub(self.ran);
-        // The present wait is reported only when the thread gets its turn.
+        // The kernel does not report a wait until the thread runs again, so `was_kept` omits a wait in progress.
         if self.was_swapped || !self.is_asleep { rest } else { rest.min(self.was_kept) }
     }
 }
 
 fn parse(stat: &str, schedstat: &str) -> Option<Usage> {
-    /// The unit of the times in `/proc/PID/stat`, which is a hundredth of a second on every Linux.
+    /// The unit of the times in `/proc/PID/stat`, which is 10 ms on all Linux systems.
     const TICK: Duration = Duration::from_millis(10);
-    // The name in the second field may hold anything, a bracket included.
+    // The second field is the thread name, which may contain any character, including a parenthesis.
     let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
-    // Counted from the state, which is field 3 in proc(5).
+    // Index 0 is the thread state, which is field 3 in proc(5).
     let number = |at: usize| fields.get(at)?.parse::<u64>().ok();
     let ticks = u32::try_from(number(11)? + number(12)?).ok()?;
     let mut nanos = schedstat.split_whitespace().map_while(|field| field.parse().ok()).map(Duration::from_nanos);
     let (cpu, waited) = (nanos.next().unwrap_or_default(), nanos.next().unwrap_or_default());
     Some(Usage {
-        // A kernel that was built without these figures reports 0.
+        // A kernel built without scheduler statistics reports 0.
         cpu: if cpu.is_zero() { TICK * ticks } else { cpu },
         waited,
         page_faults: number(7)?,
@@ -172,8 +171,8 @@ fn parse(stat: &str, schedstat: &str) -> Option<Usage> {
     })
 }
 
-/// Receives with a timeout. Time in which a thread of this process is starved of CPU does not count, because that
-/// thread may be the sender.
+/// Receives a message with a timeout. The timeout is suspended while any thread in this process is starved of CPU time,
+/// because that thread may be the sender.
 ///
 /// # Errors
 ///
@@ -211,8 +210,8 @@ mod tests {
         assert_eq!(parse("7 (short) R 1", ""), None);
     }
 
-    /// Time in which a thread lacks a processor counts neither as work nor against a timeout. Each row has a thread's
-    /// usage over 50 ms, the milliseconds that count as work, and whether the time counts against a timeout.
+    /// Time spent waiting for a CPU counts neither as work nor toward a timeout. Each row lists a thread's usage over
+    /// 50 ms, the milliseconds that count as work, and whether the interval counts toward a timeout.
     #[test]
     fn time_without_a_processor_does_not_count() {
         let runs = Usage { is_asleep: false, ..Usage::default() };

@@ -1,6 +1,6 @@
-//! The bottom layer of labsim: plain data types, and readers of what the operating system reports about this process.
+//! The bottom layer of labsim: plain data types, and helpers that query the operating system about this process.
 //!
-//! Boundary: knows no world and runs no thread.
+//! Boundary: this module does not depend on `World` and does not run the program's threads.
 
 pub(crate) mod config;
 pub(crate) mod decision;

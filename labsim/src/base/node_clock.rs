@@ -1,18 +1,18 @@
 //! A node's own clock, and the conversion between its readings and the simulation's true time.
 //!
-//! A simulation has one true time. A node's clock shows that time until its rate is changed or it is put forward. It
-//! never goes back: after a change it continues from its current reading. Both conversions round so that, at the moment
-//! computed for a reading, the clock never shows less than that reading.
+//! A simulation has a single true time. A node's clock matches it until a test changes the clock's rate or advances the
+//! clock. A clock never runs backward: after a change, it continues from its current reading. The conversions are
+//! rounded so that timers never expire early: `reading(when(r)) >= r`.
 
 use std::fmt;
 use std::time::Duration;
 
-/// Formats a delay in milliseconds, with one decimal if it is below 10 ms.
+/// Formats a delay in milliseconds, with one decimal place if it is below 10 ms.
 pub(crate) fn millis(delay: std::time::Duration) -> String {
     format!("{:.*} ms", usize::from(delay.as_millis() < 10), delay.as_secs_f64() * 1000.0)
 }
 
-/// The unit of clock rates, which are in parts per million.
+/// The denominator for clock rates, which are in parts per million.
 const MILLION: u128 = 1_000_000;
 
 /// The clock of one node, which may drift or jump. The default clock shows the simulation's true time.
@@ -20,7 +20,7 @@ const MILLION: u128 = 1_000_000;
 pub(crate) struct NodeClock {
     /// How much faster than the true time the clock runs, in parts per million.
     rate_ppm: i32,
-    /// The true time, in nanoseconds, at which the clock's rate was last set or the clock was last put forward.
+    /// The true time, in nanoseconds, of the last rate change or jump.
     changed_at: u64,
     /// The clock's reading at `changed_at`.
     showed: u64,
@@ -30,15 +30,15 @@ impl NodeClock {
     /// The largest allowed deviation of a clock's rate, in either direction.
     pub(crate) const RATE_PPM_MAX: i32 = 900_000;
 
-    /// Returns what the clock shows when the true time is `now`.
+    /// Returns the clock's reading at the true time `now`.
     pub(crate) fn reading(self, now: u64) -> u64 {
         let passed = u128::from(now.saturating_sub(self.changed_at));
         let counted = nanos(passed * self.parts() / MILLION);
         self.showed.saturating_add(counted)
     }
 
-    /// Returns the earliest true time at which the clock shows `reading`. `u64::MAX` means "never", and converts to
-    /// itself.
+    /// Returns the earliest true time at which the clock reaches `reading`. `u64::MAX` means "never" and is returned
+    /// unchanged.
     pub(crate) fn when(self, reading: u64) -> u64 {
         if reading == u64::MAX {
             return u64::MAX;
@@ -52,12 +52,13 @@ impl NodeClock {
         Duration::from_nanos(nanos(self.passes(duration.as_nanos())))
     }
 
-    /// Returns this clock with a new rate from the true time `now` on.
+    /// Returns a copy of this clock whose rate changes to `rate_ppm` at the true time `now`.
     pub(crate) fn with_rate(self, now: u64, rate_ppm: i32) -> Self {
         Self { rate_ppm, changed_at: now, showed: self.reading(now) }
     }
 
-    /// Returns this clock put forward by `ahead` at the true time `now`, or None if its reading would overflow.
+    /// Returns a copy of this clock that jumps forward by `ahead` at the true time `now`, or `None` if the reading
+    /// would overflow.
     pub(crate) fn put_forward(self, now: u64, ahead: Duration) -> Option<Self> {
         let showed = self.reading(now).checked_add(u64::try_from(ahead.as_nanos()).ok()?)?;
         Some(Self { changed_at: now, showed, ..self })
@@ -79,7 +80,8 @@ pub(crate) fn nanos(nanos: u128) -> u64 {
     u64::try_from(nanos).unwrap_or(u64::MAX)
 }
 
-/// A time in nanoseconds that prints as seconds with three decimals. It is truncated, so an event never shows too late.
+/// A time in nanoseconds that is displayed as seconds with three decimal places. The value is truncated, so an event
+/// never appears later than it happened.
 pub(crate) struct Seconds(pub(crate) u64);
 
 impl fmt::Display for Seconds {

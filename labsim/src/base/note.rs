@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 /// A line that a thread has printed with [`note!`](crate::note!), with its time, node and thread.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Note {
-    /// The time of the note since the start of the run. It is virtual time, or real time in a run on OS threads.
+    /// When the note was written, measured from the start of the run. This is virtual time, except in a run on OS
+    /// threads.
     pub at: Duration,
     /// The node of the thread that wrote the note.
     pub node: Option<String>,

@@ -21,40 +21,41 @@ pub struct Outcome<T> {
     pub seed: u64,
     /// The duration of the run, in virtual time, or in real time for a run on OS threads.
     pub elapsed: Duration,
-    /// The number of steps (operations that labsim sees, such as taking a lock) of all threads together.
+    /// The total number of simulator operations, such as acquiring a lock, across all threads.
     pub steps: u64,
     /// The number of timers that expired while a thread waited for them.
     pub timer_events: u64,
     /// The number of threads that were started.
     pub threads: u64,
-    /// A hash of the run's thread switches, times and random draws. Two runs of a seed with equal hashes were the same.
-    /// It is 0 for a run on OS threads.
+    /// A hash of the run's thread switches, times and random draws. If two runs of the same seed have equal hashes,
+    /// they behaved identically. The hash is 0 for a run on OS threads.
     pub hash: u64,
-    /// The CPU time of the simulation, with the simulations that it has started. For a run on OS threads, it is the CPU
-    /// time of the whole process during the run.
+    /// The CPU time used by the simulation, including nested simulations. For a run on OS threads, this is the CPU time
+    /// that the whole process used during the run.
     pub cpu: Duration,
-    /// True if labsim had to give up the run's OS thread, because a simulated thread could not be unwound. That happens
-    /// in the middle of a destructor, for example, and a nested run counts too. The OS thread then sleeps for ever, and
-    /// may hold the lock on std's panic hook, so setting another hook would hang. Start as few further runs in this
-    /// process as you can.
+    /// True if labsim had to abandon the OS thread of this run or of a nested run, because a simulated thread could not
+    /// be unwound (for example, in the middle of a destructor). The OS thread then sleeps forever. It may hold the lock
+    /// on std's panic hook, in which case setting another hook would hang. Start as few further runs in this process as
+    /// possible.
     pub abandoned: bool,
-    /// True if the run has left the process unusable, so the caller must report the failure and call
-    /// [`exit`](crate::exit). It must not allocate or lock stdout or stderr meanwhile. If it does not exit, the process
-    /// ends by itself after five seconds. The cause is unsafe code that may have written anywhere, or an abandoned
-    /// thread that will end or exhaust the process, or holds the lock of the allocator or of a standard stream.
+    /// True if the run left the process unusable. The caller must report the failure and call [`exit`](crate::exit),
+    /// without allocating memory or locking stdout or stderr. Otherwise, the process exits automatically after five
+    /// seconds.
+    ///
+    /// This happens when unsafe code may have corrupted memory. It also happens when an abandoned thread is about to
+    /// terminate the process or exhaust its resources, or holds the lock on the allocator or a standard stream.
     pub fatal: bool,
     /// The most recent lines that the run's threads have logged with [`note!`](crate::note!).
     pub notes: Vec<Note>,
-    /// The run's thread switches, if [`Config::trace`](crate::Config::trace) asked for them.
+    /// The run's thread switches, if [`Config::trace`](crate::Config::trace) is enabled.
     pub trace: Trace,
-    /// The run's events and their causes, if [`Config::record`](crate::Config::record) asked for them.
+    /// The run's events and their causes, if [`Config::record`](crate::Config::record) is enabled.
     pub record: Record,
 }
 
 impl<T: Send + 'static> Outcome<T> {
-    /// Runs the test closure `body` by means of `run`, which starts a simulation or a run on OS threads. Returns that
-    /// run's outcome, with `body`'s return value as its result. If `body` panics, `report` is called with the panic's
-    /// payload.
+    /// Passes the test closure `body` to `run`, which executes it in a simulation or on OS threads. Returns the outcome
+    /// with `body`'s return value as the result. If `body` panics, `report` is called with the panic payload.
     pub(crate) fn of(
         body: Box<dyn FnOnce() -> T + Send>,
         report: impl FnOnce(&(dyn Any + Send)) + Send + 'static,
@@ -85,10 +86,10 @@ impl<T: Send + 'static> Outcome<T> {
     }
 }
 
-/// The list of a run's thread switches, for comparing two runs of one seed.
+/// A run's thread switches, which can be used to compare two runs of the same seed.
 #[derive(Clone, Default, PartialEq, Eq, Debug)]
 pub struct Trace {
-    /// Each switch to a thread.
+    /// The thread switches, in order.
     pub steps: Vec<TraceStep>,
     /// The names of the threads, in the order in which they were started.
     pub threads: Vec<Cow<'static, str>>,
@@ -103,15 +104,15 @@ impl Trace {
     }
 }
 
-/// One switch to a thread.
+/// A single thread switch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TraceStep {
-    /// The hash of the run's history up to this thread switch, which shows where two runs diverge.
+    /// The hash of the run up to this thread switch. Comparing these hashes shows where two runs diverge.
     pub hash: u64,
     /// The virtual time of the switch, in nanoseconds.
     pub nanos: u64,
     /// The number of the resumed thread. Threads are numbered from 1, in the order in which they were started.
     pub thread: u32,
-    /// The place where the thread resumes, or where it was spawned.
+    /// The source location where the thread resumes, or where it was spawned.
     pub place: &'static Location<'static>,
 }

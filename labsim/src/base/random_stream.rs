@@ -1,6 +1,6 @@
 //! Streams of random numbers, each keyed by a seed and a name.
 //!
-//! The module `rand` says which code draws from which stream.
+//! The `rand` module explains which code uses which stream.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -17,12 +17,11 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Creates an independent, reproducible random stream. The run's `seed`, the purpose (`name`), the thing that draws
-    /// (`owner`) and a counter (`index`) together determine its numbers.
+    /// Creates a reproducible random stream, keyed by the run's `seed` and by `name`, `owner` and `index`.
     ///
-    /// `name` is the purpose (`"link"`), `owner` is the smallest thing that keeps its identity when
-    /// others are removed (the link from 2 to 0), and `index` counts within that owner (its 17th
-    /// message). Streams whose keys differ in anything are independent.
+    /// `name` is the stream's purpose, such as `"link"`. `owner` is the smallest entity whose identity is unaffected
+    /// when others are removed, such as the link from node 2 to node 0. `index` is a per-owner counter, such as the
+    /// number of a message on that link. Streams with different keys are independent.
     ///
     /// ```
     /// use labsim::rand::Stream;
@@ -36,8 +35,8 @@ impl Stream {
         key[..8].copy_from_slice(&seed.to_le_bytes());
         key[8..16].copy_from_slice(&fnv1a(name.as_bytes()).to_le_bytes());
         key[16..24].copy_from_slice(&owner.to_le_bytes());
-        // The last eight bytes stay zero. The index is ChaCha's stream number,
-        // which is made for this: same key, independent output.
+        // The last eight bytes of the key remain zero. The index becomes ChaCha's stream number, which is designed to
+        // produce independent output from the same key.
         let mut chacha = ChaCha8Rng::from_seed(key);
         chacha.set_stream(index);
         Self { chacha }
@@ -55,7 +54,7 @@ impl Stream {
         }
     }
 
-    /// The next 64 random bits.
+    /// Returns the next 64 random bits.
     pub fn next_u64(&mut self) -> u64 {
         self.chacha.next_u64()
     }
@@ -64,26 +63,28 @@ impl Stream {
     ///
     /// # Panics
     ///
-    /// If `n` is 0: there is no such number.
+    /// Panics if `n` is 0, because the range is then empty.
     #[inline]
     pub fn below(&mut self, n: u64) -> u64 {
         below_with(n, || self.next_u64())
     }
 
-    /// Returns true with the probability `p`, which is clamped to the range from 0 to 1.
+    /// Returns true with probability `p`, which is clamped to `0.0..=1.0`.
     #[inline]
     pub fn chance(&mut self, p: f64) -> bool {
         chance_of(p, self.next_u64())
     }
 
-    /// Draws a duration from `range`, to the nanosecond and without its end. An empty range yields its start.
+    /// Draws a duration from the half-open `range`, with nanosecond resolution. Returns `range.start` if the range is
+    /// empty.
     #[inline]
     pub fn between(&mut self, range: Range<Duration>) -> Duration {
         between_with(range, |n| self.below(n))
     }
 }
 
-/// Draws a number uniformly from `0..n` by Lemire's multiply-and-shift, and rejects the few draws that would bias it.
+/// Draws a number uniformly from `0..n` using Lemire's multiply-and-shift method, rejecting the few draws that would
+/// bias the result.
 #[inline]
 #[track_caller]
 pub(crate) fn below_with(n: u64, mut draw: impl FnMut() -> u64) -> u64 {
@@ -98,7 +99,7 @@ pub(crate) fn below_with(n: u64, mut draw: impl FnMut() -> u64) -> u64 {
     }
 }
 
-/// Turns random `bits` into true with the probability `p`. It uses 53 bits, as many as an `f64` holds exactly.
+/// Converts random `bits` to a boolean that is true with probability `p`. Uses 53 bits, the precision of an `f64`.
 #[inline]
 pub(crate) fn chance_of(p: f64, bits: u64) -> bool {
     ((bits >> 11) as f64) < p * (1u64 << 53) as f64
@@ -113,15 +114,15 @@ pub(crate) fn between_with(range: Range<Duration>, below: impl FnOnce(u64) -> u6
     range.start + Duration::from_nanos(below(width))
 }
 
-/// Draws one reproducible random duration from `range`, by hashing the same four values that key a `Stream`. For a
-/// single draw that is cheaper than a `Stream`, which makes 32 numbers at a time.
+/// Draws one reproducible duration from `range` by hashing the four values that would key a `Stream`. For a single
+/// draw, this is cheaper than creating a `Stream`, which generates 32 numbers at a time.
 #[inline]
 pub(crate) fn between_once(seed: u64, name: &str, owner: u64, index: u64, range: Range<Duration>) -> Duration {
     let bits = [seed, owner, index].into_iter().fold(fnv1a(name.as_bytes()), |bits, part| scramble(bits ^ part));
     between_with(range, |n| ((u128::from(bits) * u128::from(n)) >> 64) as u64)
 }
 
-/// Mixes a number by one round of SplitMix64, a bijection that maps neighbouring numbers to unrelated ones.
+/// Applies one round of SplitMix64, a bijection that maps adjacent numbers to unrelated ones.
 #[inline]
 pub(crate) fn scramble(number: u64) -> u64 {
     let bits = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
@@ -140,7 +141,7 @@ pub(crate) fn fnv1a(bytes: &[u8]) -> u64 {
 mod tests {
     use super::*;
 
-    /// A seed always gives the same numbers, even after a library update, because reports and grades publish seeds.
+    /// Reports and grades refer to seeds, so a seed must produce the same numbers even after a dependency update.
     #[test]
     fn the_numbers_of_a_seed_never_change() {
         let mut stream = Stream::new(42, "golden", 1, 2);

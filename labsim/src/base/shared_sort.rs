@@ -1,7 +1,7 @@
 //! Sorts slices with a single compiled copy of the sorting algorithm.
 //!
-//! Each call of a standard sort method compiles its own copy, which is slow in an optimized crate and lengthens a
-//! student's first build. Use this module where the speed of sorting does not matter.
+//! The standard sort methods are instantiated again for each call site. That is slow to compile in an optimized crate,
+//! and lengthens a student's first build. Use this module wherever sorting speed does not matter.
 
 use std::cmp::Ordering;
 
@@ -18,7 +18,7 @@ fn swaps(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<(usize
     let mut sources = Vec::from_iter(0..count);
     sources.sort_by(|a, b| compare(*a, *b));
 
-    // Follow each cycle of the permutation once. A finished position becomes its own source.
+    // Follow each cycle of the permutation once. Mark a position as done by making it point to itself.
     let mut swaps = Vec::new();
     for start in 0..count {
         let mut position = start;

@@ -1,23 +1,22 @@
 //! Captures call stacks for failure reports, and trims them to the frames of the student's own code.
 //!
-//! Of a stack in a simulation, most frames are the simulator's, std's and the machine's. What
-//! matters is the innermost line of the program's own code, its callers, and the call in which it
-//! is stuck.
+//! In a simulation, most stack frames belong to the simulator, std or system libraries. A report only needs the
+//! innermost line of the program's own code, its callers, and the library call that it is stuck in.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, OnceLock};
 
-/// The most frames that are read from a stack. A recursion that overflows a stack has thousands.
+/// The maximum number of frames to capture. After a stack overflow, a stack may contain thousands.
 pub(crate) const DEPTH_MAX: usize = 128;
 
 const FRAMES_SHOWN: usize = 12;
 
-/// The function that [`set_provided_code`] has registered.
+/// The function registered with [`set_provided_code`].
 static IS_PROVIDED: OnceLock<fn(&str) -> bool> = OnceLock::new();
 
-/// Registers a function that recognizes the source locations of a test framework and its libraries. A report of the CPU
-/// limit skips such a location in favor of its caller, and a record has no `flow` events for it. Only the first call in
+/// Registers a function that recognizes source locations in a test framework and its libraries. CPU limit reports skip
+/// these locations and point to the caller instead, and no `flow` events are recorded for them. Only the first call in
 /// a process has an effect.
 pub fn set_provided_code(is_provided: fn(&str) -> bool) {
     IS_PROVIDED.get_or_init(|| is_provided);
@@ -38,13 +37,13 @@ pub(crate) struct Stack {
 struct Frame {
     function: String,
     place: Option<String>,
-    /// True if the frame's place has a line number, and not only a file.
+    /// True if `place` includes a line number as well as a file.
     has_line: bool,
     /// True if the frame belongs neither to labsim nor to a library.
     is_students: bool,
 }
 
-/// The return addresses on the calling thread's stack.
+/// Captures the return addresses on the calling thread's stack.
 pub(crate) fn addresses() -> Vec<usize> {
     let mut addresses = Vec::new();
     backtrace::trace(|frame| {
@@ -54,8 +53,8 @@ pub(crate) fn addresses() -> Vec<usize> {
     addresses
 }
 
-/// Like [`addresses`], but on Unix it avoids the process-wide lock of the `backtrace` crate. A run must not wait for that
-/// lock, and a run that is abandoned must not keep it.
+/// Like [`addresses`], but avoids the `backtrace` crate's process-wide lock on Unix. A run must not block on that lock,
+/// or be abandoned while holding it.
 pub(crate) fn addresses_without_lock() -> Vec<u64> {
     let mut addresses = Vec::new();
     let collect = |frame: &backtrace::Frame| {
@@ -63,7 +62,8 @@ pub(crate) fn addresses_without_lock() -> Vec<u64> {
         addresses.len() < DEPTH_MAX
     };
     if cfg!(unix) {
-        // SAFETY: on Unix, this calls `_Unwind_Backtrace`, which reads only the calling thread's stack and is thread-safe.
+        // SAFETY: on Unix, this calls `_Unwind_Backtrace`, which reads only the calling thread's stack and is
+        // thread-safe.
         unsafe { backtrace::trace_unsynchronized(collect) }
     } else {
         backtrace::trace(collect);
@@ -71,8 +71,9 @@ pub(crate) fn addresses_without_lock() -> Vec<u64> {
     addresses
 }
 
-/// Converts the exact address of an instruction for [`Stack::from_addresses`]. Both that function and the `backtrace`
-/// crate step back by one byte, which would leave a function that was interrupted at its first instruction.
+/// Adjusts an exact instruction address for use with [`Stack::from_addresses`]. That function and the `backtrace` crate
+/// each subtract one byte. Without the adjustment, the address of a function's first instruction would resolve to the
+/// code before that function.
 #[cfg(unix)]
 pub(crate) fn as_return_address(instruction: usize) -> usize {
     instruction + 2
@@ -83,9 +84,9 @@ impl Stack {
     pub(crate) fn from_addresses(addresses: &[usize]) -> Self {
         let mut frames = Vec::new();
         for address in addresses {
-            // A return address is that of the next instruction, which may belong
-            // to another line. Where a thread was interrupted the address is
-            // exact, and what lies before it may have no line.
+            // A return address points to the instruction after the call, which may be on a different line, so look up
+            // the preceding byte first. Fall back to the address itself, because the address at which a thread was
+            // interrupted is exact, and the preceding byte may have no line information.
             let called = resolve(address.saturating_sub(1));
             let has_line = |found: &[Frame]| found.iter().any(|frame| frame.has_line);
             let found = if has_line(&called) {
@@ -98,8 +99,8 @@ impl Stack {
         Self { frames, cut: addresses.len() >= DEPTH_MAX }
     }
 
-    /// Stops counting two kinds of frames as the student's: provided code, and trait methods that are usually derived,
-    /// along with their callees. A student can only change the line that calls them.
+    /// Excludes two kinds of frames from the student's code: provided code, and trait methods that are usually derived
+    /// (along with their callees). In both cases, the student can only change the calling line.
     pub(crate) fn without_provided_code(mut self) -> Self {
         const DERIVED: [&str; 3] = ["serialize", "deserialize", "clone"];
         let is_derived = |frame: &Frame| frame.is_students && DERIVED.contains(&own_name(&frame.function));
@@ -112,7 +113,7 @@ impl Stack {
     }
 
     /// Returns the innermost source line of the student's code. A frame without a line number, as at the entry of a
-    /// function, is skipped in favour of its caller.
+    /// function, is skipped in favor of its caller.
     pub(crate) fn place(&self) -> Option<&str> {
         let students = || self.frames.iter().filter(|frame| frame.is_students);
         students().find(|frame| frame.has_line).or_else(|| students().next())?.place.as_deref()
@@ -135,7 +136,7 @@ impl Stack {
         self.mentions("std::io::") && ["print", "Stdout", "Stderr"].iter().any(|part| self.mentions(part))
     }
 
-    /// True if the stack is inside a write or a sync of a [`Disk`](crate::disk::Disk).
+    /// Returns true if the stack is inside a write or a sync of a [`Disk`](crate::disk::Disk).
     pub(crate) fn is_writing_to_disk(&self) -> bool {
         self.frames.iter().filter(|frame| !frame.is_students).any(|frame| {
             let is_of_disk = frame.place.as_ref().is_some_and(|place| place.contains("src/disk.rs:"));
@@ -143,14 +144,15 @@ impl Stack {
         })
     }
 
-    /// True if the student's innermost function or one of its callees encodes or copies data, judging by their names.
+    /// Returns true if the student's innermost function or one of its callees encodes or copies data, judging by their
+    /// names.
     pub(crate) fn is_encoding_or_copying(&self) -> bool {
         const VERBS: [&str; 4] = ["encode", "serialize", "clone", "to_vec"];
         let Some(innermost) = self.frames.iter().position(|frame| frame.is_students) else { return false };
         self.frames[..=innermost].iter().any(|frame| VERBS.iter().any(|verb| frame.function.contains(verb)))
     }
 
-    /// True if the stack is inside the memory allocator, judging by the names of its Rust and C functions.
+    /// Returns true if the stack is inside the memory allocator, judging by the names of its Rust and C functions.
     pub(crate) fn is_in_allocator(&self) -> bool {
         const RUST: [&str; 5] = ["alloc::alloc::", "__rust_alloc", "__rust_dealloc", "__rust_realloc", "__rdl_"];
         const C: [&str; 5] = ["malloc", "calloc", "realloc", "memalign", "free"];
@@ -166,7 +168,7 @@ impl Stack {
         self.frames.iter().any(|frame| frame.function.contains(part))
     }
 
-    /// Formats the student's frames, one on each line, as `function at file:line`. A frame that repeats is listed once.
+    /// Formats the student's frames as `function at file:line`, one per line. Repeated frames are listed only once.
     pub(crate) fn render(&self) -> String {
         let mut text = String::new();
         let mut shown: Vec<(&str, Option<&str>)> = Vec::new();
@@ -199,8 +201,8 @@ fn own_name(function: &str) -> &str {
 
 /// Removes the type arguments from a function's name: `<Queue<u8>>::map::<u64>` becomes `<Queue>::map`.
 ///
-/// Symbols contain type arguments under the v0 mangling scheme, and so does debug information. They would hide the
-/// function's own name, and a type such as `Mutex` among them would look like a call to that type.
+/// Type arguments appear in v0-mangled symbols and in debug information. They would obscure the function's own name,
+/// and an argument such as `Mutex` could be mistaken for a call to one of that type's methods.
 fn without_type_arguments(function: &str) -> String {
     let mut name = String::new();
     let mut depth = 0;
@@ -239,18 +241,19 @@ fn resolve(address: usize) -> Vec<Frame> {
     frames
 }
 
-/// Formats a source path for a report: from the workspace's root, and with slashes.
+/// Formats a source path for a report, relative to the workspace root and with forward slashes.
 pub(crate) fn shown(file: &Path) -> String {
     with_slashes(&from_workspace(file).to_string_lossy())
 }
 
-/// Replaces the backslashes that the compiler writes on Windows, so that a place is the same text on all systems.
+/// Replaces the backslashes that the compiler emits on Windows, so that source locations look the same on all
+/// platforms.
 pub(crate) fn with_slashes(path: &str) -> String {
     path.replace('\\', "/")
 }
 
-/// Makes a path relative to the workspace's root, as cargo prints it. A path outside the workspace stays as it is.
-/// Paths are absolute in debug information, and in the caller locations of a package that belongs to no workspace.
+/// Makes a path relative to the workspace root, as cargo does. Paths outside the workspace are unchanged. Absolute
+/// paths occur in debug information, and in the caller locations of packages that are not workspace members.
 fn from_workspace(file: &Path) -> &Path {
     /// The root folders of labsim's Cargo workspace, and of the workspace in which the program was started.
     static ROOTS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
@@ -261,20 +264,21 @@ fn from_workspace(file: &Path) -> &Path {
     ROOTS.iter().find_map(|root| file.strip_prefix(root).ok()).unwrap_or(file)
 }
 
-/// Returns the nearest folder at or above `folder` that has a `Cargo.lock`, or `folder` itself if there is none.
+/// Returns the nearest folder at or above `folder` that contains a `Cargo.lock`, or `folder` itself if there is none.
 fn root_of(folder: &Path) -> Option<PathBuf> {
     let root = folder.ancestors().find(|folder| folder.join("Cargo.lock").is_file()).unwrap_or(folder);
-    // Every path lies below the root of all folders, and is clearer with it.
+    // Never use the file system root: it is a prefix of every absolute path, and stripping it makes paths less clear.
     root.parent().is_some().then(|| root.to_owned())
 }
 
-/// Returns labsim's folder. The unit tests are built by the package in its subfolder `tests`.
+/// Returns labsim's folder. In unit tests, this is the parent of the manifest folder, because the package in
+/// `labsim/tests` builds them.
 fn package_folder() -> &'static Path {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR"));
     folder.parent().filter(|_| cfg!(test) && folder.ends_with("tests")).unwrap_or(folder)
 }
 
-/// Returns labsim's `src` folder as debug information spells it, with a trailing slash.
+/// Returns labsim's `src` folder as it appears in debug information, with a trailing slash.
 fn source_folder() -> String {
     let built_in = env!("CARGO_MANIFEST_DIR");
     if Path::new(built_in) == package_folder() { format!("{built_in}/src/") } else { format!("{built_in}/../src/") }
@@ -323,7 +327,7 @@ mod tests {
         assert_eq!(from_workspace(Path::new("raft/src/lib.rs")), Path::new("raft/src/lib.rs"));
         assert_eq!(from_workspace(Path::new("/somewhere/else.rs")), Path::new("/somewhere/else.rs"));
         assert_eq!(shown(Path::new(r"raft\src\lib.rs:7:1")), "raft/src/lib.rs:7:1");
-        // A program of another workspace, or of none.
+        // Check a program that is outside any workspace, and then one in a different workspace.
         let other = std::env::temp_dir().join(format!("labsim-roots-{}", std::process::id()));
         std::fs::create_dir_all(other.join("raft/src")).unwrap();
         assert_eq!(root_of(&other.join("raft")), Some(other.join("raft")));

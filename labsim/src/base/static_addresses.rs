@@ -1,6 +1,6 @@
-//! Finds out whether an address lies in a `static`, or in memory that the program has allocated.
+//! Determines whether an address points into a `static` or into dynamically allocated memory.
 //!
-//! `sync/static_reset.rs` resets statics.
+//! The code that resets statics is in `sync/static_reset.rs`.
 
 use std::fs;
 use std::ops::Range;
@@ -14,22 +14,22 @@ static PROGRAM: LazyLock<Range<usize>> = LazyLock::new(|| {
     Some(loaded_program::addresses()).filter(|addresses| addresses.contains(&own)).unwrap_or_default()
 });
 
-/// The object's address, if it is a static or a field of one.
+/// Returns the object's address, if it is a static or a field of one.
 #[inline]
 pub(crate) fn address_of<T: ?Sized>(object: *const T) -> Option<usize> {
     Some(object.addr()).filter(|address| PROGRAM.contains(address))
 }
 
-/// True if `address` may point to memory that can be freed. It is false for null, a small marker such as
-/// `NonNull::dangling`, a static and a function.
+/// Returns true if `address` may point to memory that can be freed. Returns false for null, for sentinel values such as
+/// `NonNull::dangling`, and for the addresses of statics and functions.
 pub(crate) fn may_be_freed(address: usize) -> bool {
     const PAGE: usize = 4096;
     (PAGE..=usize::MAX - PAGE).contains(&address) && !PROGRAM.contains(&address)
 }
 
-/// True if any of `integers`, read as a pointer, currently points into the heap or into a stack.
+/// Returns true if any of `integers`, read as a pointer, currently points into the heap or into a stack.
 ///
-/// Integers below 2^32 do not count, because they would be such an address by chance too often.
+/// Integers below 2^32 are ignored, because they would match by coincidence too often.
 pub(crate) fn contains_allocated_address(integers: &[u64]) -> bool {
     let is_candidate =
         |integer: &&u64| (1 << 32..1 << 57).contains(*integer) && usize::try_from(**integer).is_ok_and(may_be_freed);

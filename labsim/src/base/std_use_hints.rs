@@ -1,8 +1,9 @@
-//! Scans the source file of a failure for uses of std that should be labsim's, and turns them into hints for the
-//! report.
+//! Scans the source file in which a failure occurred for std items that should be replaced with their labsim
+//! equivalents, and produces hints for the report.
 //!
-//! Nothing shows at run time that a program has used std's thread-locals or thread ids: it gets a wrong value, and an
-//! assertion fails somewhere else. So the file of that assertion is searched, and the report says what to write.
+//! labsim cannot detect the use of std's thread-locals or thread ids at run time. The program just gets a wrong value,
+//! and an assertion fails later. This module therefore searches the file that contains the assertion, so that the
+//! report can suggest a replacement.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,25 +12,23 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-/// The harm that a program does to a simulation by using an item of std in place of labsim's.
+/// How using a std item instead of its labsim equivalent affects a simulation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Effect {
-    /// The use of std gives the program a wrong value in a simulation. For example, all simulated threads share std's
-    /// thread-locals.
+    /// The item returns wrong values in a simulation. For example, all simulated threads share std's thread-locals.
     WrongValue,
-    /// The use of std bypasses the simulation and acts on the real machine, as std's sleep and clock do, so it gives a
-    /// wrong value. The `interpose!` macro prevents that by intercepting such calls.
+    /// The item gives wrong results because it bypasses the simulation and uses the real machine, like std's sleep and
+    /// clock. The `interpose!` macro prevents this by intercepting such calls.
     Escapes,
-    /// The use of std, such as its `Mutex`, may hide a bug, because the simulator cannot preempt a thread there. It
-    /// never causes a failure.
+    /// The item, such as std's `Mutex`, may hide a bug because it is not a preemption point. It never causes a failure.
     HidesBugs,
 }
 
-/// The harm that a source line's use of std does, and a message that says what to write instead.
+/// The effect of using a std item, and a message that suggests a replacement.
 type Advice = (Effect, &'static str);
 
-/// The patterns that find uses of std in a student's source line, each with the advice to print. A row is (path, names,
-/// advice), and matches a line that has the path followed by one of the names. The first matching row wins.
+/// Patterns that detect uses of std in a student's code. Each row is `(path, names, advice)`, and matches a line that
+/// contains the path followed by one of the names. The first matching row wins.
 const ADVICE: [(&str, &[&str], Advice); 9] = [
     ("std::thread", &["sleep"], SLEEP),
     ("std::thread", &["current"], CURRENT),
@@ -67,15 +66,15 @@ pub(crate) struct Hint {
 /// True if the program calls `interpose!`, which intercepts std's threads, sleeps and clocks.
 pub(crate) static IS_INTERPOSED: AtomicBool = AtomicBool::new(false);
 
-/// Returns a hint for each misuse of std in the source file that `place` (`file:line:column`) names. An unreadable file
-/// gives none.
+/// Returns a hint for each misuse of std in the source file of `place` (`file:line:column`). Returns no hints if the
+/// file cannot be read.
 pub(crate) fn hints_near(place: &str) -> Vec<Hint> {
     static KNOWN: Mutex<BTreeMap<String, Vec<Hint>>> = Mutex::new(BTreeMap::new());
     let Some(file) = place.rfind(".rs:").map(|end| &place[..end + 3]) else { return Vec::new() };
     if Path::new(file).is_absolute() || Path::new(file).starts_with("labsim/src") {
-        return Vec::new(); // It belongs to a library.
+        return Vec::new(); // The file belongs to a library.
     }
-    // Places begin at the root of the workspace, and tests run in the folder of their package.
+    // The path is relative to the workspace root, but tests run in their package's folder, so search upward.
     let read =
         || std::env::current_dir().ok()?.ancestors().find_map(|folder| fs::read_to_string(folder.join(file)).ok());
     KNOWN.lock().entry(file.to_owned()).or_insert_with(|| hints_in(file, &read().unwrap_or_default())).clone()

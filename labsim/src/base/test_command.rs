@@ -2,7 +2,7 @@
 //!
 //! A variable that stayed set would silently change later commands. For example, `LAB_RUN` skips all other tests.
 
-/// Returns the command that runs `cargo test ARGUMENTS` with these `variables`, for the shells of this platform.
+/// Returns a command that runs `cargo test ARGUMENTS` with the given `variables`, in this platform's shell syntax.
 pub fn cargo_test(variables: &[(&str, String)], arguments: &str) -> String {
     if cfg!(windows) {
         with_cargo_config(variables, arguments, |name| std::env::var(name).ok())
@@ -24,15 +24,15 @@ fn with_assignments(variables: &[(&str, String)], arguments: &str) -> String {
     format!("{command}cargo test {arguments}")
 }
 
-/// Uses cargo's `[env]` table, because PowerShell and cmd cannot set a variable for a single command. The quoting is
-/// valid in both shells, and in Git Bash. `current` returns the value that a variable has now.
+/// Uses cargo's `[env]` table, because PowerShell and cmd cannot set a variable for a single command. The quoting works
+/// in both shells and in Git Bash. `current` looks up a variable's current value.
 fn with_cargo_config(variables: &[(&str, String)], arguments: &str, current: fn(&str) -> Option<String>) -> String {
     let mut command = "cargo test".to_owned();
     for (name, value) in variables {
         // TOML's literal strings have no escapes, so they keep the backslashes of a path.
         let quote = if value.contains('\'') { "'''" } else { "'" };
         let literal = format!("{quote}{value}{quote}");
-        // Cargo replaces a variable of the shell only if it is forced to.
+        // Cargo overrides an existing environment variable only if `force` is set.
         if current(name).is_some_and(|current| current != *value) {
             command += &format!(" --config \"env.{name}.value={literal}\" --config \"env.{name}.force=true\"");
         } else {

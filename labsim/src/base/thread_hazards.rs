@@ -1,5 +1,5 @@
-//! Defines what a test can observe of a run's threads: their mistakes, such as sleeping with a lock held, and their
-//! waits.
+//! Types that let a test inspect a run's threads: their hazards, such as sleeping while holding a lock, and what they
+//! are waiting for.
 
 use std::fmt;
 use std::panic::Location;
@@ -7,22 +7,23 @@ use std::time::Duration;
 
 use super::ids::NodeId;
 
-/// A thread's mistake, such as sleeping with a lock held. It fails the run unless an observer
+/// A likely bug in a thread, such as sleeping while holding a lock. It fails the run unless a listener
 /// [tolerates](crate::watch::tolerate) it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Hazard {
-    /// The kind of mistake.
+    /// The kind of hazard.
     pub kind: HazardKind,
     /// The name of the thread.
     pub thread: String,
-    /// The node that the thread belongs to, or on whose behalf it runs for the moment.
+    /// The node that the thread belongs to or is currently visiting.
     pub node: Option<NodeId>,
     /// The source location at which the thread waits.
     pub place: &'static Location<'static>,
     /// The message with which the run fails if the hazard is not tolerated.
     pub message: String,
-    /// True for a receive or a selection under a lock that completes without blocking. It may block under another seed.
+    /// True if the hazard is a receive or `select` that completes without blocking while a lock is held. The same call
+    /// may block with a different seed.
     pub is_ready: bool,
 }
 
@@ -30,16 +31,16 @@ pub struct Hazard {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum HazardKind {
-    /// The thread sleeps, makes a call or waits for a channel while it holds a lock.
+    /// The thread sleeps, makes an RPC or waits on a channel while holding a lock.
     WaitUnderLock,
-    /// The condition of the thread's `wait_while` has come true, and the `Condvar` was not notified.
+    /// The condition that the thread is waiting for in `wait_while` has been met, but the `Condvar` was not notified.
     MissedNotification,
 }
 
-/// A callback that receives each hazard, and returns whether the run goes on.
+/// A callback that receives each hazard and returns whether the run should continue.
 pub(crate) type HazardListener = Box<dyn FnMut(&Hazard) -> bool>;
 
-/// A thread that is blocked without a timeout. `Display` prints the line that a failure report has for it.
+/// A thread that is blocked without a timeout. `Display` formats it as a line of a failure report.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct WaitingThread {
@@ -64,14 +65,14 @@ impl fmt::Display for WaitingThread {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum WaitReason {
-    /// The thread waits for a lock that another thread holds.
+    /// The thread is waiting for a lock that another thread holds.
     Lock,
-    /// The thread waits for the notification of a `Condvar`.
+    /// The thread is waiting on a `Condvar`.
     Notification,
-    /// The thread waits to receive a message, on one channel or on several.
+    /// The thread is waiting to receive from one or more channels.
     Receive,
-    /// The thread waits to send: for room in a channel, or for a receiver of its message.
+    /// The thread is waiting to send, because the channel is full or no receiver is ready.
     Send,
-    /// The thread waits for anything else, such as the end of a thread, a barrier or an `unpark`.
+    /// The thread is waiting for something else, such as a join, a barrier or an `unpark`.
     Other,
 }

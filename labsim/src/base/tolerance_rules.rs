@@ -1,9 +1,9 @@
-//! Defines `Rules`: the switches that say which legal but suspicious behaviour, such as sleeping with a lock held, a
-//! simulation tolerates.
+//! Defines `Rules`, which controls whether a simulation tolerates legal but suspicious behavior, such as sleeping while
+//! holding a lock.
 //!
 //! Only simulations apply the rules. A run on OS threads ignores them.
 
-/// Switches that make a simulation accept behaviour that is legal on OS threads, but is a mistake in most servers.
+/// Options that make a simulation accept behavior that is legal on OS threads but would be a bug in most servers.
 ///
 /// ```
 /// use labsim::{Config, Rules, simulate, sync::Mutex, thread, time::Duration};
@@ -18,31 +18,33 @@
 /// ```
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Rules {
-    /// If true, a thread may sleep, receive or make a call while it holds a lock, and others may wait long for that
-    /// lock.
+    /// If true, a thread may sleep, receive or make an RPC while holding a lock, and other threads may wait a long time
+    /// for that lock.
     pub waits_with_lock: bool,
     /// If true, a panic fails the run only if neither `catch_unwind` nor a `join` catches it.
     ///
-    /// Destructors may then wait while their thread unwinds. Meanwhile `std::thread::panicking` is true for all
-    /// threads, since they share an OS thread: call [`thread::panicking`](crate::thread::panicking). That function, and
-    /// so poisoning, can be wrong only for a second thread that catches or resumes a panic in that time. An unwinding
-    /// thread is preempted only when its turn has lasted long.
+    /// Destructors may then block while their thread unwinds. During that time, `std::thread::panicking` returns true
+    /// in every simulated thread, because they share one OS thread. Use [`thread::panicking`](crate::thread::panicking)
+    /// instead. That function (and therefore lock poisoning) is accurate, except in a second thread that catches or
+    /// resumes a panic while the first is unwinding. An unwinding thread is preempted only after it has run for a long
+    /// time.
     pub caught_panics: bool,
-    /// If true, a thread's panic does not fail the run even if nobody catches it or joins that thread. It has an effect
-    /// only if `caught_panics` is true too.
+    /// If true, a panic does not fail the run even if it is never caught and its thread is never joined. This has no
+    /// effect unless `caught_panics` is also true.
     pub unjoined_panics: bool,
-    /// If true, one in eight waits of `park` and of `std_like`'s `Condvar` wakes up spuriously, as std allows.
+    /// If true, `park` and `std_like`'s `Condvar` wake up spuriously in one out of eight waits, as std permits.
     pub spurious_wake_ups: bool,
-    /// If true, threads that pass messages or wake each other are never reported as a busy loop, however long they go
-    /// on.
+    /// If true, threads that pass messages or wake each other are never reported as a busy loop, no matter how long
+    /// they run.
     pub messages_are_work: bool,
     /// If true, a thread may also be preempted just before it drops a lock guard, or a channel's last sender or
     /// receiver. The program must then not hold a lock from outside labsim during such a drop.
     pub preempts_drops: bool,
     /// What the remaining threads do after the run's main thread has returned.
     pub left_behind: LeftBehind,
-    /// If true, threads that are alive at the end of the run are unwound, which frees their memory. Otherwise they are
-    /// leaked, and no destructor runs, as at the end of a process. Linux has room for about 30,000 leaked threads.
+    /// If true, threads that are still alive at the end of the run are unwound, which frees their memory. Otherwise,
+    /// they are leaked without running destructors, as when a process exits. On Linux, a process can leak about 30,000
+    /// threads.
     pub unwinds_at_end: bool,
 }
 
@@ -50,18 +52,19 @@ pub struct Rules {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum LeftBehind {
-    /// The remaining threads stop at once.
+    /// The remaining threads stop immediately.
     Stop,
-    /// After the main thread has returned, the other threads run on for at most a second and 10,000 steps. A thread
-    /// that then still waits for work is no failure, but threads that wait for each other's locks are.
+    /// The remaining threads keep running for at most one second or 10,000 operations. A thread that is still waiting
+    /// for work after that does not fail the run, but threads that are waiting for each other's locks do.
     Drain,
-    /// After the main thread has returned, the other threads run to their end, as in the crates loom and shuttle. A
-    /// thread that cannot end is reported as a deadlock.
+    /// The remaining threads run to completion, as in loom and shuttle. A thread that cannot finish is reported as a
+    /// deadlock.
     Finish,
 }
 
 impl Rules {
-    /// The rules of the labs, under which every tolerance is off: sleeping with a lock held fails the run, for example.
+    /// The rules used in the labs, which tolerate no suspicious behavior. For example, sleeping while holding a lock
+    /// fails the run.
     pub const STRICT: Self = Self {
         waits_with_lock: false,
         caught_panics: false,
@@ -73,8 +76,8 @@ impl Rules {
         unwinds_at_end: true,
     };
 
-    /// The rules that [`check`](fn@crate::check) uses. They accept what std accepts, except a panic that nobody catches
-    /// or joins.
+    /// The rules that [`check`](fn@crate::check) uses. They accept everything that std does, except an uncaught panic
+    /// in a thread that is never joined.
     pub const STD: Self = Self {
         waits_with_lock: true,
         caught_panics: true,

@@ -4,11 +4,11 @@ use std::any::Any;
 
 use super::ids::CallSite;
 
-/// The panic payload that unwinds a killed thread, such as a crashed node's. If the program catches it, the thread is
-/// unwound again at its next call into labsim.
+/// The panic payload used to unwind a killed thread, for example after its node crashes. If the program catches it, the
+/// thread is unwound again at its next call into labsim.
 pub(crate) struct Dying;
 
-/// A guard that calls a function when it is dropped, which also happens when its thread is unwound.
+/// A guard that calls a function when dropped, including during unwinding.
 pub(crate) struct OnDrop<F: FnMut()>(pub(crate) F);
 
 impl<F: FnMut()> OnDrop<F> {
@@ -24,7 +24,7 @@ impl<F: FnMut()> Drop for OnDrop<F> {
     }
 }
 
-/// Returns the text in a panic's payload, or a placeholder if the payload is no string.
+/// Returns the message in a panic payload, or a placeholder if the payload is not a string.
 pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
     payload
         .downcast_ref::<&str>()
@@ -33,23 +33,23 @@ pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
         .unwrap_or_else(|| "a panic without a message".to_owned())
 }
 
-/// Builds the failure message for a panic that labsim's panic hook has not seen, as after `resume_unwind` or if another
-/// hook was installed. The message names `spawned`, the place where the thread was spawned.
+/// Builds the failure message for a panic that bypassed labsim's panic hook, for example because of `resume_unwind` or
+/// because another hook was installed. The message includes `spawned`, the location where the thread was spawned.
 pub(crate) fn silent(payload: &(dyn Any + Send), spawned: CallSite) -> String {
     let message = message(payload);
     format!("panicked: {message}; the panic hook was bypassed; the thread was spawned at {spawned}")
 }
 
-/// Returns true if the panic that is beginning is a second one, raised while the thread unwinds from a first. The panic
-/// hook calls this, and the call marks the thread as panicking.
+/// Returns true if the current panic was raised while the thread was already unwinding. The panic hook calls this
+/// function, which also marks the thread as panicking.
 pub(crate) fn is_nested() -> bool {
-    // The count is raised before the hook runs, so a first panic shows as
-    // panicking too. Only a second one finds the marker set.
+    // std increments its panic count before running the hook, so `thread::panicking` is true even for the first panic.
+    // A separate flag is needed to recognize the second one.
     NESTED.with(|first| first.replace(true))
 }
 
-/// Marks the calling thread as no longer panicking, so that its next panic does not count as a panic within a panic
-/// (`is_nested`). A thread that runs on has caught its earlier panics.
+/// Marks the calling thread as no longer panicking, so that `is_nested` returns false for its next panic. A thread that
+/// is running normally must have caught any earlier panics.
 #[inline]
 pub(crate) fn forget_nesting() {
     if cfg!(not(unix)) {
@@ -61,8 +61,8 @@ thread_local! {
     static NESTED: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
 }
 
-/// The error of a [direct call](crate::node::visit) into a node's code: the node has crashed, perhaps in the middle of changing its
-/// data.
+/// The error returned by a [direct call](crate::node::visit) into a node's code if the node has crashed, possibly in
+/// the middle of updating its data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Crashed;
 

@@ -15,18 +15,18 @@ use crate::decision::{Decision, Kept, Taken};
 use crate::shrink::RunFile;
 use crate::sync::is_refused_reset;
 
-/// How many of the last thread switches a report shows.
+/// How many of the most recent thread switches a report shows.
 const TURNS_SHOWN: usize = 12;
 
-/// The longest run, in steps, that is repeated to trace its thread switches for the report. A trace takes 32 bytes for
-/// each switch.
+/// A failed run is rerun with tracing only if it has at most this many operations, because a trace uses 32 bytes per
+/// thread switch.
 const TRACED_STEPS_MAX: u64 = 1_000_000;
 
-/// Returns the report for the failed run `outcome`. `first_seed` is the seed with which the whole check began.
+/// Returns the report for the failed run `outcome`. `first_seed` is the first seed that the check ran.
 pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failure, first_seed: u64) -> String {
     let (seed, mut text) = (outcome.seed, details(outcome, failure));
     if is_refused_reset(failure) {
-        return text; // No seed shows that alone.
+        return text; // This failure cannot be reproduced by running a single seed.
     }
     let caveat = if failure.follows_static_reset { on_earlier_runs(first_seed, seed) } else { String::new() };
     let is_wanted = std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0");
@@ -50,7 +50,8 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
         return text + &format!("the last turns:\n{}{caveat}the whole run: {whole}\n{}", turns(&small), again(&path));
     }
     if has_ended(outcome) && outcome.steps <= TRACED_STEPS_MAX {
-        println!("-- seed {seed} fails; its output follows --"); // Tells its prints from those of all runs before.
+        // Separate this run's output from the output of all earlier runs.
+        println!("-- seed {seed} fails; its output follows --");
         let (again, _) = traced(program, &Kept::all());
         if again.hash == outcome.hash && again.result.is_err() {
             let _ = write!(
@@ -69,7 +70,7 @@ pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failur
     text + &caveat + "run it again: " + &command(if is_wanted { &whole_run[1..] } else { &whole_run })
 }
 
-/// Returns a warning that the failure may not repeat when its seed runs alone, because earlier runs have used a
+/// Returns a warning that the failure may not reproduce when its seed is run on its own, because earlier runs used a
 /// `static`.
 fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
     let warning =
@@ -81,8 +82,7 @@ fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
     format!("{warning}\nto include the earlier runs: {}\n", command(&seeds))
 }
 
-/// Replays a saved run, and returns the report if it fails. A run that another test has saved is skipped with a
-/// warning.
+/// Replays a saved run and returns a report if it fails. A run saved by a different test is skipped with a warning.
 pub(super) fn of_file(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
     if let Some(test) = test_name().filter(|test| *test != file.test) {
         warn(&format!("skipped the check in {test}: LAB_RUN is a saved run of {}\n", file.test));
@@ -119,8 +119,8 @@ fn details(outcome: &Outcome<()>, failure: &Failure) -> String {
     text
 }
 
-/// Formats the steps to a failure: the counts of the run's faults and preemptions, and a line for each of the last
-/// ones.
+/// Formats the events that led to a failure: the number of faults and preemptions, followed by the most recent
+/// decisions, one per line.
 fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
     let mut text = format!("{taken}{}\n", if taken.story.is_empty() { "" } else { ":" });
     let line = |decision: &Decision| format!("{} {}", Seconds(nanos(decision.at.as_nanos())), decision.text);
@@ -135,14 +135,15 @@ fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
     text
 }
 
-/// Saves a failed run for replay, in cargo's target folder or else in the temporary folder. Returns the file's path.
+/// Saves a failed run for replay and returns the file's path. Uses cargo's target folder, falling back to the temporary
+/// folder.
 fn write(file: &RunFile) -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
-    // Cargo locks each profile's folder. The second name marks a separate `build.build-dir`.
+    // Cargo keeps a lock file in each profile folder. It is named `.cargo-build-lock` in a separate `build.build-dir`.
     let is_profile = |folder: &&Path| folder.join(".cargo-lock").exists() || folder.join(".cargo-build-lock").exists();
     let profile = program.ancestors().find(is_profile);
     let folder = profile.and_then(Path::parent).map_or_else(std::env::temp_dir, |target| target.join("labsim"));
-    // Tests of two programs may have one name.
+    // Include the executable's name, because tests in different executables may have the same name.
     let name = format!("{}-{}", program.file_stem()?.to_str()?.split('-').next()?, file.test.replace("::", "-"));
     let path = folder.join(format!(
         "{}-{}.run",
@@ -174,13 +175,13 @@ fn command(variables: &[(&str, String)]) -> String {
     }
 }
 
-/// Prints a warning directly to stderr, because the test runner hides what a passing test prints.
+/// Writes a warning directly to stderr, because the test runner hides the captured output of passing tests.
 fn warn(text: &str) {
     let _ = io::Write::write_all(&mut io::stderr(), format!("warning: {text}").as_bytes());
 }
 
-/// Warns if a check seems to test nothing, because it has used none of labsim's threads or locks. Code that still uses
-/// std's types would pass every seed. `last` is the outcome of the last seed.
+/// Warns if a check appears to test nothing because it did not use labsim's threads or locks. Code that still uses
+/// std's types would pass with every seed. `last` is the outcome of the last seed.
 #[track_caller]
 pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
     let place = Location::caller();
@@ -197,8 +198,7 @@ pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
     ));
 }
 
-/// Formats the last thread switches of a run, with a line for each that says where the thread resumed and why it
-/// stopped.
+/// Formats the last few thread switches of a run. Each line shows where the thread resumed and why it stopped.
 fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
     let mut text = String::new();
     for (at, turn) in trace.steps.iter().enumerate().skip(trace.steps.len().saturating_sub(TURNS_SHOWN)) {

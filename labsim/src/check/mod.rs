@@ -1,6 +1,6 @@
 //! Implements `check`, which runs the body of a test under many seeds and reports the first failure.
 //!
-//! Boundary: chooses which runs to make, and leaves each run to `simulate`.
+//! Boundary: this module chooses which seeds to run, and leaves their execution to `simulate`.
 
 mod failure_report;
 mod shrinking;
@@ -38,13 +38,13 @@ pub fn check(body: impl Fn() + Send + Sync + 'static) {
     Check::new().run(body);
 }
 
-/// A builder for a [`check`] with other seeds, or with another configuration.
+/// A builder for running a [`check`] with custom seeds or a custom configuration.
 ///
 /// ```
 /// use labsim::{Check, LeftBehind, thread};
 /// let check = Check::new().seeds(0..50).config(|config| config.rules.left_behind = LeftBehind::Finish);
-/// let red = check.find(|| drop(thread::spawn("forgotten", thread::park))).expect("it never ends");
-/// assert_eq!(red.seed, 0);
+/// let failed = check.find(|| drop(thread::spawn("forgotten", thread::park))).expect("it never ends");
+/// assert_eq!(failed.seed, 0);
 /// ```
 #[derive(Clone, Debug)]
 #[must_use = "a `Check` does nothing until you call `run`"]
@@ -62,7 +62,7 @@ impl Default for Check {
 }
 
 impl Check {
-    /// Creates a check of the seeds `0..1000`, with [`Config::lenient`].
+    /// Creates a check that runs the seeds `0..1000` with [`Config::lenient`].
     pub fn new() -> Self {
         Self { seeds: 0..=999, config: Config::lenient(0) }
     }
@@ -94,7 +94,7 @@ impl Check {
     }
 
     /// Finds the first seed under which `body` fails, and shrinks that run to the fewest faults and preemptions.
-    /// Returns None if all seeds pass, or if the failed run cannot be repeated. Prints nothing.
+    /// Returns `None` if all seeds pass, or if the failed run cannot be repeated. Prints nothing.
     #[track_caller]
     pub fn smallest(&self, body: impl Fn() + Send + Sync + 'static) -> Option<RunFile> {
         let (body, place) = (Arc::new(body) as Body, Location::caller());
@@ -106,14 +106,15 @@ impl Check {
         Program { config: Config { seed, ..self.config.clone() }, body: Arc::clone(body), place }
     }
 
-    /// Runs `body` under each seed, and panics at the first failure. A failed run is [shrunk](crate::shrink), unless
-    /// `LAB_SHRINK=0` is set, and is saved to a file in cargo's target folder. The environment variable `LAB_SEED=S`
-    /// chooses one seed instead, and `LAB_SEEDS=N` or `LAB_SEEDS=A..B` several. `LAB_RUN=FILE` replays only that saved
-    /// run.
+    /// Runs `body` with each seed and panics at the first failure. Unless `LAB_SHRINK=0` is set, the failed run is
+    /// [shrunk](crate::shrink) and saved to a file in cargo's target folder.
+    ///
+    /// Environment variables override the seeds. `LAB_SEED=S` selects a single seed, and `LAB_SEEDS=N` or
+    /// `LAB_SEEDS=A..B` selects a range. `LAB_RUN=FILE` replays a saved run instead.
     ///
     /// # Panics
     ///
-    /// At the first seed that fails, with its report and the command that runs it again.
+    /// Panics at the first failing seed. The message contains the report and a command that reproduces the failure.
     #[track_caller]
     pub fn run(&self, body: impl Fn() + Send + Sync + 'static) {
         self.clone().run_boxed(Box::new(body));
@@ -155,7 +156,7 @@ impl Check {
         warn_if_unseen(&outcome, has_used_objects.load(Ordering::Relaxed));
     }
 
-    /// Runs the seeds, and returns the outcome of the first seed that fails, or else of the last seed.
+    /// Runs the seeds in order. Returns the first failing outcome, or the last outcome if all seeds pass.
     fn sweep(mut self, body: &Body, place: CallSite) -> Outcome<()> {
         dispatch::panic_hook::install();
         loop {
@@ -164,14 +165,15 @@ impl Check {
             if outcome.result.is_err() || outcome.seed == *self.seeds.end() {
                 return outcome;
             }
-            // A thread that was left behind could not be unwound. That would cost an OS thread in each run.
+            // If a leftover thread could not be unwound, stop unwinding them. Otherwise, every run would leak an OS
+            // thread.
             self.config.rules.unwinds_at_end &= !outcome.abandoned;
             self.seeds = outcome.seed + 1..=*self.seeds.end();
         }
     }
 }
 
-/// Parses a range of seeds: `N` for the first N seeds, or `A..B`. Returns None if it is malformed or empty.
+/// Parses a range of seeds: `N` for the first N seeds, or `A..B`. Returns `None` if it is malformed or empty.
 fn parse_seeds(text: &str) -> Option<RangeInclusive<u64>> {
     let (first, end) = text.split_once("..").unwrap_or(("0", text));
     Some(number(first)?..=number(end)?.checked_sub(1)?).filter(|seeds| !seeds.is_empty())

@@ -13,12 +13,12 @@ use crate::base::outcome::Outcome;
 use crate::decision::{Decider, Kept, Taken};
 use crate::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
-/// The number of simulation steps that all replays together may take to shrink one failed run.
+/// The total budget, in simulator operations, for all the replays that shrink one failed run.
 const STEPS: u64 = 4_000_000;
-/// The CPU time that shrinking a failed run may take. It matters for programs whose steps are very slow.
+/// The CPU time limit for shrinking a failed run. It matters for programs whose operations are very slow.
 const CPU_MAX: Duration = Duration::from_secs(20);
 
-/// A test body with one seed and configuration, which can be replayed again and again.
+/// A test body with a fixed seed and configuration, which can be replayed any number of times.
 pub(super) struct Program {
     pub(super) config: Config,
     pub(super) body: Body,
@@ -62,14 +62,14 @@ impl Program {
     }
 }
 
-/// True if a replay can reproduce how this run has ended. It cannot if a thread could not be unwound, or if the run hit
-/// the limit of CPU time or memory, which depends on the machine.
+/// Returns true if a replay can reproduce this outcome. That is not the case if a thread could not be unwound, or if
+/// the run hit a machine-dependent limit on CPU time or memory.
 pub(super) fn has_ended(outcome: &Outcome<()>) -> bool {
     !outcome.abandoned && !outcome.result.as_ref().is_err_and(|failure| failure.kind.depends_on_machine())
 }
 
-/// The parts of a failure that must match for two runs to fail in the same way: the kind, the place, the line of labsim
-/// that detected it, and the places where the threads of a deadlock wait.
+/// The properties that must match for two failures to count as the same: the kind, the source location, the line in
+/// labsim that detected the failure, and the locations where any deadlocked threads wait.
 type Signature = (FailureKind, Option<String>, CallSite, BTreeSet<CallSite>);
 
 fn signature(failure: &Failure) -> Signature {
@@ -79,8 +79,8 @@ fn signature(failure: &Failure) -> Signature {
 struct Trials<'a> {
     program: &'a Program,
     wanted: Signature,
-    /// The CPU time that is left for shrinking the failed run. None once it is used up, or once a replay had to be
-    /// abandoned; no further replay is made then.
+    /// The remaining CPU time for shrinking. It becomes `None`, which stops the search, when the time runs out or a
+    /// replay has to be abandoned.
     cpu_left: Option<Duration>,
 }
 
@@ -104,7 +104,7 @@ impl Runner for Trials<'_> {
                 config.time_limit = config.time_limit.min(trial.time_limit);
                 config.step_limit = config.step_limit.min(trial.step_limit);
             });
-            // Each run that is abandoned costs an OS thread.
+            // Stop after an abandoned run, because each one leaks an OS thread.
             self.cpu_left = cpu_left.checked_sub(outcome.cpu).filter(|_| !outcome.abandoned);
             Some(self.judge(&outcome, taken))
         };

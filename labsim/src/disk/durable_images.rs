@@ -8,33 +8,33 @@ use crate::base::ids::NodeId;
 use crate::dispatch;
 use crate::world::disk_image::Image;
 
-/// Returns the files that would survive if the node crashed now, whether it is up or not. The call never switches
-/// threads, and any thread of the run may make it, even in an observer.
+/// Returns the files that would survive if the node crashed now. This also works if the node is down. It never switches
+/// threads, and can be called from any thread in the run, including from an observer.
 ///
-/// The image shares its bytes with the disk. While the image is kept, the next sync of a file costs a copy of that
+/// The image shares its bytes with the disk. As long as the image exists, the next sync of a file has to copy that
 /// file.
 ///
 /// # Panics
 ///
-/// Panics outside of `simulate` and `run_real`.
+/// Panics if called outside `simulate` or `run_real`.
 #[track_caller]
 pub fn image_of(node: NodeId) -> Image {
     dispatch::on_world(|world| world.disks.lock().get(&node).map_or_else(Image::default, |disk| disk.durable.clone()))
 }
 
-/// Returns how many syncs of a node's disk have made something durable. While this count stays the same, so does the
-/// result of [`image_of`]. The call never switches threads.
+/// Returns the number of syncs that have made new data durable on a node's disk. The result of [`image_of`] changes
+/// only when this number does. Never switches threads.
 ///
 /// # Panics
 ///
-/// Panics outside of `simulate` and `run_real`.
+/// Panics if called outside `simulate` or `run_real`.
 #[track_caller]
 pub fn version_of(node: NodeId) -> u64 {
     dispatch::on_world(|world| world.disks.lock().get(&node).map_or(0, |disk| disk.version))
 }
 
-/// Returns the source line of the last [`Disk::sync`] that a node has completed, in this life or in an earlier life. The
-/// call never switches threads. Outside of `simulate` and `run_real` it returns `None`.
+/// Returns the source location of the last [`Disk::sync`] that a node completed, in any incarnation. Never switches
+/// threads. Returns `None` outside `simulate` and `run_real`.
 pub fn last_sync_of(node: NodeId) -> Option<&'static Location<'static>> {
     dispatch::with_world(|world| world.disks.lock().get(&node)?.last_sync).flatten()
 }
@@ -46,23 +46,23 @@ impl Disk {
         image_of(self.incarnation().node)
     }
 
-    /// Returns the number of this disk's syncs that made something durable. See [`version_of`].
+    /// Returns the number of syncs that have made new data durable on this disk. See [`version_of`].
     #[track_caller]
     pub fn version(&self) -> u64 {
         version_of(self.incarnation().node)
     }
 
-    /// Replaces the disk's files by those of `image`, durably, so that a node can start from another node's state. This
-    /// takes no time, never switches threads, and is not shown to disk observers.
+    /// Durably replaces the disk's files with those in `image`, so that a node can start from another node's state.
+    /// This takes no time, never switches threads, and does not notify disk observers.
     ///
-    /// In this example, each sync of a server starts a copy of it in a world of its own, as after a
-    /// crash.
+    /// This example tests crash recovery. Each time the server syncs, a copy of it starts from the disk image in a
+    /// nested simulation.
     ///
     /// ```
     /// use labsim::disk::{self, Change, Disk};
     /// use labsim::{Config, fail, node::Node, simulate, thread};
     ///
-    /// /// What a server does when it starts.
+    /// /// Reads the saved term, as a server does at startup.
     /// fn recover(disk: &Disk) -> u64 {
     ///     String::from_utf8(disk.read("term")).unwrap().parse().expect("a term was saved")
     /// }

@@ -1,27 +1,27 @@
-//! Defines `OpenError`, which says why a folder cannot be opened as a disk.
+//! Defines `OpenError`, which describes why a folder could not be opened as a disk.
 
 use std::path::PathBuf;
 use std::{fmt, io};
 
-/// Why [`Disk::open`](super::Disk::open) has failed. No data in the folder was changed.
+/// An error returned by [`Disk::open`](super::Disk::open). The data in the folder is unchanged.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum OpenError {
-    /// The operating system has reported an error.
+    /// The operating system reported an error.
     Io {
         /// The file or folder that the failed operation used.
         path: PathBuf,
-        /// The error of the operating system.
+        /// The underlying I/O error.
         error: io::Error,
     },
-    /// Another process has the folder open, or another `Disk` of this process has.
+    /// The folder is already in use by another process, or by another `Disk` in this process.
     InUse {
         /// The path of the lock file, which the disk's current user holds.
         file: PathBuf,
-        /// The id of the process that holds the lock, if the lock file has it.
+        /// The id of the process that holds the lock, if it is recorded in the lock file.
         process: Option<u32>,
     },
-    /// Data that was synced is missing, or has changed.
+    /// Synced data is missing or corrupt.
     Damaged {
         /// The damaged file.
         file: PathBuf,

@@ -1,7 +1,7 @@
 //! Stores a `Disk` in a real folder, as a journal of changes, separate files for large contents, and a lock file.
 //!
-//! A sync appends one record with all that has changed, which makes it atomic over all files. When most of the journal
-//! is outdated, a sync writes a new journal instead. Files are kept in memory too, unless they are blobs.
+//! A sync appends a single record that contains every change, so it is atomic across files. When most of the journal is
+//! obsolete, the sync writes a new journal instead. All files except the large ones ("blobs") are also kept in memory.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -21,10 +21,11 @@ use super::{Activity, OpenError, permissions};
 use crate::{note, watch};
 
 const LOCK: &str = "lock";
-/// The journal is compacted when it is this many bytes longer than twice the size of the files that it holds.
+/// The journal is compacted when its length exceeds `2 * size + SLACK_BYTES`, where `size` is the total size of the
+/// files stored in it.
 const SLACK_BYTES: usize = 16 << 20;
-/// The size from which `Disk::stage` writes contents to a separate file (a "blob"). Smaller contents stay in memory,
-/// and are written to the disk's journal at the next sync.
+/// The minimum size at which `Disk::stage` writes contents to a separate file (a "blob"). Smaller contents stay in
+/// memory and are written to the journal at the next sync.
 const BLOB_BYTES_MIN: usize = 256 << 10;
 
 /// The contents of one file of the disk: bytes in memory, or a reference to a large file ("blob") in the disk's folder.
@@ -36,9 +37,9 @@ pub(super) enum Content {
 
 pub(super) struct Directory {
     folder: PathBuf,
-    /// The id of the disk, which is also the salt of its journals' checksums.
+    /// The disk's id, which also serves as the salt for journal checksums.
     pub(super) id: u32,
-    /// The contents of the files. This lock is never held during input or output.
+    /// The contents of the files. This lock is never held during I/O.
     files: Mutex<Files>,
     /// The journal's writer, and the blobs that the journal refers to. This lock is held during a sync, and is taken
     /// before `files`.
@@ -46,12 +47,12 @@ pub(super) struct Directory {
     /// True while a sync is writing. If that sync panics, the flag stays true and makes all later syncs fail, because
     /// the failed sync has lost other threads' writes too.
     is_unfinished: AtomicBool,
-    /// The lock file. The operating system releases the lock when this process ends, in whatever way.
+    /// The lock file. The operating system releases the lock no matter how this process exits.
     _lock: FolderLock,
 }
 
-/// A locked file. Closing it would not release the lock while a child process that another thread is just starting has a
-/// copy of its descriptor.
+/// A locked file that is explicitly unlocked on drop. Closing the file is not enough: if another thread is spawning a
+/// child process, the child's copy of the descriptor would keep the lock held.
 struct FolderLock(File);
 
 impl Drop for FolderLock {
@@ -102,7 +103,7 @@ impl Directory {
         let blobs = files.blobs();
         let is_unnamed = |path: &Path| Blob::has_path(path) && blobs.iter().all(|blob| blob.path != path);
         for left in listed.iter().filter(|path| is_unnamed(path) || path.ends_with(NEXT_JOURNAL)) {
-            let _ = fs::remove_file(left); // A crash has left it. It only takes room.
+            let _ = fs::remove_file(left); // Ignore errors, because a leftover file only wastes space.
         }
         let (id, journal) = (writer.salt(), Mutex::new((writer, blobs)));
         Ok(Self {
@@ -155,7 +156,7 @@ impl Directory {
         assert!(!self.is_unfinished.load(Ordering::Relaxed), "an earlier sync of {self:?} failed");
         let (begun, mut files) = (Instant::now(), self.files.lock());
         if files.kept.is_empty() {
-            return; // Nothing was written, or the sync that this one has waited for took it along.
+            return; // Nothing was written, or a concurrent sync has already made the writes durable.
         }
         let is_outdated = writer.bytes() > 2 * files.bytes_in_memory() + SLACK_BYTES;
         let (changes, blobs) = (files.take_changes(is_outdated), files.blobs());
@@ -166,7 +167,7 @@ impl Directory {
         if is_outdated {
             let create = || Writer::create(&self.folder, self.id, &changes);
             let former = std::mem::replace(writer, Step::Compaction(changes.len()).insist(&self.folder, create));
-            // Closing it frees its blocks, which takes long.
+            // Closing the old journal frees its blocks, which is slow, so do it in the background.
             let _ = std::thread::Builder::new().spawn(move || drop(former));
         } else {
             Step::Sync.insist(&self.folder, || writer.append(&changes));
@@ -179,7 +180,7 @@ impl Directory {
     }
 }
 
-// After a panic in a sync, each further one panics too.
+// This type is unwind safe because once a sync has panicked, all later syncs panic too.
 impl std::panic::RefUnwindSafe for Directory {}
 
 impl std::fmt::Debug for Directory {
@@ -215,8 +216,8 @@ impl Files {
         self.contents.values().filter(|content| matches!(content, Content::Bytes(_))).map(Content::len).sum()
     }
 
-    /// Encodes the file changes since the last sync as the contents of a journal record, and clears the list of changed
-    /// files. With `is_for_new`, it encodes all files in full instead, to start a compacted journal.
+    /// Encodes the changes since the last sync as the body of a journal record, and clears the list of changed files.
+    /// If `is_compaction` is true, encodes all files in full instead, to start a new journal.
     fn take_changes(&mut self, is_for_new: bool) -> Vec<u8> {
         let (kept, mut changes) = (std::mem::take(&mut self.kept), Vec::new());
         for (name, content) in &self.contents {
@@ -235,7 +236,7 @@ fn refused(path: &Path) -> impl FnOnce(io::Error) -> OpenError {
     move |error| OpenError::Io { path: path.to_owned(), error }
 }
 
-/// Creates a folder and its missing parents, and syncs them so that they survive a loss of power.
+/// Creates a folder and its missing parents, and syncs them so that they survive a power failure.
 fn create_folder(folder: &Path) -> io::Result<()> {
     let folder = std::path::absolute(folder)?;
     let missing = folder.ancestors().take_while(|above| !above.exists()).count();
@@ -253,7 +254,7 @@ fn lock(path: &Path) -> Result<FolderLock, OpenError> {
             return Err(OpenError::InUse { file: path.to_owned(), process });
         }
     }
-    // The number is only for that message, and a full disk has no room for it.
+    // The process id is only used in the `InUse` error, and writing it fails on a full disk, so ignore errors.
     let _ = file.set_len(0).and_then(|()| writeln!(file, "{}", std::process::id()));
     Ok(FolderLock(file))
 }
@@ -293,9 +294,8 @@ pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, Ope
     read_journal(folder)?.0.contents.into_iter().map(|(name, content)| Ok((name, read(content)?))).collect()
 }
 
-/// Rebuilds the disk's files from its journal when the disk is opened, and verifies the large files beside the journal.
-/// If a crash has left a half-written last record and all else is intact, it copies that record to a separate file and
-/// cuts it off.
+/// Rebuilds the disk's files from its journal and verifies the blobs. If a crash left the last record incomplete and
+/// everything else is intact, copies that record to a separate file and truncates the journal.
 fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
     let file = folder.join(JOURNAL);
     let (files, bytes, end) = read_journal(folder)?;

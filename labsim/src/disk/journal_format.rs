@@ -4,39 +4,40 @@
 //! journal = "RAFTLAB\n"  version:u32  salt:u32  crc:u32  record..  zeros
 //! record  = frame  change..  frame                  the same frame twice
 //! frame   = 0xA5  number:u64  length:u64  crc of the changes:u32  crc:u32  0xA5
-//! change  = 0  name  kept:u64  bytes                the file's first `kept` bytes, then these
-//!         | 1  name  number:u64  length:u64  crc:u32    the file is that blob
+//! change  = 0  name  kept:u64  bytes                keep the first `kept` bytes and append `bytes`
+//!         | 1  name  number:u64  length:u64  crc:u32    replace the file with this blob
 //! ```
 //!
-//! Numbers are little-endian, and a name or bytes come after their length, a `u64`. Checksums are CRC-32. The checksum
-//! of a frame begins with the journal's random salt, so a user's data does not pass for a frame. The first record has
-//! all files, and is on the disk before the journal gets its name.
+//! Integers are little-endian. Names and byte strings are prefixed with their length as a `u64`. Checksums are CRC-32.
+//! A frame's checksum is seeded with the journal's random salt, so that user data is not mistaken for a frame. The
+//! first record contains all files, and is synced before the journal is renamed into place.
 //!
-//! # Torn or damaged
+//! # Torn writes and corruption
 //!
-//! A crash can tear only the last record, and no sync has returned for that record: it is cut off. Any other fault may
-//! have destroyed synced data. Records are written over zeros, and a disk writes whole sectors. So a bad record counts
-//! as torn only if nothing follows it, and its end or one of its sectors is missing. If its first frame is bad, the
-//! missing part has to be in that frame.
+//! A crash can tear only the last record. The sync that wrote it never returned, so the record can safely be discarded.
+//! Any other fault may have destroyed synced data. Records are written over zeros, and disks write whole sectors. An
+//! invalid record therefore counts as torn only if nothing follows it, and its end or one of its sectors is missing. If
+//! its first frame is invalid, the missing part must be in that frame.
 //!
-//! Damage that leaves only zeros, or that strikes a last record with a sector of zeros in its data, can look the same.
-//! So the code that cuts a record off has to keep its bytes, and has to warn that synced data may be lost.
+//! Corruption can look like a torn write if it leaves only zeros, or if it affects a last record whose data contains an
+//! all-zero sector. Code that discards a record must therefore save its bytes and warn that synced data may have been
+//! lost.
 
 use super::large_files::BlobId;
 
 const MAGIC: &[u8; 8] = b"RAFTLAB\n";
-/// The version of the format that this release writes. It reads all versions up to this.
+/// The format version that this release writes. It can also read all earlier versions.
 pub(super) const VERSION: u32 = 1;
 const HEAD_BYTES: usize = 20;
 const FRAME_BYTES: usize = 26;
-/// The marker byte that begins and ends each journal record. One flipped bit cannot turn it into zero, which means
-/// "unwritten".
+/// The marker byte at the start and end of each journal record. A single bit flip cannot turn it into zero, which would
+/// look like unwritten space.
 const MARK: u8 = 0xA5;
-/// The smallest unit that a disk writes at once.
+/// The smallest unit that a disk writes.
 const SECTOR_BYTES: usize = 512;
 
-/// The change to one file that a journal record stores: new bytes after an unchanged prefix, or a reference to a large
-/// file ("blob") that has the new contents.
+/// A change to one file in a journal record: either new bytes after an unchanged prefix, or a reference to a large file
+/// ("blob") that holds the new contents.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Edit<'a> {
     Write { kept: usize, bytes: &'a [u8] },
@@ -96,8 +97,7 @@ pub(super) fn push(changes: &mut Vec<u8>, name: &str, edit: Edit<'_>) {
 }
 
 impl End {
-    /// Returns the bytes of the journal's next record, which holds `changes`. Also moves `self`, the position of the
-    /// journal's end, past that record.
+    /// Encodes `changes` as the journal's next record, and advances this position past that record.
     pub(super) fn record(&mut self, changes: &[u8]) -> Vec<u8> {
         let mut frame = vec![MARK];
         frame.extend(self.number.to_le_bytes());
@@ -122,7 +122,7 @@ impl End {
     }
 
     /// Parses the header or trailer of a journal record (both have the same "frame" format) at the start of `bytes`.
-    /// Returns None if its markers or its checksum are wrong.
+    /// Returns `None` if its markers or its checksum are wrong.
     fn frame(&self, bytes: &[u8]) -> Option<Frame> {
         let [MARK, fields @ .., MARK] = bytes.get(..FRAME_BYTES)? else { return None };
         let mut fields = Fields(fields);
@@ -130,7 +130,7 @@ impl End {
         (fields.u32()? == self.checksum(&bytes[..FRAME_BYTES - 5])).then_some(frame)
     }
 
-    /// Returns the encoded changes of the next record, or None if that record is incomplete or corrupt.
+    /// Returns the encoded changes of the next record, or `None` if that record is incomplete or corrupt.
     fn changes<'a>(&self, journal: &'a [u8]) -> Option<&'a [u8]> {
         let mut rest = Fields(&journal[self.at..]);
         let first = rest.take(FRAME_BYTES)?;
@@ -139,8 +139,8 @@ impl End {
         (rest.take(FRAME_BYTES)? == first && crc32fast::hash(changes) == frame.crc).then_some(changes)
     }
 
-    /// True if the bytes after the last complete record look like a write that a crash has interrupted, rather than
-    /// like corruption.
+    /// Returns true if the bytes after the last complete record look like a write that a crash has interrupted, rather
+    /// than like corruption.
     fn is_torn(&self, journal: &[u8]) -> bool {
         let frames: Vec<Frame> = (self.at..journal.len()).filter_map(|at| self.frame(&journal[at..])).collect();
         if self.number == 0 || frames.iter().any(|frame| frame.number > self.number) {
@@ -155,8 +155,8 @@ impl End {
         is_zero(rest.get(length..).unwrap_or_default()) && self.lacks_part(rest, length)
     }
 
-    /// True if the journal's next `length` bytes, with which `rest` begins, look only partly written. That is so if the
-    /// data ends early, or if one of its sectors is all zeros.
+    /// Returns true if the first `length` bytes of `rest`, the remainder of the journal, appear to be only partially
+    /// written: either the data ends early, or one of its sectors is all zeros.
     fn lacks_part(&self, rest: &[u8], length: usize) -> bool {
         if is_zero(rest.get(length - 1..).unwrap_or_default()) {
             return true;
@@ -171,7 +171,7 @@ fn is_zero(bytes: &[u8]) -> bool {
     bytes.iter().all(|byte| *byte == 0)
 }
 
-/// Calls `apply` with each change of each whole record, in order.
+/// Calls `apply` for every change in the journal's complete records, in order.
 pub(super) fn read<'a>(journal: &'a [u8], mut apply: impl FnMut(&'a str, Edit<'a>)) -> Result<End, Unreadable> {
     let (version, salt) = read_head(journal).ok_or(Unreadable::Damaged(0))?;
     if version > VERSION {

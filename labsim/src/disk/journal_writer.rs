@@ -1,6 +1,6 @@
-//! Writes the journal file of a disk in a real folder: appends records, replaces the file, and truncates it.
+//! Appends to, replaces and truncates the journal file of a folder-backed disk.
 //!
-//! `journal_format.rs` defines the bytes.
+//! The file format is defined in `journal_format.rs`.
 
 use std::fs::{self, File};
 use std::io::{self, Seek, SeekFrom, Write};
@@ -13,26 +13,27 @@ use super::retry::Step;
 pub(super) const JOURNAL: &str = "journal";
 /// The file name of a new journal while it is being written.
 pub(super) const NEXT_JOURNAL: &str = "journal.next";
-/// The prefix of the names of the numbered files that keep bytes which were cut off the journal.
+/// The name prefix of the numbered files that preserve bytes truncated from the journal.
 const CUT_JOURNAL: &str = "journal.cut-";
-/// The journal file grows by this many zeros at a time, because a sync is quicker if the file's length stays the same.
+/// The journal file is extended with this many zero bytes at a time, because a sync is faster if the file's length does
+/// not change.
 const GROWTH_BYTES: usize = 256 << 10;
 
 #[derive(Debug)]
 pub(super) struct Writer {
     file: File,
     end: End,
-    /// The length of the file, which has only zeros from `end` on.
+    /// The length of the file. All bytes after `end` are zero.
     len: usize,
 }
 
 impl Writer {
-    /// Opens the journal for appending at `end`, and cuts off what follows. It also syncs the records before `end`,
-    /// which a killed process may not have done.
+    /// Opens the journal for appending and truncates it at `end`. Also syncs the existing records, in case the previous
+    /// process was killed before it could do so.
     pub(super) fn resume(folder: &Path, journal: &[u8], end: End) -> io::Result<Self> {
         let mut file = File::options().write(true).open(folder.join(JOURNAL))?;
         file.set_len(end.at as u64)?;
-        // After a failed sync the last record may be only in the cache, which takes it for written.
+        // Rewrite the last record. After a failed sync, it may exist only in the page cache, yet be marked as clean.
         Step::Sync.insist(folder, || {
             file.seek(SeekFrom::Start(end.last_at as u64)).and_then(|_| file.write_all(&journal[end.last_at..end.at]))
         });
@@ -41,12 +42,12 @@ impl Writer {
         Ok(Self { file, end, len: end.at })
     }
 
-    /// Creates a journal with only these changes, which replaces the current journal if there is one.
+    /// Creates a journal that contains only `changes`, replacing any existing journal.
     pub(super) fn create(folder: &Path, salt: u32, changes: &[u8]) -> io::Result<Self> {
         let (head, mut end) = journal_format::head(salt);
         let mut file = permissions::writing().create(true).truncate(true).open(folder.join(NEXT_JOURNAL))?;
         let written = file.write_all(&head).and_then(|()| file.write_all(&end.record(changes)));
-        // A part of a journal would only take the last room of a full disk.
+        // On failure, empty the file, so that a partial journal does not use up the remaining disk space.
         written.and_then(|()| file.sync_all()).inspect_err(|_| _ = file.set_len(0))?;
         fs::rename(folder.join(NEXT_JOURNAL), folder.join(JOURNAL))?;
         sync_folder(folder)?;
@@ -83,7 +84,7 @@ pub(super) fn sync_folder(folder: &Path) -> io::Result<()> {
     if cfg!(unix) { File::open(folder)?.sync_all() } else { Ok(()) }
 }
 
-/// Writes bytes that will be cut off the journal into a new file, and makes it durable. Returns its path.
+/// Durably saves bytes that are about to be truncated from the journal to a new file, and returns its path.
 pub(super) fn keep_aside(folder: &Path, bytes: &[u8]) -> PathBuf {
     let mut path = folder.join(format!("{CUT_JOURNAL}1"));
     for number in 2.. {

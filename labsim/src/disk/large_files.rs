@@ -1,7 +1,7 @@
-//! Stores the large files ("blobs") of a disk in a real folder. They lie beside the disk's journal, and are not kept in
+//! Stores the large files ("blobs") of a folder-backed disk. Blobs are stored next to the journal and are not kept in
 //! memory.
 //!
-//! A blob is written once, before a record of the journal names it. So other syncs do not wait for it.
+//! A blob is written once, before any journal record refers to it, so writing it does not block other syncs.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Write};
@@ -40,7 +40,7 @@ impl Blob {
         Self { id, path: folder.join(format!("{PREFIX}{:016x}", id.number)), is_named: AtomicBool::new(true) }
     }
 
-    /// True if the path's file name has the form of a blob's name.
+    /// Returns true if the path's file name has the form of a blob's name.
     pub(super) fn has_path(path: &Path) -> bool {
         let number = path.file_name().and_then(|name| name.to_str()?.strip_prefix(PREFIX));
         number.is_some_and(|number| number.len() == 16 && u64::from_str_radix(number, 16).is_ok())
@@ -66,7 +66,7 @@ impl Blob {
         self.is_named.store(is_named, Ordering::Relaxed);
     }
 
-    /// True if the blob's file exists, and has the length and the checksum that it was written with.
+    /// Returns true if the blob's file exists, and has the length and the checksum that it was written with.
     pub(super) fn is_whole(&self) -> io::Result<bool> {
         if !self.path.try_exists()? {
             return Ok(false);
@@ -81,7 +81,7 @@ impl Blob {
         Ok((len, hasher.finalize()) == (self.id.len, self.id.crc))
     }
 
-    /// Reads the blob's contents. Returns None if they have changed since they were written.
+    /// Reads the blob's contents. Returns `None` if they have changed since they were written.
     pub(super) fn read_whole(&self) -> io::Result<Option<Vec<u8>>> {
         Ok(Some(fs::read(&self.path)?).filter(|bytes| crc32fast::hash(bytes) == self.id.crc))
     }
@@ -96,7 +96,8 @@ impl Drop for Blob {
     fn drop(&mut self) {
         if !*self.is_named.get_mut() {
             let path = std::mem::take(&mut self.path);
-            // That takes long for a large file. If it fails, the next `open` removes it.
+            // Deleting a large file is slow, so do it in the background. If that fails, the next `open` removes the
+            // file.
             let _ = std::thread::Builder::new().spawn(move || fs::remove_file(path));
         }
     }

@@ -1,10 +1,10 @@
-//! Makes files and folders that only their owner can use. What exists already keeps its mode.
+//! Creates files and folders that only their owner can access. Existing ones keep their permissions.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
 use std::path::Path;
 
-/// Returns options that open a file for writing. A file that they create has mode 0600.
+/// Returns options for opening a file for writing. New files get mode 0600.
 pub(super) fn writing() -> OpenOptions {
     let mut options = File::options();
     options.write(true);
@@ -13,7 +13,7 @@ pub(super) fn writing() -> OpenOptions {
     options
 }
 
-/// Makes a folder with mode 0700, and the folders above it with the usual mode.
+/// Creates a folder with mode 0700. Any missing parent folders get the default mode.
 pub(super) fn create_folder(folder: &Path) -> io::Result<()> {
     folder.parent().map_or(Ok(()), fs::create_dir_all)?;
     let mut builder = DirBuilder::new();

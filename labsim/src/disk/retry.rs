@@ -1,5 +1,5 @@
-//! Retries a disk operation while the machine lacks free space or file descriptors. Both can come back, so neither is
-//! fatal.
+//! Retries a disk operation while the machine is out of disk space or file descriptors. Both conditions can be
+//! temporary, so neither is fatal.
 
 use std::io::{self, ErrorKind};
 use std::path::Path;
@@ -8,25 +8,23 @@ use std::time::Duration;
 use super::Activity;
 use crate::{note, watch};
 
-/// The shortest pause between two tries of a disk operation.
+/// The minimum pause before retrying a disk operation.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
-/// Limits how fast a large write is retried on a full disk, in bytes per second. The pause between two tries is the
-/// file's size divided by this rate.
+/// Limits the rate, in bytes per second, at which a large write is retried on a full disk. The pause between attempts
+/// is the file's size divided by this rate.
 const WASTE_BYTES: f64 = (1 << 20) as f64;
 
 /// A kind of disk operation that may have to wait for free space or for a file descriptor.
 #[derive(Clone, Copy)]
 pub(super) enum Step {
-    /// The operation is a write to the disk's journal, for a sync or during recovery. While it waits for space, all
-    /// syncs are blocked.
+    /// Writing to the journal, during a sync or recovery. All syncs are blocked while this waits for space.
     Sync,
-    /// The operation is the write of a compacted journal of this many bytes. While it waits for space, all syncs are
-    /// blocked.
+    /// Writing a compacted journal of the given size in bytes. All syncs are blocked while this waits for space.
     Compaction(usize),
-    /// The write of a blob (a large file beside the journal) of this many bytes.
+    /// Writing a blob (a large file next to the journal) of the given size in bytes.
     Stage(usize),
-    /// The read of a blob (a large file beside the journal).
+    /// Reading a blob.
     Read,
 }
 
@@ -68,8 +66,8 @@ impl Step {
         }
     }
 
-    /// Returns how long to wait before this operation is retried on a full disk. A larger file waits longer, because
-    /// each failed try fills the disk for a moment.
+    /// Returns how long to wait before retrying this operation on a full disk. The pause is longer for larger files,
+    /// because each failed attempt briefly fills the disk.
     fn pause(self) -> Duration {
         match self {
             Self::Compaction(bytes) | Self::Stage(bytes) => {

@@ -1,9 +1,9 @@
 //! Kills or pauses the OS threads of a real-time run when their node crashes or is paused.
 //!
-//! An OS thread cannot be stopped from outside, so it is cancelled: each life has a channel that
-//! carries nothing, and is disconnected when the life ends. A thread checks that channel at each
-//! call into labsim, and each of its waits also waits for it. At the same places a thread stays while
-//! the *gate* of its life is shut: its node is paused.
+//! An OS thread cannot be stopped from outside, so cancellation is cooperative. Each node incarnation has a channel
+//! that never carries a message and is disconnected when the incarnation ends. A thread checks this channel on every
+//! call into labsim, and selects on it whenever it blocks. Pauses take effect at the same points: the thread blocks for
+//! as long as its node is paused.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -24,11 +24,11 @@ use crate::world::World;
 
 thread_local! {
     static CURRENT: RefCell<Option<RealThread>> = const { RefCell::new(None) };
-    /// How many lock observers (callbacks that run when a lock is released) this thread is inside. While it is not
-    /// zero, the thread ignores a pause of its node.
+    /// The nesting depth of lock observers (callbacks that run when a lock is released) on this thread. While it is
+    /// nonzero, the thread keeps running even if its node is paused.
     static OBSERVING: Cell<u32> = const { Cell::new(0) };
-    /// How many channel operations a `select` has chosen for this thread that it has not finished yet. While it is not
-    /// zero, the thread is neither killed nor paused.
+    /// The number of channel operations that this thread has selected but not yet completed. While it is nonzero, the
+    /// thread cannot be killed or paused.
     static FINISHING: Cell<u32> = const { Cell::new(0) };
 }
 
@@ -41,11 +41,11 @@ pub(crate) struct RealThread {
     pub(super) parker: Parker,
 }
 
-/// The state that all threads of one real-time run share: the means to kill or pause each node's threads, and the
+/// The state shared by all threads in a real-time run: the controls for killing or pausing each node's threads, and the
 /// number of live threads.
 pub(super) struct Shared {
-    /// The controls that cancel or pause threads, by node incarnation. The key None is for threads without a node. The
-    /// whole map is None once the run is over.
+    /// The controls that cancel or pause threads, by node incarnation. The key `None` is for threads without a node.
+    /// The whole map is `None` once the run is over.
     control: Mutex<Option<BTreeMap<Option<Incarnation>, Arc<ThreadControl>>>>,
     pub(super) threads: AtomicUsize,
 }
@@ -57,11 +57,10 @@ type Ends = (Sender<()>, Receiver<()>);
 pub(super) struct ThreadControl {
     /// Dropping this sender kills the node's threads, because that disconnects `cancelled`. Nothing is ever sent on it.
     alive: Mutex<Option<Sender<()>>>,
-    /// Threads check this receiver to learn that they are killed: it is disconnected when their node crashes or the run
-    /// ends.
+    /// Disconnected when the node crashes or the run ends. Threads check it to find out whether they have been killed.
     cancelled: Receiver<()>,
     is_gate_shut: AtomicBool,
-    /// The channel on which a paused node's threads wait, or None if the node is not paused. Resuming the node drops
+    /// The channel on which a paused node's threads wait, or `None` if the node is not paused. Resuming the node drops
     /// it, which wakes them.
     gate: Mutex<Option<Ends>>,
 }
@@ -88,7 +87,7 @@ impl ThreadControl {
         self.is_gate_shut.store(false, Ordering::SeqCst);
         let opened = gate.take();
         drop(gate);
-        drop(opened); // Lets the threads that wait here go on.
+        drop(opened); // Disconnecting the channel wakes the paused threads.
     }
 
     /// Blocks the calling thread while its node is paused. Also returns if the node crashes or the run ends.
@@ -108,7 +107,8 @@ impl RealThread {
         self.control.cancelled.try_recv() == Err(TryRecvError::Disconnected)
     }
 
-    /// Returns the clock of the thread's node, or None if it has no node or no node's clock was ever changed.
+    /// Returns the clock of the thread's node. Returns `None` if the thread has no node, or if no clock has been
+    /// changed in this run.
     fn own_clock(&self) -> Option<NodeClock> {
         if !self.world.own_clocks.load(Ordering::SeqCst) {
             return None;
@@ -117,15 +117,16 @@ impl RealThread {
     }
 }
 
-/// Runs `f` on the state of the calling thread. Returns None unless the thread belongs to a real-time run.
+/// Runs `f` on the state of the calling thread. Returns `None` unless the thread belongs to a real-time run.
 pub(crate) fn with<R>(f: impl FnOnce(&RealThread) -> R) -> Option<R> {
-    // The destructor of another thread-local may call this when `CURRENT` is gone.
+    // Check the mode first, because another thread-local's destructor may call this after `CURRENT` has been destroyed.
     (mode() == Mode::Real).then(|| CURRENT.with_borrow(|current| current.as_ref().map(f)))?
 }
 
-/// Blocks the calling thread while its node is paused, and ends it if its node has crashed or its run is over.
+/// Blocks the calling thread while its node is paused, and terminates the thread if the node has crashed or the run is
+/// over.
 ///
-/// Does nothing while it unwinds: destructors run to their end.
+/// A thread that is already unwinding is not interrupted, so its destructors run to completion.
 #[inline]
 pub(crate) fn check() {
     if is_paused() {
@@ -134,7 +135,7 @@ pub(crate) fn check() {
     check_alive();
 }
 
-/// Ends the calling thread if its node has crashed or its run is over. Does not wait while the node is paused.
+/// Terminates the calling thread if its node has crashed or the run is over. Does not block if the node is paused.
 #[inline]
 pub(crate) fn check_alive() {
     if is_dead() {
@@ -142,13 +143,13 @@ pub(crate) fn check_alive() {
     }
 }
 
-/// True if the calling thread's node has crashed, or its run is over.
+/// Returns true if the calling thread's node has crashed, or its run is over.
 pub(crate) fn is_dead() -> bool {
     with(RealThread::is_dead) == Some(true)
 }
 
-/// True if the calling thread must stop now because its node is paused. It is false while a lock's observer callback
-/// runs, because threads of other nodes may be waiting for that callback to finish.
+/// Returns true if the calling thread must stop now because its node is paused. It is false while a lock's observer
+/// callback runs, because threads of other nodes may be waiting for that callback to finish.
 #[inline]
 pub(crate) fn is_paused() -> bool {
     let is_held_back = |thread: &RealThread| thread.control.is_gate_shut.load(Ordering::SeqCst) && !thread.is_dead();
@@ -162,33 +163,33 @@ pub(super) fn stay_while_paused() {
     }
 }
 
-/// Blocks while the calling thread's node is paused, and then returns `result` unchanged. Ends the thread if its node
-/// has crashed.
+/// Blocks while the calling thread's node is paused, and then returns `result` unchanged. Terminates the thread if its
+/// node has crashed.
 pub(crate) fn stay<R>(result: R) -> R {
     check();
     result
 }
 
-/// Runs `observer`, the callback that is called when an observed lock is released. If the thread's node is paused
-/// meanwhile, the thread does not stop before the callback has returned.
+/// Runs `observer`, the callback for releasing an observed lock. If the thread's node is paused in the meantime, the
+/// pause is deferred until the callback returns.
 pub(crate) fn observe(observer: impl FnOnce()) {
     OBSERVING.set(OBSERVING.get() + 1);
     let _restore = OnDrop(|| OBSERVING.set(OBSERVING.get() - 1));
     observer();
 }
 
-/// Converts the real time `nanos` to the reading of the clock of the calling thread's node.
+/// Converts the real time `nanos` to a reading of the current node's clock.
 pub(crate) fn clock_reading(nanos: u64) -> u64 {
     with(RealThread::own_clock).flatten().map_or(nanos, |clock| clock.reading(nanos))
 }
 
-/// Converts a `duration` on the clock of the calling thread's node to real time.
+/// Converts a `duration` on the current node's clock to real time.
 pub(crate) fn machine_time(duration: Duration) -> Duration {
     with(RealThread::own_clock).flatten().map_or(duration, |clock| clock.world_time(duration))
 }
 
-/// A guard that keeps its thread from being killed between a `select`'s choice of a channel operation and its
-/// completion. Otherwise the thread at the channel's other end, which spins until then, would never go on.
+/// A guard that prevents its thread from being killed between selecting a channel operation and completing it. The
+/// thread at the other end of the channel spins until the operation completes, so it would otherwise hang.
 pub(crate) struct Finishing(());
 
 impl Finishing {
@@ -204,11 +205,11 @@ impl Drop for Finishing {
     }
 }
 
-/// Ends the calling thread by unwinding it, because its node has crashed or its run is over. It returns instead if the
-/// thread is already unwinding, so that a destructor stops waiting. It also returns if the thread must first finish a
-/// channel operation that a `select` has chosen.
+/// Terminates the calling thread by unwinding it, because its node has crashed or the run is over. If the thread is
+/// already unwinding, this function returns normally, which lets a blocked destructor continue. It also returns if the
+/// thread must first complete a channel operation that it has selected.
 pub(crate) fn die() {
-    // It unwinds already, or has an operation to finish (see [`Finishing`]).
+    // Do not unwind a second time, or in the middle of a selected operation (see `Finishing`).
     if !std::thread::panicking() && FINISHING.get() == 0 {
         std::panic::resume_unwind(Box::new(Dying));
     }
@@ -220,7 +221,7 @@ pub(crate) fn cancellation() -> Receiver<()> {
     with(|thread| thread.control.cancelled.clone()).expect("the caller runs in a real world")
 }
 
-/// Records a failure of the calling thread's run, and ends that run.
+/// Records a failure and ends the calling thread's run.
 pub(crate) fn fail(failure: Failure) {
     let Some(thread) = CURRENT.with_borrow(Clone::clone) else { return };
     thread.world.fail(failure);
@@ -248,14 +249,14 @@ impl Shared {
     }
 }
 
-/// Kills the threads of the node incarnation `incarnation`. Does not return if the caller is one of them.
+/// Kills the threads that belong to `incarnation`. Does not return if the caller is one of them.
 pub(crate) fn crash(incarnation: Incarnation) {
     reins_of(incarnation).cancel();
     check();
 }
 
-/// Pauses the threads of the node incarnation `incarnation` at their next call into labsim. If the caller is one of them,
-/// returns when they are resumed.
+/// Pauses the threads that belong to `incarnation` at their next call into labsim. If the caller is one of them, blocks
+/// until they are resumed.
 pub(crate) fn pause(incarnation: Incarnation) {
     reins_of(incarnation).shut_gate();
     check();

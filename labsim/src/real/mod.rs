@@ -1,8 +1,9 @@
-//! The engine of `run_real`, which runs nodes on OS threads and in real time, without the simulator.
+//! Implements `run_real`, which runs nodes on OS threads in real time, without the simulator.
 //!
-//! Nodes and links work as in a simulation, but threads, locks and clocks are the machine's.
+//! Nodes and links work as in a simulation, but threads, locks and clocks are real.
 //!
-//! Boundary: threads and lives of a real world. The modules `sync`, `thread` and `channel` decide what a call means.
+//! Boundary: this module manages the threads and incarnations of a real-time run. The `sync`, `thread` and `channel`
+//! modules define the behavior of each call.
 
 use std::any::Any;
 use std::sync::Arc;
@@ -30,12 +31,12 @@ pub(crate) use self::cancellation::{
 };
 pub(crate) use self::wait::{Ended, Parker, Waiters, parker, sleep};
 
-/// How long a real run waits at its end for threads that have not ended yet.
+/// How long to wait for the remaining threads to exit at the end of a real-time run.
 const STRAGGLERS_WAIT: Duration = Duration::from_secs(2);
 
-/// Starts an OS thread that belongs to the node incarnation `incarnation`, or to no node.
+/// Starts an OS thread that belongs to `incarnation`, or to no node if `incarnation` is `None`.
 ///
-/// `body` begins with [`begin`] and does not unwind.
+/// `body` must call [`begin`] first, and must not unwind.
 pub(crate) fn spawn(
     incarnation: Option<Incarnation>,
     builder: Builder,
@@ -52,7 +53,7 @@ pub(crate) fn spawn(
         enter(thread);
         body();
         leave();
-        drop(ended_tx); // Joiners wait for this end of the channel to go.
+        drop(ended_tx); // Disconnecting the channel wakes any thread that is joining this one.
         shared.threads.fetch_sub(1, Ordering::SeqCst);
     });
     if let Err(error) = &started {
@@ -64,8 +65,8 @@ pub(crate) fn spawn(
     (Ended { gone: ended_rx }, parker, started.ok().map(|started| started.thread().id()))
 }
 
-/// Sleeps for `delay`, the time by which a new thread's start is put off, and then checks whether its node is paused or
-/// has crashed. Each thread of a real-time run calls this first.
+/// Sleeps for a new thread's start `delay`, and then checks whether its node is paused or has crashed. Every thread in
+/// a real-time run calls this first.
 pub(crate) fn begin(delay: Duration) {
     if !delay.is_zero() {
         sleep(delay);
@@ -73,7 +74,7 @@ pub(crate) fn begin(delay: Duration) {
     check();
 }
 
-/// Creates a failure of the calling thread at the current time.
+/// Creates a `Failure` for the calling thread at the current time.
 fn failure(kind: FailureKind, message: String) -> Failure {
     let at = with(|thread| thread.world.wall_start.elapsed()).unwrap_or_default();
     let node =
@@ -81,8 +82,8 @@ fn failure(kind: FailureKind, message: String) -> Failure {
     Failure { node, ..Failure::new(kind, message, at, std::thread::current().name().unwrap_or("unnamed")) }
 }
 
-/// Fails the run for a panic that bypassed labsim's panic hook. The panic's location is unknown, so the report names
-/// where the thread was spawned.
+/// Fails the run because of a panic that bypassed labsim's panic hook. The panic's location is unknown, so the report
+/// shows where the thread was spawned.
 pub(crate) fn report_silent_panic(payload: &(dyn Any + Send), spawned: CallSite) {
     if payload.is::<Dying>() || with(|thread| thread.world.has_failed()) != Some(false) {
         return;
@@ -107,8 +108,7 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
     let begun = ProcessTime::now();
     let world = Arc::new(World::new(config.seed));
     let shared = Arc::new(Shared::new());
-    // The caller enters the world for a moment, so that the first thread is
-    // spawned like any other.
+    // Enter the world temporarily, so that the main thread can be spawned like any other.
     enter(RealThread {
         world: Arc::clone(&world),
         incarnation: None,
@@ -119,7 +119,7 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
     let (ended, ..) = spawn(None, Builder::new().name("main".to_owned()), body);
     leave();
 
-    // A limit past the end of the machine's clock is no limit.
+    // Wait for the main thread. A time limit that overflows `Instant` is treated as unlimited.
     let overdue = match Instant::now().checked_add(config.time_limit) {
         Some(deadline) => ended.gone.recv_deadline(deadline) == Err(RecvTimeoutError::Timeout),
         None => {

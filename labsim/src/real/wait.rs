@@ -1,4 +1,4 @@
-//! Lets OS threads sleep, join and wait in a real-time run, so that a crash of their node interrupts the wait.
+//! Sleeps, joins and waits for threads in a real-time run. All of them are interrupted if the thread's node crashes.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use super::cancellation::{cancellation, check, die, is_dead, is_paused, stay_while_paused, with};
 use crate::base::execution_mode::{Mode, mode};
 
-/// Lets other threads wait for the end of an OS thread.
+/// Lets other threads wait for an OS thread to finish.
 pub(crate) struct Ended {
     /// A channel that is disconnected when the thread has ended. Nothing is ever sent on it.
     pub(super) gone: Receiver<()>,
@@ -35,7 +35,7 @@ impl Ended {
     }
 }
 
-/// Sleeps in real time. Ends the calling thread if its node crashes or its run ends meanwhile.
+/// Sleeps in real time. Terminates the calling thread if its node crashes or the run ends during the sleep.
 pub(crate) fn sleep(duration: Duration) {
     if cancellation().recv_timeout(duration) == Err(RecvTimeoutError::Disconnected) {
         die();
@@ -43,11 +43,10 @@ pub(crate) fn sleep(duration: Duration) {
     check();
 }
 
-/// The queue of the OS threads that wait on one condition variable in a real-time run.
+/// The queue of OS threads waiting on a condition variable in a real-time run.
 ///
-/// Each has a channel of its own, so that it can wait for its notification, its cancellation and
-/// its time-out at once. A notification is never lost: a thread that is taken off the list has got
-/// it.
+/// Each waiter has its own channel, so it can wait for a notification, cancellation and a timeout simultaneously.
+/// Notifications are never lost: a waiter counts as notified as soon as another thread removes it from the queue.
 #[derive(Debug, Default)]
 pub(crate) struct Waiters {
     waiting: Mutex<VecDeque<Sender<()>>>,
@@ -64,24 +63,24 @@ impl Waiters {
         first.map(Self::wake).is_some()
     }
 
-    /// Wakes all threads that wait. Returns how many there were.
+    /// Wakes all waiting threads and returns how many there were.
     pub(crate) fn wake_all(&self) -> usize {
         let all = std::mem::take(&mut *self.waiting.lock());
         all.into_iter().map(Self::wake).count()
     }
 
-    /// Signals a waiting thread that the caller has already removed from the condition variable's queue. If the
-    /// thread's wait has just timed out, it misses the signal, but learns from its removal that it was notified.
+    /// Signals a waiter that the caller has already removed from the queue. A waiter that has just timed out misses the
+    /// signal, but detects the notification when it finds that it is no longer queued.
     fn wake(waiter: Sender<()>) {
         let _ = waiter.try_send(());
     }
 
-    /// Waits on the condition variable: releases the lock `data`, blocks until a notification or `timeout`, and takes
-    /// the lock again. Returns whether the wait timed out. Ends the thread if its node has crashed or its run is over.
+    /// Releases the lock `data`, blocks until a notification arrives or `timeout` expires, and reacquires the lock.
+    /// Returns whether the wait timed out. Terminates the thread if its node has crashed or the run is over.
     pub(crate) fn wait<T: ?Sized>(&self, data: &mut parking_lot::MutexGuard<'_, T>, timeout: Option<Duration>) -> bool {
         let (woken_tx, woken_rx) = crossbeam_channel::bounded(1);
         let cancelled = cancellation();
-        // On the list before the lock is released: a notification after that finds this thread.
+        // Join the queue before releasing the lock, so that no later notification is missed.
         self.waiting.lock().push_back(woken_tx.clone());
         let never = crossbeam_channel::never();
         let time_up = timeout.map_or(never, crossbeam_channel::after);
@@ -92,15 +91,15 @@ impl Waiters {
                 recv(time_up) -> _ => false,
             };
             if is_paused() {
-                stay_while_paused(); // With the lock free for others.
+                stay_while_paused(); // Pause before reacquiring the lock, so that other threads can use it.
             }
             woken
         });
-        // If this thread was taken off the list meanwhile, it was notified.
+        // If another thread has removed this one from the queue in the meantime, that counts as a notification.
         let is_notified = woken || !self.take_off(&woken_tx);
         if is_dead() {
             if is_notified {
-                self.wake_one(); // Pass the notification on to a living thread.
+                self.wake_one(); // Pass the notification on to a thread that is still alive.
             }
             die();
         }

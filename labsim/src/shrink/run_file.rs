@@ -1,4 +1,4 @@
-//! Reads and writes a shrunk failing run as a text file, which a person can read and a program can replay.
+//! Reads and writes saved runs: human-readable text files from which a shrunk failing run can be replayed.
 //!
 //! ```text
 //! labsim run, version 1
@@ -11,9 +11,9 @@
 //!   0.310254  S1 crashes  [fault 0 1]
 //! ```
 //!
-//! A line of the story has the seconds, the words and the name of a decision. Only the name decides; the rest shows
-//! whether a later run is still the same. `variant:` and `all:` are the other fields of [`Kept`]. A `#` begins a line
-//! that is not read.
+//! Each decision line contains a time in seconds, a description and the decision's name. Only the name affects a
+//! replay. The time and description are used to check whether the replay still matches the saved run. `variant:` and
+//! `all:` store the other fields of [`Kept`]. Lines that start with `#` are comments.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -30,10 +30,9 @@ use crate::base::shared_sort;
 
 const FIRST_LINE: &str = "labsim run, version ";
 const VERSION: u64 = 1;
-/// The size limit for the file of a saved run. A larger file is rejected.
+/// The maximum size of a saved run. Larger files are rejected.
 const BYTES_MAX: u64 = 64 << 20;
-/// The widest event description to which a saved run's lines are padded, so that the event ids after them form a
-/// column.
+/// Descriptions are padded to at most this width, so that the decision names after them line up.
 const TEXT_WIDTH_MAX: usize = 90;
 
 /// A saved run that can be replayed: its seed, the faults and preemptions that it keeps, and how it failed.
@@ -45,34 +44,33 @@ pub struct RunFile {
     pub seed: u64,
     /// How the run failed, in one line.
     pub breaks: String,
-    /// The `Outcome::hash` of the run when it was saved, which shows whether a replay is still exactly that run. The
-    /// fields `neighbour` and `difference` are valid only for a replay with the same hash.
+    /// The run's `Outcome::hash` at the time it was saved, used to check whether a replay is identical. The `neighbour`
+    /// and `difference` fields are valid only for a replay with the same hash.
     pub hash: u64,
-    /// The id of one fault or preemption (or other kept event) that the failure needs: if it alone is removed, the run
-    /// passes. The file has it as `passes without:`.
+    /// A decision, such as a fault or preemption, whose removal alone makes the run pass. It is stored as
+    /// `passes without:` in the file.
     pub neighbour: Option<Name>,
-    /// A description of how the run first differs if the one fault in `neighbour` is removed, which makes it pass. It
-    /// may be empty.
+    /// Describes the first difference between this run and the passing run that omits `neighbour`. May be empty.
     pub difference: String,
     /// The faults, preemptions and other events that a replay of this run keeps. An individual event is written to the
     /// file only if it is also in `story`, which supplies its line.
     pub kept: Kept,
-    /// The steps to the failure: each kept fault or other event, with its time and description.
+    /// The events that lead to the failure: each kept decision, with its time and description.
     pub story: Vec<Decision>,
-    /// How many event lines, such as faults, the user has deleted from the saved run's file since it was written.
+    /// The number of decision lines that the user has deleted from the file since it was written.
     pub removed: usize,
-    /// Timed remarks on what the kept faults have caused. They are written to the file as comments, and are not read
-    /// back.
+    /// Timestamped remarks about the effects of the kept faults. They are written to the file as comments, and are not
+    /// read back.
     pub comments: Vec<(Duration, String)>,
 }
 
 impl RunFile {
-    /// Reads a saved run from a file. The file may be in UTF-8, UTF-16 or any encoding that contains ASCII, with any
-    /// line ends.
+    /// Reads a saved run from a file. Accepts UTF-8, UTF-16 or any ASCII-compatible encoding, with any line endings.
     ///
     /// # Errors
     ///
-    /// If it cannot be read, is no run, or is of a later version. The text names the file and the line.
+    /// Returns an error if the file cannot be read, is not a saved run, or uses a newer format version. The message
+    /// includes the file name and, where applicable, the line number.
     pub fn read(path: &Path) -> Result<Self, String> {
         let mut bytes = Vec::new();
         let read = File::open(path).and_then(|file| file.take(BYTES_MAX + 1).read_to_end(&mut bytes));
@@ -85,7 +83,7 @@ impl RunFile {
         }
     }
 
-    /// True if the file at `path` seems to hold a saved run, judging by its extension or its first line.
+    /// Returns true if the file at `path` seems to hold a saved run, judging by its extension or its first line.
     pub fn is_at(path: &Path) -> bool {
         let mut bytes = Vec::new();
         path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("run"))
@@ -94,14 +92,14 @@ impl RunFile {
                 && lines(&decoded(&bytes)).next().is_some_and(|(_, line)| line.starts_with(FIRST_LINE))
     }
 
-    /// Saves the run to the file `path`, and creates its folder. An existing file is replaced atomically.
+    /// Saves the run to `path`, creating the parent folder if necessary. An existing file is replaced atomically.
     ///
     /// # Errors
     ///
     /// Fails if the file system reports an error.
     pub fn write(&self, path: &Path) -> io::Result<()> {
         if path.symlink_metadata().is_ok_and(|file| !file.is_file()) {
-            return fs::write(path, self.to_string()); // A link or a device is not replaced.
+            return fs::write(path, self.to_string()); // Write through a symlink or device instead of replacing it.
         }
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
         let new = path.with_extension(format!("{}.new", std::process::id()));
@@ -110,22 +108,22 @@ impl RunFile {
             .inspect_err(|_| _ = fs::remove_file(&new))
     }
 
-    /// Returns the fault or preemption whose removal makes the saved run pass (`neighbour`), looked up among a replay's
-    /// events `now`. Returns None if the replay's `hash` differs from the saved one, since it is then another run.
+    /// Finds the decision whose removal makes the saved run pass (`neighbour`) in `now`, the decisions of a replay.
+    /// Returns `None` if the replay's `hash` differs from the saved hash, because the replay is then a different run.
     pub fn neighbour_of<'a>(&self, hash: u64, now: &'a [Decision]) -> Option<&'a Decision> {
         now.iter().find(|decision| Some(decision.name) == self.neighbour && hash == self.hash)
     }
 
-    /// Checks whether a replay still matches the saved run, and describes the first saved event that is missing or
-    /// changed among the replay's events `now`. Returns None if all match. Also returns None if the user has deleted an
-    /// event from the file, which changes the run on purpose.
+    /// Compares the saved decisions with `now`, the decisions of a replay, and describes the first one that is missing
+    /// or has changed. Returns `None` if they all match, or if the user has deliberately changed the run by deleting a
+    /// decision from the file.
     pub fn misfit(&self, now: &[Decision]) -> Option<String> {
         let mut by_name: BTreeMap<Name, Vec<&Decision>> = BTreeMap::new();
         now.iter().rev().for_each(|decision| by_name.entry(decision.name).or_default().push(decision));
         self.story.iter().filter(|_| self.removed == 0).find_map(|then| {
             match by_name.get_mut(&then.name).and_then(Vec::pop) {
                 None => Some(format!("\"{}\" no longer happens", then.text)),
-                // At the very same moment it is the same step, though its source line may have moved.
+                // If the times are identical, it is the same decision, even if its source line has moved.
                 Some(now) if now.text == then.text || now.at == then.at => None,
                 Some(now) => Some(format!("\"{}\" has become \"{}\"", then.text, now.text)),
             }
@@ -230,7 +228,7 @@ fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
     (1..).zip(all.map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
 }
 
-/// Decodes the bytes of a file. UTF-16 is recognised by its byte order mark, or by the zero byte in its first
+/// Decodes the bytes of a file. UTF-16 is recognized by its byte order mark, or by the zero byte in its first
 /// character, which is ASCII.
 fn decoded(bytes: &[u8]) -> String {
     let unit = match bytes {

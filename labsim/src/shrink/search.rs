@@ -1,12 +1,13 @@
 //! Searches for the smallest failing run, by choosing which faults and preemptions to leave out of the next replay.
 //!
-//! This is delta debugging (Zeller and Hildebrandt, 2002): leave out all decisions of a kind, then halves, and at last
-//! single decisions. But a run is chaotic. With one message less a server draws another timeout, another server wins
-//! the election, and the name of a later message means something else. Two things help.
+//! The algorithm is delta debugging (Zeller and Hildebrandt, 2002): omit all decisions of one kind, then half of them,
+//! and so on down to individual decisions. However, runs are chaotic. Removing one message can make a server draw a
+//! different timeout, so that a different server wins the election and later names refer to different messages. Two
+//! techniques compensate for this:
 //!
-//! - A kind stays *open* until it is its turn: all of its decisions are kept, also those that the first run did not have.
-//!   So a scenario that is played alone still has its rough network.
-//! - A large step that loses the failure is tried again under other [variants](Kept::variant).
+//! - Until the search starts removing a kind, it keeps all decisions of that kind, including any that did not occur in
+//!   the original run. For example, a scenario that is replayed on its own still gets an unreliable network.
+//! - If the failure disappears after a large removal, the removal is retried with other [variants](Kept::variant).
 
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -16,36 +17,34 @@ use super::{Runner, ShrinkResult, Trial, TrialResult, Verdict};
 use crate::base::decision::{Kept, Kind, Name, Taken};
 use crate::base::shared_sort;
 
-/// The kinds of removable events that the test's own code causes, in the order in which the search tries to remove
-/// them.
+/// The kinds of decisions that the test itself makes, in the order in which the search tries to remove them.
 const OF_THE_TEST: [Kind; 5] = [Kind::Scenario, Kind::Size, Kind::Fault, Kind::Operation, Kind::Pause];
-/// The kinds of random events that the simulator itself causes, such as preemptions and lost messages. They are hard to
-/// remove one by one, because after most changes to a run the same id names another event.
+/// The kinds of decisions that the simulator makes, such as preemptions and lost messages. They are hard to remove
+/// individually, because after most changes to a run, the same name refers to a different event.
 const NOISE: [Kind; 7] =
     [Kind::Preemption, Kind::WakeUp, Kind::Duplicate, Kind::Loss, Kind::SlowSync, Kind::LateStart, Kind::Delay];
 
-/// A replay may last this much longer, in virtual time, than the smallest failing run so far. It is about the time of
-/// one election.
+/// How much longer a replay may last than the smallest failing run so far, in virtual time. This is roughly the
+/// duration of one election.
 const TIME_SLACK: Duration = Duration::from_millis(500);
-/// The margin in a replay's step limit. The limit is 1.25 times the steps of the smallest failing run so far, plus this
-/// number.
+/// The fixed margin in a replay's operation limit. The limit is 1.25 times the operation count of the smallest failing
+/// run so far, plus this margin.
 const STEP_SLACK: u64 = 20_000;
-/// The fixed cost of starting one replay, expressed in simulation steps. The search adds it to the replay's own steps
-/// when it counts how much effort it has spent.
+/// The fixed cost of starting a replay, expressed in simulator operations. It is charged to the budget in addition to
+/// the replay's own operations.
 const TRIAL_STEPS: u64 = 300;
-/// The search cuts a run's events of one kind, such as client calls, into at most this many slices. It then tries
-/// whether one slice alone reproduces the failure (`keep_one_part`).
+/// `keep_one_part` splits the events of one kind, such as client calls, into at most this many slices, and checks
+/// whether a single slice reproduces the failure.
 const PARTS: usize = 16;
-/// The most preemptions, lost messages or other simulator events of one kind that a shrunk run lists individually.
-/// If there are more, it just says that all of that kind are kept, since nobody could read the list.
+/// The maximum number of simulator events of one kind, such as preemptions, that a shrunk run lists individually. A
+/// longer list would be unreadable, so the run keeps the entire kind instead.
 const STORY_MAX: usize = 200;
 
-/// Minimizes a failed run: searches for the fewest events in `kept` (faults, preemptions) with which it still fails.
-/// `first` is the result of the run that keeps all of them. `runner` runs the replays, and `budget` limits their total
-/// simulation steps.
+/// Minimizes a failed run by searching for the smallest subset of the faults and preemptions in `kept` that still
+/// causes the failure. `first` is the result of the run that keeps all of them, and `runner` executes the replays.
 ///
-/// Trials begin until `budget` steps are spent. One more trial is always made, to find a decision without which the run
-/// passes.
+/// The search starts new trials until they have used `budget` simulator operations in total. It always runs one more
+/// trial after that, to look for a decision whose removal makes the run pass.
 pub fn shrink(kept: Kept, first: TrialResult, budget: u64, runner: &mut dyn Runner) -> ShrinkResult {
     let horizon = first.elapsed;
     let mut search = Search {
@@ -68,22 +67,21 @@ pub fn shrink(kept: Kept, first: TrialResult, budget: u64, runner: &mut dyn Runn
     ShrinkResult { kept: search.kept, neighbour, trials: search.trials, is_minimal }
 }
 
-/// The state of the search for the smallest failing run. The search has stages, each with a limit on the simulation
-/// steps of its replays. A method returns `None` when that limit is reached.
+/// The state of the search for the smallest failing run. The search proceeds in stages, each of which may use part of
+/// the budget. Methods return `None` when the current stage has reached its limit.
 struct Search<'a> {
     runner: &'a mut dyn Runner,
-    /// The faults, preemptions and other events of the smallest failing run found so far. The field `best` has that
-    /// run's result.
+    /// The decisions kept by the smallest failing run so far. `best` holds that run's result.
     kept: Kept,
     best: TrialResult,
     /// The virtual time at which the original run failed.
     horizon: Duration,
     budget: u64,
-    /// The current stage of the search ends when all replays so far have together cost this many simulation steps.
+    /// The current stage ends when `spent`, the total cost of all replays in simulator operations, reaches this limit.
     limit: u64,
     spent: u64,
     trials: u64,
-    /// The hashes of the sets of kept events that were already replayed, so that none is replayed twice.
+    /// The hash of each `Kept` that has been tried, so that none is replayed twice.
     known: BTreeSet<u64>,
     is_stopped: bool,
 }
@@ -94,11 +92,12 @@ impl Search<'_> {
         stage(self)
     }
 
-    /// The first, coarse stage of shrinking a failed run. It tries to remove large parts of the test, and whole kinds
-    /// of simulator events, such as all preemptions. If the failure needs such a kind, all events of that kind stay for
+    /// Runs the first, coarse stage of the search, which tries to remove large parts of the test and entire kinds of
+    /// simulator events, such as all preemptions. If the failure depends on such a kind, all of its events are kept for
     /// now.
     fn take_large_steps(&mut self) -> Option<()> {
-        // Clients that call as fast as they can would make more calls in a calmer run.
+        // Freeze the set of client calls. Otherwise, clients that call as fast as they can would make more calls as
+        // faults are removed.
         if self.names(Kind::Operation).len() > STORY_MAX {
             self.close(Kind::Operation);
         }
@@ -117,12 +116,12 @@ impl Search<'_> {
 
     fn calm_whole(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
         if self.best.taken.count(|kind| kinds.contains(&kind)) == 0 {
-            self.kept = self.without(kinds); // It is the same run.
+            self.kept = self.without(kinds); // No such events occurred, so omitting them changes nothing.
         }
         self.adopt([self.without(kinds)], variants).map(drop)
     }
 
-    /// Removes single events, such as faults, from the failing run until the failure needs every remaining one.
+    /// Removes individual events from the failing run until every remaining event is needed to cause the failure.
     fn take_single_steps(&mut self) -> Option<()> {
         loop {
             let before = self.kept.clone();
@@ -133,9 +132,9 @@ impl Search<'_> {
         }
     }
 
-    /// Tries to reproduce the failure with only one slice of the run's events of `kind`, starting with the last slice.
-    /// Most failures need only one scenario of the test, or the calls of one moment, and such runs are cheap too. Each
-    /// slice is tried with up to `variants` sets of random timeouts.
+    /// Tries to reproduce the failure with only one slice of the events of `kind`, starting with the last slice. Most
+    /// failures need only one scenario or one short burst of calls, and such runs are also cheap. Each slice is tried
+    /// with up to `variants` sets of random timeouts.
     fn keep_one_part(&mut self, kind: Kind, variants: u64) -> Option<()> {
         let (names, none) = (self.names(kind), self.without(&[kind]));
         if names.len() > PARTS || kind == Kind::Scenario && names.len() > 1 {
@@ -144,9 +143,9 @@ impl Search<'_> {
         Some(())
     }
 
-    /// Removes unneeded events of `kinds` from the failing run, by trying ever smaller groups: all at once, halves,
-    /// quarters, and single events. It alternates between the kinds, so that one which the failure needs does not use
-    /// up all replays. Each removal is tried with up to `variants` sets of random timeouts.
+    /// Removes unneeded events of the given `kinds` by trying progressively smaller groups: all events, halves,
+    /// quarters, and so on down to single events. Alternates between the kinds, so that a kind that cannot be removed
+    /// does not use up the budget. Each removal is tried with up to `variants` sets of random timeouts.
     fn halve(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
         let mut parts = 1;
         loop {
@@ -160,9 +159,9 @@ impl Search<'_> {
         }
     }
 
-    /// Cuts the failing run's events of `kind` into `parts` slices by time, and removes each slice that the failure
-    /// does not need. Each removal is tried with up to `variants` sets of random timeouts. Returns whether any slice
-    /// was removed.
+    /// Splits the events of `kind` into `parts` chronological slices, and removes each slice that is not needed for the
+    /// failure. Each removal is tried with up to `variants` sets of random timeouts. Returns whether any slice was
+    /// removed.
     fn calm_parts(&mut self, kind: Kind, parts: usize, variants: u64) -> Option<bool> {
         let size = self.names(kind).len().div_ceil(parts).max(1);
         let (mut from, mut has_calmed) = (0, false);
@@ -190,9 +189,9 @@ impl Search<'_> {
         kept
     }
 
-    /// Replaces "keep every event of `kind`" by a list of the ones that happened in the smallest failing run so far.
-    /// The run stays the same, but later replays get no new events of that kind. Does nothing if the list would be too
-    /// long.
+    /// Replaces "keep every event of `kind`" with an explicit list of those that occurred in the smallest failing run
+    /// so far. That run stays the same, but later replays cannot gain new events of this kind. Does nothing if the list
+    /// would be too long.
     fn close(&mut self, kind: Kind) {
         let most = if NOISE.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
         if self.best.taken.count(|other| other == kind) <= most {
@@ -200,9 +199,11 @@ impl Search<'_> {
         }
     }
 
-    /// Replays the `candidates` (sets of faults and preemptions to keep) until one reproduces the failure, and makes it
-    /// the new smallest run. Each is tried with up to `variants` sets of random timeouts. Returns `Some` of its index,
-    /// `Some(None)` if none fails so, and `None` if the search has to stop.
+    /// Replays the `candidates` (sets of decisions to keep) until one reproduces the failure, and adopts it as the new
+    /// smallest run. Each is tried with up to `variants` sets of random timeouts.
+    ///
+    /// Returns `Some(Some(index))` for the adopted candidate, `Some(None)` if no candidate reproduces the failure, and
+    /// `None` if the search has to stop.
     fn adopt(&mut self, candidates: impl IntoIterator<Item = Kept>, variants: u64) -> Option<Option<usize>> {
         let time_limit = self.best.elapsed.min(self.horizon).saturating_add(TIME_SLACK);
         let step_limit = self.best.steps + self.best.steps / 4 + STEP_SLACK;
@@ -223,7 +224,8 @@ impl Search<'_> {
                 return Some(None);
             }
             let results = (self.spent < self.limit).then(|| self.run(&trials))??;
-            // A result counts only if one worker would have got to it too.
+            // Use only the results that a sequential search would have reached, so that parallelism does not affect the
+            // outcome.
             for ((nth, trial), tried) in places.into_iter().zip(trials).zip(results) {
                 (self.spent < self.limit).then(|| self.pay(&trial, &tried))?;
                 self.known.insert(digest(&trial.kept));

@@ -1,4 +1,4 @@
-//! Simulates a node's disk: keeps its files in memory, and tracks what a crash would leave of them.
+//! Simulates a node's disk by keeping its files in memory and tracking which contents would survive a crash.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -17,17 +17,17 @@ pub(crate) struct DiskEntry {
     pub(crate) files: BTreeMap<String, Vec<u8>>,
     /// The files as a crash would leave them.
     pub(crate) durable: Image,
-    /// For each file, how many bytes at its start are unchanged since the last sync, or `None` if the file was not
-    /// written since then. A sync has to copy only the bytes after these.
+    /// For each file, the length of the prefix that is unchanged since the last sync, or `None` if the file has not
+    /// been written since then. A sync only has to copy the bytes after this prefix.
     kept: BTreeMap<String, Option<usize>>,
     pub(crate) written: u64,
-    /// For each file, the part of `written` that has replaced the file with identical contents.
+    /// For each file, how many of the `written` bytes were spent replacing it with identical contents.
     pub(crate) rewritten: BTreeMap<String, u64>,
     /// A counter that changes whenever the durable files may have changed: at each sync that has something to write,
     /// and each time the disk is restored from an image.
     pub(crate) version: u64,
     pub(crate) sync_delay: Range<Duration>,
-    /// The source line of the last sync that has completed.
+    /// The source location of the last completed sync.
     pub(crate) last_sync: Option<&'static std::panic::Location<'static>>,
     syncs: u64,
 }
@@ -47,7 +47,7 @@ impl DiskEntry {
     pub(crate) fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) -> (usize, usize) {
         let (before, after, is_rewrite) = update(&mut self.files, file, |content| {
             let before = content.len();
-            // A change that keeps nothing does not need the former contents.
+            // A full replacement does not need the old contents, so move them out to compare them with the new ones.
             let replaced = (kept == 0).then(|| std::mem::take(content));
             change(content);
             (before, content.len(), replaced.as_ref() == Some(content))
@@ -61,8 +61,8 @@ impl DiskEntry {
         (before, after)
     }
 
-    /// Makes all writes so far survive a crash. Returns the disk's version, a counter that has grown if there was
-    /// anything to write.
+    /// Makes all previous writes durable. Returns the disk's version, which is incremented if there was anything to
+    /// write.
     pub(crate) fn sync(&mut self) -> u64 {
         if self.kept.values().all(Option::is_none) {
             return self.version;
@@ -76,7 +76,7 @@ impl DiskEntry {
                     durable.truncate(kept);
                     durable.extend_from_slice(&content[durable.len()..]);
                 }
-                None => *durable = Arc::new(content.clone()), // An image has the former bytes.
+                None => *durable = Arc::new(content.clone()), // An image still shares the old contents.
             });
         }
         self.version += 1;

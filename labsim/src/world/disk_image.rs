@@ -1,6 +1,6 @@
 //! Defines `Image`, a snapshot of the files on a node's disk that would survive a crash.
 //!
-//! `disk_contents.rs` makes files durable.
+//! The code that makes files durable is in `disk_contents.rs`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,17 +13,17 @@ pub struct Image {
 }
 
 impl Image {
-    /// The bytes of a file, if there is one.
+    /// Returns the contents of a file, or `None` if it does not exist.
     pub fn read(&self, file: &str) -> Option<&[u8]> {
         self.files.get(file).map(|bytes| bytes.as_slice())
     }
 
-    /// The files, in the order of their names.
+    /// Returns an iterator over the files, sorted by name.
     pub fn files(&self) -> impl Iterator<Item = (&str, &[u8])> {
         self.files.iter().map(|(name, bytes)| (name.as_str(), bytes.as_slice()))
     }
 
-    /// Returns true if the image contains no file.
+    /// Returns true if the image contains no files.
     pub fn is_empty(&self) -> bool {
         self.files.is_empty()
     }

@@ -15,11 +15,11 @@ use crate::base::random_stream::Stream;
 /// The network links between the nodes of a run. Only links whose settings were ever changed have an entry.
 #[derive(Debug, Default)]
 pub(crate) struct LinkTable {
-    /// Whether any link was ever changed. While none was, `entries` need not be locked or read.
+    /// Whether any link has been changed. Until then, there is no need to lock or read `entries`.
     touched: AtomicBool,
     entries: Mutex<Entries>,
-    /// The mutex and condition variable on which a message's thread waits while its link is set to hold messages back.
-    /// They are stored as `Any`, because this module must not depend on labsim's lock types.
+    /// The mutex and condition variable that delivery threads wait on while a link is held. They are stored as `Any`,
+    /// because this module must not depend on labsim's lock types.
     pub(crate) gate: OnceLock<Box<dyn Any + Send + Sync>>,
 }
 
@@ -51,7 +51,7 @@ impl Entries {
 }
 
 impl LinkTable {
-    /// Calls `f` with the settings of the link from `from` to `to`. A link that was never changed is perfect.
+    /// Calls `f` with the settings of the link from `from` to `to`, which default to `Link::PERFECT`.
     pub(crate) fn with_link<R>(&self, from: NodeId, to: NodeId, f: impl FnOnce(&Link) -> R) -> R {
         static PERFECT: Link = Link::PERFECT;
         if !self.touched.load(Ordering::Relaxed) {
@@ -66,8 +66,8 @@ impl LinkTable {
         }
         let mut entries = self.entries.lock();
         let Some(entry) = entries.find(from, to) else { return Fate::AT_ONCE };
-        // Every message has a number, whatever becomes of it: removing a cut from a run does not
-        // change the fates of later messages.
+        // Count every message, even a dropped one, so that removing a cut from a run does not change the fates of later
+        // messages.
         entry.sent += 1;
         let owner = (u64::from(from.0) << 32) | u64::from(to.0);
         entry.link.fate(|| Stream::new(seed, "link", owner, entry.sent))

@@ -1,11 +1,12 @@
 //! Defines `World`, the shared state of one simulated or real run. It holds the nodes, links, disks, notes, watchers,
 //! events and the first failure.
 //!
-//! Each table has its own lock, which is held for a few instructions, and never while other code
-//! runs: values to drop and functions to call are taken out first. In a simulation these locks are
-//! never contended.
+//! Each table has its own lock, which is held only briefly and never while outside code runs. Values are moved out of a
+//! table before they are dropped, and callbacks before they are called. In a simulation, these locks are never
+//! contended.
 //!
-//! Boundary: data. Does not know which thread calls, and takes no step.
+//! Boundary: this module only holds data. It does not know which thread is calling, and performs no simulator
+//! operations.
 
 use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
@@ -34,21 +35,19 @@ pub(crate) mod node_table;
 pub(crate) mod recorder;
 pub(crate) mod watchers;
 
-/// A list of settings of any type, as `environment::set` stores them for one run or for the whole process. The newest
-/// is last.
+/// The settings that `environment::set` has stored for one run or for the whole process, oldest first.
 pub(crate) type Values = Mutex<Vec<Arc<dyn Any + Send + Sync>>>;
 
 const REMARKS_KEPT: usize = 4;
 
-/// A failure report names at most this many of the statics that were reset for the run.
+/// The maximum number of reset statics that a failure report lists.
 const STATICS_NAMED: usize = 3;
 
-/// How long the end of a run waits for the lock on its notes or its recorded events. A thread that the watchdog gave up
-/// on may hold that lock for ever, and then the outcome goes without them.
+/// How long to wait for the lock on the notes or recorded events at the end of a run. A thread abandoned by the
+/// watchdog may hold the lock forever, in which case the outcome omits that data.
 const FREE_WITHIN: Duration = Duration::from_millis(500);
 
-/// The state of one trial run in the shrinking of a failure: which faults and preemptions it is allowed to have, and
-/// which of them it has had so far.
+/// The state of one shrinking trial: which faults and preemptions are allowed, and which have occurred so far.
 #[derive(Debug)]
 pub(crate) struct Decisions {
     pub(crate) kept: Kept,
@@ -68,24 +67,23 @@ pub(crate) struct World {
     pub(crate) prints_notes: AtomicBool,
     pub(crate) watchers: Mutex<WatchTable>,
     pub(crate) environment: Values,
-    /// Restricts the run to a chosen set of faults and preemptions, as when a failure is being shrunk, and lists those
-    /// that occur. It is unset in an ordinary run, which has all that its seed draws.
+    /// Restricts the run to selected faults and preemptions during shrinking, and logs those that occur. It is unset in
+    /// a normal run, where none are omitted.
     pub(crate) decisions: OnceLock<Arc<Decisions>>,
     /// The recorder of the run's events, which is switched on only in a recorded simulation.
     pub(crate) record: Mutex<Recorder>,
-    /// The seeded random numbers that labsim's `rand` gives to threads that belong to no node. Each node has a stream
-    /// of its own.
+    /// The stream that labsim's `rand` uses for threads that do not belong to a node. Each node has its own stream.
     draws: Mutex<Stream>,
-    /// The seeded random numbers that the program gets when it asks the operating system for entropy, so that the run
-    /// stays repeatable.
+    /// The stream that replaces the operating system's entropy source, so that the run stays reproducible.
     pub(crate) entropy: Mutex<Stream>,
     /// Whether any node's clock deviates from the run's global clock.
     pub(crate) own_clocks: AtomicBool,
     failure: Mutex<Option<Failure>>,
-    /// The last few hints that may explain a later failure, such as that a thread was delayed. If the run fails, they
-    /// are added to its report.
+    /// The most recent hints that may explain a later failure, such as a scheduling delay. If the run fails, they are
+    /// added to its report.
     pub(crate) remarks: Mutex<VecDeque<Remark>>,
-    /// The statics that were reset for this run after earlier use, each with its address and where this run used it.
+    /// The previously used statics that were reset for this run. Each entry holds the static's address and the source
+    /// location where this run used it.
     pub(crate) static_resets: Mutex<Vec<(usize, CallSite)>>,
     /// Whether panics are ignored because the run is over. Unwinding its threads may make some of them panic.
     pub(crate) ignores_panics: AtomicBool,
@@ -137,7 +135,7 @@ impl World {
         }
     }
 
-    /// Returns true if `incarnation` is its node's running incarnation: the node has not crashed or restarted since.
+    /// Returns true if `incarnation` is still running, meaning that its node has not crashed since it began.
     pub(crate) fn is_current(&self, incarnation: Incarnation) -> bool {
         self.nodes.lock().is_current(incarnation)
     }
@@ -167,7 +165,7 @@ impl World {
         remarks.push_back(remark);
     }
 
-    /// Returns a node's name, or "node" and its number if the node table is locked, as it may be in the panic hook.
+    /// Returns a node's name. Falls back to "node N" if the node table is locked, which can happen in the panic hook.
     pub(crate) fn name_if_free(&self, node: NodeId) -> String {
         match self.nodes.try_lock() {
             Some(nodes) => nodes.name(node).to_string(),
@@ -179,7 +177,7 @@ impl World {
         self.failure.lock().is_some()
     }
 
-    /// Returns a hint for the failure report that names the statics most recently reset for this run, if there are any.
+    /// Returns a hint for the failure report that lists the statics most recently reset for this run, if any.
     fn remark_on_statics(&self) -> Option<String> {
         let resets = self.static_resets.try_lock().filter(|resets| !resets.is_empty())?;
         let places: Vec<_> = resets.iter().rev().take(STATICS_NAMED).map(|(_, place)| place.to_string()).collect();
@@ -190,8 +188,8 @@ impl World {
         ))
     }
 
-    /// Builds the outcome of a finished run from its failure, its log lines (notes) and its recorded events. Data that
-    /// is still locked by a thread that the watchdog gave up on is left out.
+    /// Builds the outcome of a finished run from its failure, notes and recorded events. Omits any data that an
+    /// abandoned thread still has locked.
     pub(crate) fn outcome(&self) -> Outcome<()> {
         let remarks = self.remarks.try_lock().map(|mut remarks| std::mem::take(&mut *remarks)).unwrap_or_default();
         let failure = self.failure.lock().take().map(|failure| {

@@ -19,13 +19,12 @@ pub(crate) struct NodeEntry {
     pub(crate) name: Arc<str>,
     pub(crate) up: bool,
     pub(crate) paused: bool,
-    /// A simulation keeps a copy, so call `Core::clock_changed` after every change.
+    /// The node's clock. The simulator caches a copy, so call `Core::clock_changed` after every change.
     pub(crate) clock: NodeClock,
     pub(crate) incarnation: u32,
     pub(crate) start_delay: Range<Duration>,
     pub(crate) threads_delayed: u64,
-    /// The seeded random numbers that labsim's `rand` gives to this node's threads. The stream is created at first use,
-    /// and anew after each restart.
+    /// The stream that labsim's `rand` uses for this node's threads. It is created on first use in each incarnation.
     pub(crate) draws: Option<Stream>,
 }
 
@@ -115,7 +114,8 @@ impl NodeTable {
         let node = self.get_mut(incarnation.node);
         let fresh = || Stream::new(seed, "node", u64::from(incarnation.node.0), u64::from(incarnation.number));
         if node.incarnation != incarnation.number {
-            return fresh().next_u64(); // From a dying thread: must not advance the stream of the present life.
+            // A thread from a crashed incarnation must not advance the current incarnation's stream.
+            return fresh().next_u64();
         }
         node.draws.get_or_insert_with(fresh).next_u64()
     }

@@ -1,8 +1,8 @@
 //! Collects the events of a run for its record, and drops the least important ones if there are too many.
 //!
-//! There is a limit. When there are a quarter more events than that, the oldest details are
-//! dropped, then the oldest of the rest, but never milestones: the rest shows the end of the run in
-//! full, and the whole run in outline.
+//! When the number of events exceeds the limit by 25%, the recorder drops the oldest `Detail` events, followed by the
+//! oldest `Normal` events. Milestones are never dropped. The remaining events show the end of the run in full, along
+//! with an outline of the whole run.
 
 use std::collections::BTreeMap;
 use std::panic::Location;
@@ -13,7 +13,7 @@ use crate::base::event::{Class, Event, Field, Record, ThreadName, Value};
 use crate::base::failure::Failure;
 use crate::base::stack_traces::Stack;
 
-/// The field in which an event carries return addresses while its run is in progress.
+/// The name of the event field that holds return addresses until the run ends.
 pub(crate) const ADDRESSES: &str = "labsim_return_addresses";
 
 /// Collects the events of a run while it is in progress.
@@ -21,8 +21,8 @@ pub(crate) const ADDRESSES: &str = "labsim_return_addresses";
 pub(crate) struct Recorder {
     is_on: bool,
     limit: usize,
-    /// The number of stored events above which the recorder next drops the least important ones. It is a quarter above
-    /// `limit`, so that they are dropped in batches.
+    /// The event count above which the recorder drops the least important events. It is 25% higher than `limit`, so
+    /// that events are dropped in batches.
     drop_at: usize,
     events: Vec<(Class, Event)>,
     threads: Vec<ThreadName>,
@@ -51,7 +51,7 @@ impl Recorder {
         Value::Shared(Arc::clone(text))
     }
 
-    /// Adds an event and gives it its number. Returns the number.
+    /// Adds an event and returns the number assigned to it.
     pub(crate) fn push(&mut self, class: Class, mut event: Event) -> u64 {
         self.emitted += 1;
         event.number = self.emitted;
@@ -63,8 +63,8 @@ impl Recorder {
         self.events.push((class, event));
         if self.events.len() > self.drop_at {
             self.drop_some();
-            // If only milestones are left, each further event would otherwise
-            // search them all again.
+            // Raise the threshold if milestones alone exceed the limit. Otherwise, every new event would trigger
+            // another full scan.
             self.drop_at = self.events.len().max(self.limit) + self.limit / 4;
         }
         self.emitted
@@ -91,8 +91,8 @@ impl Recorder {
         Some(&mut self.events[at])
     }
 
-    /// Cuts the stored events down to `limit`. It drops the oldest details first, then the oldest normal events, and
-    /// never a milestone.
+    /// Reduces the number of stored events to `limit` by dropping the oldest `Detail` events, and then the oldest
+    /// `Normal` events. Milestones are never dropped.
     fn drop_some(&mut self) {
         let count = |class| self.events.iter().filter(|(known, _)| *known == class).count();
         let excess = self.events.len().saturating_sub(self.limit);
@@ -110,8 +110,7 @@ impl Recorder {
         });
     }
 
-    /// Takes out the recorded events of a finished run. Adds an event for `failure` if the run has not recorded one
-    /// itself.
+    /// Removes and returns the events of a finished run. Adds an event for `failure` if none has been recorded.
     pub(crate) fn take(&mut self, failure: Option<&Failure>) -> Record {
         if !self.is_on {
             return Record::default();
@@ -127,7 +126,8 @@ impl Recorder {
         self.drop_some();
         let Self { events, threads, emitted, .. } = std::mem::take(self);
         let mut record = Record { dropped: emitted - events.len() as u64, ..Record::default() };
-        // Most threads of a long run are named by no event that is left.
+        // Keep and renumber only the threads that the remaining events refer to. In a long run, most threads have no
+        // events left.
         let mut numbers: Vec<Option<u32>> = vec![None; threads.len()];
         record.events.extend(events.into_iter().map(|(_, mut event)| {
             let former = event.thread as usize;
@@ -142,8 +142,8 @@ impl Recorder {
     }
 }
 
-/// Removes the return addresses from all events, because they differ between processes. If the run has failed, their
-/// source lines replace them.
+/// Removes the return addresses from all events, because they differ between processes. If the run failed, replaces
+/// them with the corresponding source lines.
 fn resolve_stacks(record: &mut Record, has_failed: bool) {
     let mut resolved = BTreeMap::new();
     for event in &mut record.events {

@@ -1,4 +1,4 @@
-//! Stores a run's listeners for published values and its disk observers, and defines what they receive.
+//! Stores a run's value listeners and disk observers, and defines the arguments that they receive.
 
 use std::any::{Any, TypeId};
 use std::sync::Arc;
@@ -13,17 +13,17 @@ use crate::base::ids::NodeId;
 pub struct Seen {
     /// The time since the run began, which is virtual in a simulation and real otherwise.
     pub at: Duration,
-    /// The node of the publishing thread; a test's own threads have none.
+    /// The node of the publishing thread, or `None` for the test's own threads.
     pub node: Option<NodeId>,
 }
 
 pub(crate) type Listener = Arc<Mutex<dyn FnMut(&Seen, Option<NodeId>, &dyn Any) + Send>>;
 
-/// A callback that is called at each write and each sync of any disk in the run.
+/// A callback that runs on every disk write and sync in the run.
 pub(crate) type DiskObserver = Arc<dyn Fn(&Written<'_>) + Send + Sync>;
 
-/// The callbacks that watch a run: the listeners for published values, each with the type that it has subscribed to,
-/// and the observers of disk writes and syncs.
+/// The callbacks that observe a run: listeners for published values, paired with the type that they subscribe to, and
+/// observers of disk writes and syncs.
 #[derive(Default)]
 pub(crate) struct WatchTable {
     pub(crate) listeners: Vec<(TypeId, Listener)>,
@@ -53,7 +53,7 @@ pub struct Written<'a> {
 /// A write to a disk, or a sync.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change<'a> {
-    /// A file was written. A crash would still undo that.
+    /// A file was written. The write is not durable yet.
     File {
         /// The file's name.
         name: &'a str,
