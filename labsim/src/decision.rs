@@ -37,7 +37,7 @@ pub use crate::base::decision::{Decision, Kept, Kind, Name, Taken};
 /// When shrinking removes a random delay, up to this much of it remains on top of the minimum delay. Shorter delays are
 /// never removed. If delays could shrink to zero, a client that retries immediately would make more calls than any real
 /// network allows.
-const CALM: Duration = Duration::from_micros(200);
+const RESIDUAL_DELAY_MAX: Duration = Duration::from_micros(200);
 
 /// Returns whether the fault or other optional event identified by `name` should happen in this run. The result is
 /// false only during shrinking, when the replay's [`Decider`] omits the event.
@@ -74,18 +74,30 @@ pub fn keeps_all(kind: Kind) -> bool {
 /// Returns true if a [`Decider`] is installed, which means that this run may omit faults or preemptions to shrink a
 /// failure.
 #[inline]
-pub fn may_calm() -> bool {
+pub fn may_omit() -> bool {
     dispatch::with_world(|world| world.decisions.get().is_some()) == Some(true)
+}
+
+/// The former name of [`may_omit`].
+#[doc(hidden)]
+#[inline]
+pub fn may_calm() -> bool {
+    may_omit()
 }
 
 /// Returns the effective delay of a message, sync or thread start. This is the drawn delay, or a value close to the
 /// minimum `least` if shrinking has removed the delay. `text` turns the formatted delay into a description for reports.
 #[inline]
 pub(crate) fn delay(Drawn { name, delay, least }: Drawn, text: impl Fn(String) -> String) -> Duration {
-    if !may_calm() || delay.saturating_sub(least) < CALM || keeps(name, || text(millis(delay))) {
+    let is_removable = may_omit() && delay.saturating_sub(least) >= RESIDUAL_DELAY_MAX;
+    if !is_removable {
         return delay;
     }
-    least + Duration::from_nanos(nanos(delay.as_nanos() % CALM.as_nanos()))
+    let is_kept = keeps(name, || text(millis(delay)));
+    if is_kept {
+        return delay;
+    }
+    least + Duration::from_nanos(nanos(delay.as_nanos() % RESIDUAL_DELAY_MAX.as_nanos()))
 }
 
 /// A filter that allows only selected faults and preemptions in one simulation, and logs those that occur. Clones share

@@ -322,22 +322,27 @@ impl Disk {
             return directory.sync();
         }
         let place = Location::caller();
-        let observer =
+
+        // Nothing is durable yet, so a crash caused by an observer or during the delay loses the unsynced writes.
+        let observer_at =
             |at| dispatch::with_world(|world| world.watchers.lock().sync_starts.get(at).map(Arc::clone)).flatten();
-        (0..).map_while(observer).for_each(|observer| observer(self.incarnation().node));
-        self.wait_for_platter(place);
+        (0..).map_while(observer_at).for_each(|observer| observer(self.incarnation().node));
+        self.wait_for_sync_delay(place);
         if dispatch::is_dying() {
             return;
         }
-        let sync = |disk: &mut DiskEntry| {
+
+        // Make all writes durable under a single lock, so that a crash cannot separate them.
+        let synced = self.with(|disk| {
             disk.last_sync = Some(place);
-            (if record::is_on() { disk.unsynced() } else { Vec::new() }, disk.sync())
-        };
-        if let Some((files, version)) = self.with(sync) {
+            let files = if record::is_on() { disk.unsynced() } else { Vec::new() };
+            (files, disk.sync())
+        });
+        if let Some((files, version)) = synced {
             let place = record::place(place);
             let fields = || vec![("version", version.into()), ("files", files.into()), ("place", place)];
             let event = record::emit("sync", fields);
-            self.show(event, Change::Synced);
+            self.notify_observers(event, Change::Synced);
         }
     }
 
@@ -375,7 +380,8 @@ impl Disk {
         if dispatch::is_dying() {
             return;
         }
-        if let Some((before, after)) = self.with(|disk| disk.write(file, kept, change)) {
+        let lengths = self.with(|disk| disk.write(file, kept, change));
+        if let Some((before, after)) = lengths {
             let place = record::place(place);
             let fields = || {
                 vec![
@@ -386,20 +392,21 @@ impl Disk {
                 ]
             };
             let event = record::emit("write", fields);
-            self.show(event, Change::File { name: file, before, after });
+            self.notify_observers(event, Change::File { name: file, before, after });
         }
     }
 
     /// Reports a write or a sync to the callbacks that were registered with `disk::observe`. `event` is its number in
     /// the run's event log. No internal lock is held while the callbacks run.
-    fn show(&self, event: u64, change: Change<'_>) {
-        let observer = |at| dispatch::with_world(|world| world.watchers.lock().disks.get(at).map(Arc::clone)).flatten();
-        for observer in (0..).map_while(observer) {
+    fn notify_observers(&self, event: u64, change: Change<'_>) {
+        let observer_at =
+            |at| dispatch::with_world(|world| world.watchers.lock().disks.get(at).map(Arc::clone)).flatten();
+        for observer in (0..).map_while(observer_at) {
             observer(&Written { node: self.incarnation().node, event, change });
         }
     }
 
-    fn wait_for_platter(&self, place: &'static Location<'static>) {
+    fn wait_for_sync_delay(&self, place: &'static Location<'static>) {
         let seed = dispatch::seed().unwrap_or_default();
         let node = self.incarnation().node;
         let text = |delay| format!("a sync of {} takes {delay}", dispatch::on_world(|world| world.name_if_free(node)));

@@ -62,11 +62,11 @@ pub fn change(from: Node, to: Node, change: impl FnOnce(&mut Link)) {
 /// Stores a link's new settings, and releases its messages if it is no longer held.
 #[track_caller]
 fn replace(from: Node, to: Node, link: Link) {
-    let now = link.clone();
+    let new = link.clone();
     dispatch::on_world(|world| {
-        let former = world.links.replace(from.id(), to.id(), link);
-        record_change(from.id(), to.id(), &former, &now);
-        if former.held && !now.held {
+        let old = world.links.replace(from.id(), to.id(), link);
+        record_change(from.id(), to.id(), &old, &new);
+        if old.held && !new.held {
             // Holding this lock prevents a lost wakeup: no thread can be between checking `held` and starting to wait.
             let _checking = gate(world).checking.lock();
             gate(world).released.notify_all();
@@ -75,16 +75,16 @@ fn replace(from: Node, to: Node, link: Link) {
 }
 
 /// Records the change of a link as a `cut`, `heal` or `link` event, unless nothing has changed.
-fn record_change(from: NodeId, to: NodeId, former: &Link, now: &Link) {
+fn record_change(from: NodeId, to: NodeId, old: &Link, new: &Link) {
     let ends = || vec![("from", from.into()), ("to", to.into())];
-    if former == now {
+    if old == new {
         return;
     }
-    if *former == (Link { up: former.up, ..now.clone() }) {
-        record::emit_as(Class::Milestone, if now.up { "heal" } else { "cut" }, ends);
+    if *old == (Link { up: old.up, ..new.clone() }) {
+        record::emit_as(Class::Milestone, if new.up { "heal" } else { "cut" }, ends);
         return;
     }
-    record::emit_as(Class::Milestone, "link", || [ends(), now.fields()].concat());
+    record::emit_as(Class::Milestone, "link", || [ends(), new.fields()].concat());
 }
 
 /// Decides whether the next message over the link is lost, delayed or duplicated. The caller delivers the message
@@ -100,35 +100,39 @@ pub fn send(from: Node, to: Node) -> Fate {
 /// `describe` returns a description of the message, which reports use when they list a fault (a [decision]) that
 /// affected it.
 #[track_caller]
-pub fn send_as(from: Node, to: Node, may_double: bool, what: &dyn Fn() -> String) -> Fate {
+pub fn send_as(from: Node, to: Node, may_duplicate: bool, describe: &dyn Fn() -> String) -> Fate {
     dispatch::check();
     dispatch::on_world(|world| {
         let mut fate = world.links.send(world.seed, from.id(), to.id());
-        if let (Fate::Arrives { again_after, .. }, false) = (&mut fate, may_double) {
+        if let (Fate::Arrives { again_after, .. }, false) = (&mut fate, may_duplicate) {
             *again_after = None;
         }
-        if world.decisions.get().is_some() { calmed(world, from.id(), to.id(), fate, what) } else { fate }
+        if world.decisions.get().is_some() {
+            without_omitted_faults(world, from.id(), to.id(), fate, describe)
+        } else {
+            fate
+        }
     })
 }
 
 /// Removes from a message's `fate` any loss, duplicate or delay that the shrinker has omitted from this replay.
 /// `describe` returns a description of the message for reports.
 #[cold]
-fn calmed(world: &World, from: NodeId, to: NodeId, fate: Fate, what: &dyn Fn() -> String) -> Fate {
+fn without_omitted_faults(world: &World, from: NodeId, to: NodeId, fate: Fate, describe: &dyn Fn() -> String) -> Fate {
     let (number, least) = world.links.last_sent(from, to);
     let name = |kind| Name(kind, (u64::from(from.0) << 32) | u64::from(to.0), number);
     match fate {
-        Fate::Lost if !decision::keeps(name(Kind::Loss), || format!("{} is lost", what())) => {
+        Fate::Lost if !decision::keeps(name(Kind::Loss), || format!("{} is lost", describe())) => {
             Fate::Arrives { after: least, again_after: None }
         }
         Fate::Cut | Fate::Lost => fate,
         Fate::Arrives { after, again_after } => Fate::Arrives {
             after: decision::delay(Drawn { name: name(Kind::Delay), delay: after, least }, |delay| {
-                format!("{} takes {delay}", what())
+                format!("{} takes {delay}", describe())
             }),
             again_after: again_after.filter(|again| {
                 decision::keeps(name(Kind::Duplicate), || {
-                    format!("{} arrives once more, after {}", what(), millis(*again))
+                    format!("{} arrives once more, after {}", describe(), millis(*again))
                 })
             }),
         },

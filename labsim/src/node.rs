@@ -339,9 +339,9 @@ impl Node {
     /// ```
     /// use labsim::{Config, node::Node, simulate, thread, time::Duration};
     /// let outcome = simulate(Config::seed(1), || {
-    ///     let hasty = Node::new("hasty");
-    ///     hasty.set_clock_rate(250_000); // This clock counts five seconds for every four that pass.
-    ///     hasty.spawn("sleeper", || thread::sleep(Duration::from_secs(5))).join().unwrap();
+    ///     let fast = Node::new("fast");
+    ///     fast.set_clock_rate(250_000); // This clock counts five seconds for every four that pass.
+    ///     fast.spawn("sleeper", || thread::sleep(Duration::from_secs(5))).join().unwrap();
     /// });
     /// assert_eq!(outcome.elapsed.as_secs(), 4);
     /// ```
@@ -369,7 +369,7 @@ impl Node {
     /// use labsim::{Config, node::Node, simulate, time::{Duration, Instant}};
     /// let outcome = simulate(Config::seed(1), || {
     ///     let ahead = Node::new("ahead");
-    ///     ahead.put_clock_forward(Duration::from_secs(60));
+    ///     ahead.advance_clock(Duration::from_secs(60));
     ///     ahead.spawn("reader", Instant::now).join().unwrap() - Instant::now()
     /// });
     /// assert!(outcome.result.unwrap() > Duration::from_secs(59));
@@ -379,10 +379,17 @@ impl Node {
     ///
     /// Panics if the clock's reading would exceed 584 years.
     #[track_caller]
-    pub fn put_clock_forward(self, ahead: Duration) {
+    pub fn advance_clock(self, ahead: Duration) {
         self.change_clock(|clock, now| {
-            clock.put_forward(now, ahead).expect("clock overflow: the maximum time is 584 years")
+            clock.advanced_by(now, ahead).expect("clock overflow: the maximum time is 584 years")
         });
+    }
+
+    /// The former name of [`advance_clock`](Self::advance_clock).
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn put_clock_forward(self, ahead: Duration) {
+        self.advance_clock(ahead);
     }
 
     #[track_caller]

@@ -54,7 +54,7 @@ pub fn write(topic: &str, text: fmt::Arguments<'_>) {
 /// Like [`write()`], but records the note with the given `class`, which determines how soon it is dropped from a full
 /// event log.
 pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
-    let text = shortened(text.to_string());
+    let text = truncated(text.to_string());
     if dispatch::in_simulation(Core::is_dying) == Some(true) {
         return; // Notes from a killed thread's destructors would be misleading.
     }
@@ -65,7 +65,7 @@ pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
         at: dispatch::elapsed(),
         node: host.map_or_else(dispatch::node_name, |host| dispatch::with_world(|world| world.name_if_free(host))),
         thread: dispatch::thread_name(),
-        topic: shortened(topic.to_owned()),
+        topic: truncated(topic.to_owned()),
         text,
     };
     record::emit_as(class, "note", || {
@@ -73,12 +73,14 @@ pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
         fields.extend(host.map(|host| ("server", host.into())));
         fields
     });
+
+    // Outside a run, there is no outcome to store the note in, so pass it to a listener or print it.
     match mode() {
         Mode::Outside => {
             let note = Note { at: UNIX_EPOCH.elapsed().unwrap_or_default(), ..note };
-            let mut unheard = Some(note);
-            crate::watch::publish(|| unheard.take().expect("a value is made once"));
-            if let Some(note) = unheard {
+            let mut undelivered = Some(note);
+            crate::watch::publish(|| undelivered.take().expect("a value is made once"));
+            if let Some(note) = undelivered {
                 eprintln!("{note}");
             }
         }
@@ -101,7 +103,7 @@ pub fn print_as_written() {
     dispatch::on_world(|world| world.prints_notes.store(true, Ordering::Relaxed));
 }
 
-fn shortened(mut text: String) -> String {
+fn truncated(mut text: String) -> String {
     if text.len() > TEXT_BYTES_MAX {
         let end = (0..=TEXT_BYTES_MAX).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
         text.truncate(end);

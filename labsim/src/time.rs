@@ -94,24 +94,25 @@ impl Instant {
     /// real clock.
     #[track_caller]
     pub(crate) fn virtual_nanos(self) -> u64 {
-        self.same_clock(&Self::at(0));
+        self.assert_same_clock(&Self::at(0));
         if self.is_before { 0 } else { self.nanos }
     }
 
     /// Converts a `std::time::Instant` to an `Instant` on the real clock.
-    pub(crate) fn from_std(moment: std::time::Instant) -> Self {
+    pub(crate) fn from_std(instant: std::time::Instant) -> Self {
         let origin = machine_origin();
-        let nanos = (moment.max(origin) - moment.min(origin)).as_nanos() as u64;
-        Self { nanos, is_before: moment < origin, clock: Clock::Machine }
+        let nanos = (instant.max(origin) - instant.min(origin)).as_nanos() as u64;
+        Self { nanos, is_before: instant < origin, clock: Clock::Machine }
     }
 
     /// Converts an `Instant` on the real clock to a `std::time::Instant`. Returns `None` if it is too far in the future
     /// for std to represent. Panics if the instant is virtual.
     #[track_caller]
     pub(crate) fn to_std(self) -> Option<std::time::Instant> {
-        self.same_clock(&Self { nanos: 0, is_before: false, clock: Clock::Machine });
-        let (origin, apart) = (machine_origin(), Duration::from_nanos(self.nanos));
-        if self.is_before { origin.checked_sub(apart).or(Some(origin)) } else { origin.checked_add(apart) }
+        self.assert_same_clock(&Self { nanos: 0, is_before: false, clock: Clock::Machine });
+        let origin = machine_origin();
+        let distance = Duration::from_nanos(self.nanos);
+        if self.is_before { origin.checked_sub(distance).or(Some(origin)) } else { origin.checked_add(distance) }
     }
 
     /// Returns the time from `earlier` to this instant, or zero if `earlier` is later.
@@ -129,7 +130,7 @@ impl Instant {
     /// Returns the time from `earlier` to this instant, or `None` if `earlier` is later.
     #[track_caller]
     pub fn checked_duration_since(&self, earlier: Instant) -> Option<Duration> {
-        self.same_clock(&earlier);
+        self.assert_same_clock(&earlier);
         (self.signed() >= earlier.signed())
             .then(|| Duration::from_nanos(nanos(self.signed().abs_diff(earlier.signed()))))
     }
@@ -163,7 +164,7 @@ impl Instant {
 
     #[inline]
     #[track_caller]
-    fn same_clock(&self, other: &Instant) {
+    fn assert_same_clock(&self, other: &Instant) {
         if self.clock != other.clock {
             panic_for_two_clocks(self.clock, other.clock);
         }
@@ -217,7 +218,7 @@ impl Ord for Instant {
     #[track_caller]
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        self.same_clock(other);
+        self.assert_same_clock(other);
         self.signed().cmp(&other.signed())
     }
 }

@@ -120,12 +120,12 @@ impl Watch {
     /// and is not called if there is no such listener.
     pub fn publish<V: 'static>(&self, view: impl FnOnce() -> V) {
         if let Some(first) = find_listener(TypeId::of::<V>(), 0) {
-            self.show(first, &view());
+            self.notify_listeners(first, &view());
         }
     }
 
     /// Calls each listener that has subscribed to the type of `value`, beginning with `first`.
-    fn show(&self, first: FoundListener, value: &dyn Any) {
+    fn notify_listeners(&self, first: FoundListener, value: &dyn Any) {
         let mut found = Some(first);
         while let Some(FoundListener { listener, next }) = found {
             let seen =
@@ -151,11 +151,11 @@ struct FoundListener {
 
 /// Finds the first listener for the type `wanted` at or after the index `from`.
 fn find_listener(wanted: TypeId, from: usize) -> Option<FoundListener> {
-    let among = |listeners: &[(TypeId, Listener)]| {
+    let find_in = |listeners: &[(TypeId, Listener)]| {
         let mut found = (from..listeners.len()).filter(|at| listeners[*at].0 == wanted);
         Some(FoundListener { listener: Arc::clone(&listeners[found.next()?].1), next: found.next() })
     };
-    dispatch::with_world(|world| among(&world.watchers.lock().listeners)).unwrap_or_else(|| among(&OUTSIDE.lock()))
+    dispatch::with_world(|world| find_in(&world.watchers.lock().listeners)).unwrap_or_else(|| find_in(&OUTSIDE.lock()))
 }
 
 /// Returns a one-line description of each thread on `node` that is blocked without a timeout. Returns an empty list

@@ -167,13 +167,14 @@ impl Taken {
 /// Prints the counts, for example `2 faults and 1 preemption`.
 impl fmt::Display for Taken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let counted = |count, what| match count {
+        let pluralize = |count, what| match count {
             0 => format!("no {what}"),
             1 => format!("1 {what}"),
             _ => format!("{count} {what}s"),
         };
-        let (faults, preemptions) = (self.count(Kind::is_fault), self.count(Kind::is_preemption));
-        write!(f, "{} and {}", counted(faults, "fault"), counted(preemptions, "preemption"))
+        let faults = self.count(Kind::is_fault);
+        let preemptions = self.count(Kind::is_preemption);
+        write!(f, "{} and {}", pluralize(faults, "fault"), pluralize(preemptions, "preemption"))
     }
 }
 

@@ -139,10 +139,10 @@ fn as_micros<S: Serializer>(time: &Duration, serializer: S) -> Result<S::Ok, S::
 }
 
 macro_rules! value_from {
-    ($($type:ty, $value:ident => $made:expr;)+) => {
+    ($($type:ty, $value:ident => $conversion:expr;)+) => {
         $(impl From<$type> for Value {
             fn from($value: $type) -> Self {
-                $made
+                $conversion
             }
         })+
     };

@@ -20,7 +20,7 @@ use std::time::Duration;
 pub const REFUSED: &str = "failed to spawn an OS thread";
 
 /// How often [`receive`] checks whether a thread of this process is starved of CPU time.
-const CHECK_EVERY: Duration = Duration::from_millis(50);
+const CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The CPU usage of one thread, as the operating system reports it.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
@@ -67,8 +67,8 @@ impl Load {
     /// compare with.
     pub fn work(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
-            let kept_waiting = self.threads.values().map(|usage| usage.kept_waiting(passed)).max();
-            if is_first { Duration::ZERO } else { passed.saturating_sub(kept_waiting.unwrap_or_default()) }
+            let time_waiting = self.threads.values().map(|usage| usage.time_waiting(passed)).max();
+            if is_first { Duration::ZERO } else { passed.saturating_sub(time_waiting.unwrap_or_default()) }
         })
     }
 
@@ -76,8 +76,8 @@ impl Load {
     /// some runnable thread got no CPU time during that interval, and all of `passed` otherwise.
     pub fn wait(&mut self, passed: Duration) -> Duration {
         self.sample().map_or(passed, |is_first| {
-            let is_stuck = is_first || self.threads.values().any(Usage::had_no_turn);
-            if is_stuck { Duration::ZERO } else { passed }
+            let is_suspended = is_first || self.threads.values().any(Usage::is_starved);
+            if is_suspended { Duration::ZERO } else { passed }
         })
     }
 
@@ -107,16 +107,16 @@ impl Load {
             return None;
         }
         let process = self.process.map_or_else(|| "self".to_owned(), |process| process.to_string());
-        let myself = self.process.is_none().then(|| fs::read_link("/proc/thread-self").ok()).flatten();
+        let own_thread = self.process.is_none().then(|| fs::read_link("/proc/thread-self").ok()).flatten();
         let threads = fs::read_dir(format!("/proc/{process}/task")).ok()?.filter_map(Result::ok);
         let others =
-            threads.filter(|thread| myself.as_ref().and_then(|path| path.file_name()) != Some(&thread.file_name()));
-        let read = |thread: fs::DirEntry| {
+            threads.filter(|thread| own_thread.as_ref().and_then(|path| path.file_name()) != Some(&thread.file_name()));
+        let read_usage = |thread: fs::DirEntry| {
             let file = |name| fs::read_to_string(thread.path().join(name)).ok();
             let usage = parse(&file("stat")?, &file("schedstat").unwrap_or_default())?;
             Some((thread.file_name().to_str()?.parse().ok()?, usage))
         };
-        Some(others.filter_map(read).collect())
+        Some(others.filter_map(read_usage).collect())
     }
 }
 
@@ -138,12 +138,12 @@ impl Usage {
 
     /// Returns true if the thread was runnable but has had no CPU time since the previous sample. A major page fault
     /// also counts, because a thread cannot run while its pages are being swapped in.
-    fn had_no_turn(&self) -> bool {
+    fn is_starved(&self) -> bool {
         self.was_swapped || !self.is_asleep && self.ran.is_zero()
     }
 
     /// Returns how much of `passed`, the time since the previous sample, the thread spent waiting for a CPU.
-    fn kept_waiting(&self, passed: Duration) -> Duration {
+    fn time_waiting(&self, passed: Duration) -> Duration {
         let rest = passed.saturating_sub(self.ran);
         // The kernel does not report a wait until the thread runs again, so `was_kept` omits a wait in progress.
         if self.was_swapped || !self.is_asleep { rest } else { rest.min(self.was_kept) }
@@ -159,7 +159,8 @@ fn parse(stat: &str, schedstat: &str) -> Option<Usage> {
     let number = |at: usize| fields.get(at)?.parse::<u64>().ok();
     let ticks = u32::try_from(number(11)? + number(12)?).ok()?;
     let mut nanos = schedstat.split_whitespace().map_while(|field| field.parse().ok()).map(Duration::from_nanos);
-    let (cpu, waited) = (nanos.next().unwrap_or_default(), nanos.next().unwrap_or_default());
+    let cpu = nanos.next().unwrap_or_default();
+    let waited = nanos.next().unwrap_or_default();
     Some(Usage {
         // A kernel built without scheduler statistics reports 0.
         cpu: if cpu.is_zero() { TICK * ticks } else { cpu },
@@ -177,12 +178,13 @@ fn parse(stat: &str, schedstat: &str) -> Option<Usage> {
 /// # Errors
 ///
 /// Fails in the same cases as [`Receiver::recv_timeout`].
-pub fn receive<T>(from: &Receiver<T>, patience: Duration) -> Result<T, RecvTimeoutError> {
-    let (mut load, mut left) = (Load::of_this_process(), patience);
+pub fn receive<T>(from: &Receiver<T>, timeout: Duration) -> Result<T, RecvTimeoutError> {
+    let mut load = Load::of_this_process();
+    let mut left = timeout;
     loop {
-        let moment = left.min(CHECK_EVERY);
-        match from.recv_timeout(moment) {
-            Err(RecvTimeoutError::Timeout) if !left.is_zero() => left -= load.wait(moment).min(left),
+        let interval = left.min(CHECK_INTERVAL);
+        match from.recv_timeout(interval) {
+            Err(RecvTimeoutError::Timeout) if !left.is_zero() => left -= load.wait(interval).min(left),
             result => return result,
         }
     }
@@ -198,7 +200,7 @@ mod tests {
     const INTERVAL: Duration = Duration::from_millis(50);
 
     #[test]
-    fn the_files_of_linux_are_parsed() {
+    fn proc_files_are_parsed() {
         let stat = "7 (a) R (b) S 1 1 1 0 -1 64 12 0 3 0 5 2 0 0 20 0 1 0 99 1 1 1";
         let usage = Usage { cpu: 70 * MS, page_faults: 12, major_faults: 3, is_asleep: true, ..Usage::default() };
         assert_eq!(parse(stat, ""), Some(usage));
@@ -227,7 +229,7 @@ mod tests {
         ];
         for (what, now, work, is_wait) in rows {
             let usage = now.since(&Usage::default());
-            assert_eq!((INTERVAL - usage.kept_waiting(INTERVAL), !usage.had_no_turn()), (work * MS, is_wait), "{what}");
+            assert_eq!((INTERVAL - usage.time_waiting(INTERVAL), !usage.is_starved()), (work * MS, is_wait), "{what}");
         }
         let had_a_turn = Usage { cpu: 5 * MS, ..sleeps }.since(&Usage::default());
         assert_eq!((runs.slept(INTERVAL), had_a_turn.slept(INTERVAL)), (Duration::ZERO, 45 * MS));
@@ -244,16 +246,17 @@ mod tests {
             let _ = go_rx.recv();
             while go_rx.try_recv() == Err(mpsc::TryRecvError::Empty) {}
         });
-        let (mut load, other_id): (_, i32) = (Load::of_this_process(), id_rx.recv().unwrap());
-        let mut until = |is_so: fn(&Usage) -> bool| {
-            while !load.thread(other_id).is_some_and(is_so) {
+        let mut load = Load::of_this_process();
+        let other_id: i32 = id_rx.recv().unwrap();
+        let mut wait_until = |condition: fn(&Usage) -> bool| {
+            while !load.thread(other_id).is_some_and(condition) {
                 std::thread::sleep(MS);
                 load.wait(MS);
             }
         };
-        until(|usage| usage.is_asleep);
+        wait_until(|usage| usage.is_asleep);
         go_tx.send(()).unwrap();
-        until(|usage| !usage.is_asleep && !usage.ran.is_zero());
+        wait_until(|usage| !usage.is_asleep && !usage.ran.is_zero());
         drop(go_tx);
         other.join().unwrap();
         assert!(load.thread(id()).is_none(), "the calling thread does not count");

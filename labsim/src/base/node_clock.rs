@@ -23,7 +23,7 @@ pub(crate) struct NodeClock {
     /// The true time, in nanoseconds, of the last rate change or jump.
     changed_at: u64,
     /// The clock's reading at `changed_at`.
-    showed: u64,
+    reading_at_change: u64,
 }
 
 impl NodeClock {
@@ -33,8 +33,8 @@ impl NodeClock {
     /// Returns the clock's reading at the true time `now`.
     pub(crate) fn reading(self, now: u64) -> u64 {
         let passed = u128::from(now.saturating_sub(self.changed_at));
-        let counted = nanos(passed * self.parts() / MILLION);
-        self.showed.saturating_add(counted)
+        let counted = nanos(passed * self.nanos_per_million() / MILLION);
+        self.reading_at_change.saturating_add(counted)
     }
 
     /// Returns the earliest true time at which the clock reaches `reading`. `u64::MAX` means "never" and is returned
@@ -43,35 +43,35 @@ impl NodeClock {
         if reading == u64::MAX {
             return u64::MAX;
         }
-        let counted = u128::from(reading.saturating_sub(self.showed));
-        self.changed_at.saturating_add(nanos(self.passes(counted)))
+        let counted = u128::from(reading.saturating_sub(self.reading_at_change));
+        self.changed_at.saturating_add(nanos(self.true_nanos_for(counted)))
     }
 
     /// Returns how much true time passes while this clock advances by `duration`.
     pub(crate) fn world_time(self, duration: Duration) -> Duration {
-        Duration::from_nanos(nanos(self.passes(duration.as_nanos())))
+        Duration::from_nanos(nanos(self.true_nanos_for(duration.as_nanos())))
     }
 
     /// Returns a copy of this clock whose rate changes to `rate_ppm` at the true time `now`.
     pub(crate) fn with_rate(self, now: u64, rate_ppm: i32) -> Self {
-        Self { rate_ppm, changed_at: now, showed: self.reading(now) }
+        Self { rate_ppm, changed_at: now, reading_at_change: self.reading(now) }
     }
 
     /// Returns a copy of this clock that jumps forward by `ahead` at the true time `now`, or `None` if the reading
     /// would overflow.
-    pub(crate) fn put_forward(self, now: u64, ahead: Duration) -> Option<Self> {
-        let showed = self.reading(now).checked_add(u64::try_from(ahead.as_nanos()).ok()?)?;
-        Some(Self { changed_at: now, showed, ..self })
+    pub(crate) fn advanced_by(self, now: u64, ahead: Duration) -> Option<Self> {
+        let reading_at_change = self.reading(now).checked_add(u64::try_from(ahead.as_nanos()).ok()?)?;
+        Some(Self { changed_at: now, reading_at_change, ..self })
     }
 
     /// Returns how many nanoseconds this clock counts during a million nanoseconds of true time.
-    fn parts(self) -> u128 {
+    fn nanos_per_million(self) -> u128 {
         u128::from((1_000_000 + self.rate_ppm).unsigned_abs())
     }
 
     /// Returns how many nanoseconds of true time pass while this clock advances by `counted` nanoseconds.
-    fn passes(self, counted: u128) -> u128 {
-        (counted * MILLION).div_ceil(self.parts())
+    fn true_nanos_for(self, counted: u128) -> u128 {
+        (counted * MILLION).div_ceil(self.nanos_per_million())
     }
 }
 

@@ -31,7 +31,7 @@ pub(crate) fn is_provided(place: &str) -> bool {
 pub(crate) struct Stack {
     frames: Vec<Frame>,
     /// True if the stack had more than [`DEPTH_MAX`] frames.
-    cut: bool,
+    is_truncated: bool,
 }
 
 struct Frame {
@@ -46,10 +46,7 @@ struct Frame {
 /// Captures the return addresses on the calling thread's stack.
 pub(crate) fn addresses() -> Vec<usize> {
     let mut addresses = Vec::new();
-    backtrace::trace(|frame| {
-        addresses.push(frame.ip() as usize);
-        addresses.len() < DEPTH_MAX
-    });
+    backtrace::trace(collect_into(&mut addresses));
     addresses
 }
 
@@ -57,10 +54,7 @@ pub(crate) fn addresses() -> Vec<usize> {
 /// or be abandoned while holding it.
 pub(crate) fn addresses_without_lock() -> Vec<u64> {
     let mut addresses = Vec::new();
-    let collect = |frame: &backtrace::Frame| {
-        addresses.push(frame.ip() as u64);
-        addresses.len() < DEPTH_MAX
-    };
+    let collect = collect_into(&mut addresses);
     if cfg!(unix) {
         // SAFETY: on Unix, this calls `_Unwind_Backtrace`, which reads only the calling thread's stack and is
         // thread-safe.
@@ -68,7 +62,16 @@ pub(crate) fn addresses_without_lock() -> Vec<u64> {
     } else {
         backtrace::trace(collect);
     }
-    addresses
+    addresses.into_iter().map(|address| address as u64).collect()
+}
+
+/// Returns a callback for a stack walk that appends each frame's address to `addresses`, up to [`DEPTH_MAX`] frames.
+/// The caller starts the walk itself, so this helper adds no frame to the trace.
+fn collect_into(addresses: &mut Vec<usize>) -> impl FnMut(&backtrace::Frame) -> bool {
+    |frame| {
+        addresses.push(frame.ip() as usize);
+        addresses.len() < DEPTH_MAX
+    }
 }
 
 /// Adjusts an exact instruction address for use with [`Stack::from_addresses`]. That function and the `backtrace` crate
@@ -96,14 +99,14 @@ impl Stack {
             };
             frames.extend(found);
         }
-        Self { frames, cut: addresses.len() >= DEPTH_MAX }
+        Self { frames, is_truncated: addresses.len() >= DEPTH_MAX }
     }
 
     /// Excludes two kinds of frames from the student's code: provided code, and trait methods that are usually derived
     /// (along with their callees). In both cases, the student can only change the calling line.
     pub(crate) fn without_provided_code(mut self) -> Self {
         const DERIVED: [&str; 3] = ["serialize", "deserialize", "clone"];
-        let is_derived = |frame: &Frame| frame.is_students && DERIVED.contains(&own_name(&frame.function));
+        let is_derived = |frame: &Frame| frame.is_students && DERIVED.contains(&short_name(&frame.function));
         let outermost_derived = self.frames.iter().rposition(is_derived);
         for (depth, frame) in self.frames.iter_mut().enumerate() {
             let is_provided = frame.place.as_deref().is_some_and(is_provided);
@@ -139,8 +142,8 @@ impl Stack {
     /// Returns true if the stack is inside a write or a sync of a [`Disk`](crate::disk::Disk).
     pub(crate) fn is_writing_to_disk(&self) -> bool {
         self.frames.iter().filter(|frame| !frame.is_students).any(|frame| {
-            let is_of_disk = frame.place.as_ref().is_some_and(|place| place.contains("src/disk.rs:"));
-            is_of_disk && ["write", "sync"].contains(&own_name(&frame.function))
+            let is_in_disk_module = frame.place.as_ref().is_some_and(|place| place.contains("src/disk.rs:"));
+            is_in_disk_module && ["write", "sync"].contains(&short_name(&frame.function))
         })
     }
 
@@ -157,8 +160,8 @@ impl Stack {
         const RUST: [&str; 5] = ["alloc::alloc::", "__rust_alloc", "__rust_dealloc", "__rust_realloc", "__rdl_"];
         const C: [&str; 5] = ["malloc", "calloc", "realloc", "memalign", "free"];
         // A thread whose allocation has failed is no longer in the allocator.
-        let is_out = |function: &str| function.contains("error") || function.contains("oom");
-        self.frames.iter().filter(|frame| !is_out(&frame.function)).any(|Frame { function, .. }| {
+        let is_error_handler = |function: &str| function.contains("error") || function.contains("oom");
+        self.frames.iter().filter(|frame| !is_error_handler(&frame.function)).any(|Frame { function, .. }| {
             let is_c = !function.contains("::");
             RUST.iter().any(|name| function.starts_with(name)) || is_c && C.iter().any(|name| function.contains(name))
         })
@@ -172,21 +175,21 @@ impl Stack {
     pub(crate) fn render(&self) -> String {
         let mut text = String::new();
         let mut shown: Vec<(&str, Option<&str>)> = Vec::new();
-        let mut left_out = 0;
+        let mut omitted = 0;
         for frame in self.frames.iter().filter(|frame| frame.is_students) {
             let line = (frame.function.as_str(), frame.place.as_deref());
             if shown.contains(&line) {
                 continue;
             }
             if shown.len() == FRAMES_SHOWN {
-                left_out += 1;
+                omitted += 1;
                 continue;
             }
             shown.push(line);
             let place = frame.place.as_deref().map_or(String::new(), |place| format!(" at {place}"));
-            let _ = writeln!(text, "  {}{place}", own_name(&frame.function));
+            let _ = writeln!(text, "  {}{place}", short_name(&frame.function));
         }
-        if left_out > 0 || self.cut {
+        if omitted > 0 || self.is_truncated {
             let _ = writeln!(text, "  .. more frames omitted");
         }
         text
@@ -194,7 +197,7 @@ impl Stack {
 }
 
 /// Strips the module path from a function's name. A closure keeps the name of its enclosing function, if that is known.
-fn own_name(function: &str) -> &str {
+fn short_name(function: &str) -> &str {
     let mut suffixes = function.rmatch_indices("::").map(|(at, separator)| &function[at + separator.len()..]);
     suffixes.find(|suffix| !suffix.starts_with('{')).unwrap_or(function)
 }
@@ -307,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn frames_of_labsim_are_left_out() {
+    fn labsim_frames_are_omitted() {
         let stack = deep(3);
         assert!(stack.mentions("deep"), "the stack was walked");
         assert!(!stack.render().contains("deep"), "{}", stack.render());
@@ -320,7 +323,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_the_workspace_is_named_from_its_root() {
+    fn paths_are_relative_to_the_workspace_root() {
         let package = package_folder();
         assert_eq!(root_of(&package.join("src")).as_deref(), package.parent());
         assert_eq!(from_workspace(&package.join("src/stack_traces.rs")), Path::new("labsim/src/stack_traces.rs"));
@@ -351,12 +354,12 @@ mod tests {
             ("raft::retry::<fn() -> alloc::vec::Vec<u8>>::{closure#0}", "retry::{closure#0}"),
             ("<raft::Log<u8> as core::ops::Index<usize>>::index", "index"),
         ] {
-            assert_eq!(own_name(&without_type_arguments(function)), expected);
+            assert_eq!(short_name(&without_type_arguments(function)), expected);
         }
     }
 
     #[test]
-    fn students_code_is_recognised_by_file_and_function() {
+    fn student_code_is_recognized_by_file_and_function() {
         let own = &(source_folder() + "thread.rs");
         let rows = [
             ("/home/x/raftlab/raft/src/state.rs", "raft::State::f", true),

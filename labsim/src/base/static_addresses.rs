@@ -34,10 +34,11 @@ pub(crate) fn contains_allocated_address(integers: &[u64]) -> bool {
     let is_candidate =
         |integer: &&u64| (1 << 32..1 << 57).contains(*integer) && usize::try_from(**integer).is_ok_and(may_be_freed);
     let mut candidates = integers.iter().filter(is_candidate).peekable();
-    candidates.peek().is_some() && {
-        let mappings = read_writable_mappings();
-        candidates.any(|address| mappings.iter().any(|mapping| mapping.contains(address)))
+    if candidates.peek().is_none() {
+        return false;
     }
+    let mappings = read_writable_mappings();
+    candidates.any(|address| mappings.iter().any(|mapping| mapping.contains(address)))
 }
 
 /// Returns this process's writable address ranges, from lines like `7f00a000-7f00c000 rw-p` (see proc_pid_maps(5)).

@@ -69,7 +69,7 @@ pub(crate) static IS_INTERPOSED: AtomicBool = AtomicBool::new(false);
 /// Returns a hint for each misuse of std in the source file of `place` (`file:line:column`). Returns no hints if the
 /// file cannot be read.
 pub(crate) fn hints_near(place: &str) -> Vec<Hint> {
-    static KNOWN: Mutex<BTreeMap<String, Vec<Hint>>> = Mutex::new(BTreeMap::new());
+    static CACHE: Mutex<BTreeMap<String, Vec<Hint>>> = Mutex::new(BTreeMap::new());
     let Some(file) = place.rfind(".rs:").map(|end| &place[..end + 3]) else { return Vec::new() };
     if Path::new(file).is_absolute() || Path::new(file).starts_with("labsim/src") {
         return Vec::new(); // The file belongs to a library.
@@ -77,19 +77,26 @@ pub(crate) fn hints_near(place: &str) -> Vec<Hint> {
     // The path is relative to the workspace root, but tests run in their package's folder, so search upward.
     let read =
         || std::env::current_dir().ok()?.ancestors().find_map(|folder| fs::read_to_string(folder.join(file)).ok());
-    KNOWN.lock().entry(file.to_owned()).or_insert_with(|| hints_in(file, &read().unwrap_or_default())).clone()
+    CACHE.lock().entry(file.to_owned()).or_insert_with(|| hints_in(file, &read().unwrap_or_default())).clone()
 }
 
 fn hints_in(file: &str, source: &str) -> Vec<Hint> {
     let has_word =
         |text: &str, word: &str| text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|own| own == word);
     let imports_locals = source.lines().any(|line| line.contains("use labsim") && has_word(line, "thread_local"));
-    let (mut hints, mut given, mut is_other_build) = (Vec::new(), Vec::new(), false);
+    let mut hints = Vec::new();
+    let mut given = Vec::new();
+    let mut follows_cfg_not = false;
     for (number, line) in (1..).zip(source.lines()) {
+        // Ignore comments, string literals, and any line that follows a `cfg(not(..))` attribute.
         let code = line.split("//").next().unwrap_or_default().split('"').step_by(2).collect::<String>();
-        if std::mem::replace(&mut is_other_build, code.contains("cfg(not(")) {
+        let is_disabled = follows_cfg_not;
+        follows_cfg_not = code.contains("cfg(not(");
+        if is_disabled {
             continue;
         }
+
+        // Give each piece of advice only once, and not at all if `interpose!` already handles the problem.
         let row = ADVICE.iter().find(|(part, words, _)| {
             code.split_once(part).is_some_and(|(_, rest)| words.iter().any(|word| has_word(rest, word)))
         });
@@ -110,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_code_that_needs_another_name_gets_a_hint() {
+    fn only_code_that_should_use_labsim_gets_a_hint() {
         for (source, advice) in [
             ("use std::sync::{Arc, Mutex};\nuse std::sync::mpsc;", Some(SYNC)),
             ("use std::{fmt, thread};", Some(THREADS)),

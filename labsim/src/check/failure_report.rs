@@ -5,7 +5,7 @@ use std::io;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
 
-use super::shrinking::{Program, has_ended};
+use super::shrinking::{Program, is_reproducible};
 use crate::base::failure::{Failure, ThreadStack};
 use crate::base::node_clock::{Seconds, nanos};
 use crate::base::outcome::{Outcome, TraceStep};
@@ -23,56 +23,63 @@ const TURNS_SHOWN: usize = 12;
 const TRACED_STEPS_MAX: u64 = 1_000_000;
 
 /// Returns the report for the failed run `outcome`. `first_seed` is the first seed that the check ran.
-pub(super) fn of_seed(program: &Program, outcome: &Outcome<()>, failure: &Failure, first_seed: u64) -> String {
-    let (seed, mut text) = (outcome.seed, details(outcome, failure));
+pub(super) fn for_seed(program: &Program, outcome: &Outcome<()>, failure: &Failure, first_seed: u64) -> String {
+    let seed = outcome.seed;
+    let mut text = details(outcome, failure);
     if is_refused_reset(failure) {
         return text; // This failure cannot be reproduced by running a single seed.
     }
-    let caveat = if failure.follows_static_reset { on_earlier_runs(first_seed, seed) } else { String::new() };
-    let is_wanted = std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0");
+    let caveat = if failure.follows_static_reset { static_reset_warning(first_seed, seed) } else { String::new() };
+    let should_shrink = std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0");
     let whole_run = [("LAB_SHRINK", "0".to_owned()), ("LAB_SEED", seed.to_string())];
-    let small = is_wanted.then(|| program.smallest(outcome)).flatten().filter(|(_, all)| !all.names.is_empty());
-    if let Some((path, file, all)) = small.and_then(|(file, all)| Some((write(&file)?, file, all))) {
+
+    // Prefer to report a shrunk run, which is easier to understand. Its replay command needs a saved file.
+    let shrunk = should_shrink.then(|| program.smallest(outcome)).flatten().filter(|(_, all)| !all.names.is_empty());
+    let saved = shrunk.and_then(|(file, all)| Some((save(&file)?, file, all)));
+    if let Some((path, file, all)) = saved {
         println!("-- seed {seed} fails; output of the shrunk run follows --");
-        let (small, taken) = traced(program, &file.kept);
+        let (shrunk, taken) = traced(program, &file.kept);
         text += &if all.counts == taken.counts {
             "no smaller run was found; this run has ".to_owned()
         } else {
             format!("shrunk from {all} to ")
         };
-        text += &story(&file, &small, &taken);
-        if let Some(own) =
-            small.result.as_ref().err().filter(|own| (&own.message, &own.thread) != (&failure.message, &failure.thread))
-        {
-            let _ = writeln!(text, "the shrunk run fails in `{}`: {}", own.thread, own.message);
+        text += &story(&file, &shrunk, &taken);
+        if let Some(shrunk_failure) = shrunk.result.as_ref().err().filter(|shrunk_failure| {
+            (&shrunk_failure.message, &shrunk_failure.thread) != (&failure.message, &failure.thread)
+        }) {
+            let _ = writeln!(text, "the shrunk run fails in `{}`: {}", shrunk_failure.thread, shrunk_failure.message);
         }
         let whole = command(&whole_run);
-        return text + &format!("the last turns:\n{}{caveat}the whole run: {whole}\n{}", turns(&small), again(&path));
+        return text
+            + &format!("the last turns:\n{}{caveat}the whole run: {whole}\n{}", turns(&shrunk), rerun_hint(&path));
     }
-    if has_ended(outcome) && outcome.steps <= TRACED_STEPS_MAX {
+
+    // Otherwise, rerun the seed with tracing to show its last thread switches. This also detects nondeterminism.
+    if is_reproducible(outcome) && outcome.steps <= TRACED_STEPS_MAX {
         // Separate this run's output from the output of all earlier runs.
         println!("-- seed {seed} fails; its output follows --");
-        let (again, _) = traced(program, &Kept::all());
-        if again.hash == outcome.hash && again.result.is_err() {
+        let (rerun, _) = traced(program, &Kept::all());
+        if rerun.hash == outcome.hash && rerun.result.is_err() {
             let _ = write!(
                 text,
                 "the last turns, under the scheduler {:?}:\n{}",
                 program.config.chosen_scheduler(),
-                turns(&again)
+                turns(&rerun)
             );
-        } else if let Some(refusal) = again.result.as_ref().err().filter(|failure| is_refused_reset(failure)) {
+        } else if let Some(refusal) = rerun.result.as_ref().err().filter(|failure| is_refused_reset(failure)) {
             let _ = writeln!(text, "this process cannot repeat the run: {refusal}");
         } else {
             text += "a second run of this seed behaved differently: something bypasses labsim, such as a static that \
                  uses std's types, or HashMap iteration order without `labsim::interpose!();`\n";
         }
     }
-    text + &caveat + "run it again: " + &command(if is_wanted { &whole_run[1..] } else { &whole_run })
+    text + &caveat + "run it again: " + &command(if should_shrink { &whole_run[1..] } else { &whole_run })
 }
 
 /// Returns a warning that the failure may not reproduce when its seed is run on its own, because earlier runs used a
 /// `static`.
-fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
+fn static_reset_warning(first_seed: u64, seed: u64) -> String {
     let warning =
         "if resetting a static caused the failure, this run may pass when it is repeated alone (see the command below)";
     if first_seed == seed {
@@ -83,26 +90,27 @@ fn on_earlier_runs(first_seed: u64, seed: u64) -> String {
 }
 
 /// Replays a saved run and returns a report if it fails. A run saved by a different test is skipped with a warning.
-pub(super) fn of_file(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
+pub(super) fn for_saved_run(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
     if let Some(test) = test_name().filter(|test| *test != file.test) {
         warn(&format!("skipped the check in {test}: LAB_RUN is a saved run of {}\n", file.test));
         return None;
     }
     let (outcome, taken) = traced(program, &file.kept);
     let Err(failure) = &outcome.result else {
-        let why = file.misfit(&taken.story)?;
+        let why = file.first_mismatch(&taken.story)?;
         warn(&format!(
             "{} does not fail, but it no longer matches the program: {why}; test again without LAB_RUN\n",
             path.display()
         ));
         return None;
     };
-    let (details, story) = (details(&outcome, failure), story(file, &outcome, &taken));
+    let details = details(&outcome, failure);
+    let story = story(file, &outcome, &taken);
     Some(format!(
         "{} fails: {details}this run has {story}the last turns:\n{}{}",
         path.display(),
         turns(&outcome),
-        again(path)
+        rerun_hint(path)
     ))
 }
 
@@ -137,7 +145,7 @@ fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
 
 /// Saves a failed run for replay and returns the file's path. Uses cargo's target folder, falling back to the temporary
 /// folder.
-fn write(file: &RunFile) -> Option<PathBuf> {
+fn save(file: &RunFile) -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
     // Cargo keeps a lock file in each profile folder. It is named `.cargo-build-lock` in a separate `build.build-dir`.
     let is_profile = |folder: &&Path| folder.join(".cargo-lock").exists() || folder.join(".cargo-build-lock").exists();
@@ -154,7 +162,7 @@ fn write(file: &RunFile) -> Option<PathBuf> {
     Some(std::env::current_dir().ok().and_then(|here| Some(path.strip_prefix(here).ok()?.to_owned())).unwrap_or(path))
 }
 
-fn again(path: &Path) -> String {
+fn rerun_hint(path: &Path) -> String {
     format!("run it again: {}", command(&[("LAB_RUN", path.to_string_lossy().into_owned())]))
 }
 
@@ -183,7 +191,7 @@ fn warn(text: &str) {
 /// Warns if a check appears to test nothing because it did not use labsim's threads or locks. Code that still uses
 /// std's types would pass with every seed. `last` is the outcome of the last seed.
 #[track_caller]
-pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
+pub(super) fn warn_if_labsim_unused(last: &Outcome<()>, has_used_objects: bool) {
     let place = Location::caller();
     let hints = hints_near(&place.to_string());
     let missing = match last.threads {
@@ -202,26 +210,28 @@ pub(super) fn warn_if_unseen(last: &Outcome<()>, has_used_objects: bool) {
 fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
     let mut text = String::new();
     for (at, turn) in trace.steps.iter().enumerate().skip(trace.steps.len().saturating_sub(TURNS_SHOWN)) {
-        let is_own = |other: &&TraceStep| other.thread == turn.thread;
-        let from = if trace.steps[..at].iter().any(|other| is_own(&other)) {
+        let is_same_thread = |other: &&TraceStep| other.thread == turn.thread;
+        let from = if trace.steps[..at].iter().any(|other| is_same_thread(&other)) {
             format!("resumes at {}", turn.place)
         } else {
             "begins".to_owned()
         };
+
+        // The trace does not say why a turn ended, so look at the events that were recorded during the turn.
         let during = turn.nanos..trace.steps.get(at + 1).map_or(u64::MAX, |next| next.nanos);
-        let event = |kind| {
+        let last_event = |kind| {
             record.events.iter().rfind(|event| event.kind == kind && during.contains(&nanos(event.at.as_nanos())))
         };
         let to = match (
-            event("preempt").and_then(|event| event.text_of("place")),
-            trace.steps[at + 1..].iter().find(is_own),
+            last_event("preempt").and_then(|event| event.text_of("place")),
+            trace.steps[at + 1..].iter().find(is_same_thread),
         ) {
-            (Some(place), _) if event("preempt").is_some_and(|event| event.field("time_slice").is_some()) => {
+            (Some(place), _) if last_event("preempt").is_some_and(|event| event.field("time_slice").is_some()) => {
                 format!(" and runs until its time slice ends at {place}")
             }
             (Some(place), _) => format!(" and is preempted at {place}"),
             (None, Some(next)) => format!(" and waits at {}", next.place),
-            (None, None) if event("thread_end").is_some() => " and ends".to_owned(),
+            (None, None) if last_event("thread_end").is_some() => " and ends".to_owned(),
             (None, None) => " (its last turn)".to_owned(),
         };
         let _ = writeln!(text, "  {} `{}` {from}{to}", Seconds(turn.nanos), trace.name(turn.thread));

@@ -10,7 +10,7 @@ use std::panic::Location;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use self::failure_report::warn_if_unseen;
+use self::failure_report::warn_if_labsim_unused;
 use self::shrinking::Program;
 use crate::base::config::Config;
 use crate::base::ids::CallSite;
@@ -97,7 +97,8 @@ impl Check {
     /// Returns `None` if all seeds pass, or if the failed run cannot be repeated. Prints nothing.
     #[track_caller]
     pub fn smallest(&self, body: impl Fn() + Send + Sync + 'static) -> Option<RunFile> {
-        let (body, place) = (Arc::new(body) as Body, Location::caller());
+        let body = Arc::new(body) as Body;
+        let place = Location::caller();
         let outcome = self.clone().sweep(&body, place);
         Some(self.program(outcome.seed, &body, place).smallest(&outcome)?.0)
     }
@@ -122,6 +123,7 @@ impl Check {
 
     #[track_caller]
     fn run_boxed(mut self, body: Box<dyn Fn() + Send + Sync>) {
+        // The environment overrides the configured seeds. `LAB_SEED` is read last, so it takes precedence.
         for (name, expected) in
             [("LAB_SEEDS", "a count, such as 500, or a range, such as 10..20"), ("LAB_SEED", "a non-negative integer")]
         {
@@ -131,6 +133,8 @@ impl Check {
             let Some(seeds) = seeds else { panic!("{name} is `{text}`; set it to {expected}") };
             self.seeds = seeds;
         }
+
+        // Track whether any run uses labsim's locks, channels or atomics, so that we can warn if none does.
         let has_used_objects = Arc::new(AtomicBool::new(false));
         let seen = Arc::clone(&has_used_objects);
         let body = &(Arc::new(move || {
@@ -138,9 +142,12 @@ impl Check {
             seen.fetch_or(sim::with(Core::has_used_objects), Ordering::Relaxed);
         }) as Body);
         let place = Location::caller();
+
+        // A saved run replaces the whole sweep.
         if let Some(path) = std::env::var_os("LAB_RUN").filter(|path| !path.is_empty()) {
             let file = RunFile::read(path.as_ref()).unwrap_or_else(|error| panic!("LAB_RUN: {error}"));
-            let Some(report) = failure_report::of_file(&self.program(file.seed, body, place), &file, path.as_ref())
+            let Some(report) =
+                failure_report::for_saved_run(&self.program(file.seed, body, place), &file, path.as_ref())
             else {
                 return;
             };
@@ -148,19 +155,21 @@ impl Check {
         }
         let outcome = self.clone().sweep(body, place);
         if let Err(failure) = &outcome.result {
-            let (seed, passed) = (outcome.seed, outcome.seed - self.seeds.start());
+            let seed = outcome.seed;
+            let passed = outcome.seed - self.seeds.start();
             let report =
-                failure_report::of_seed(&self.program(seed, body, place), &outcome, failure, *self.seeds.start());
+                failure_report::for_seed(&self.program(seed, body, place), &outcome, failure, *self.seeds.start());
             panic!("seed {seed} fails, after {passed} passed: {report}");
         }
-        warn_if_unseen(&outcome, has_used_objects.load(Ordering::Relaxed));
+        warn_if_labsim_unused(&outcome, has_used_objects.load(Ordering::Relaxed));
     }
 
     /// Runs the seeds in order. Returns the first failing outcome, or the last outcome if all seeds pass.
     fn sweep(mut self, body: &Body, place: CallSite) -> Outcome<()> {
         dispatch::panic_hook::install();
         loop {
-            let (config, body) = (Config { seed: *self.seeds.start(), ..self.config.clone() }, Arc::clone(body));
+            let config = Config { seed: *self.seeds.start(), ..self.config.clone() };
+            let body = Arc::clone(body);
             let outcome = sim::simulate(config, Box::new(move || body()), place);
             if outcome.result.is_err() || outcome.seed == *self.seeds.end() {
                 return outcome;
@@ -195,7 +204,7 @@ mod tests {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn seeds_are_read_as_they_are_written(first: u64, end: u64, other in "[0-9x. é-]{0,8}") {
+        fn seed_ranges_round_trip(first: u64, end: u64, other in "[0-9x. é-]{0,8}") {
             prop_assert_eq!(parse_seeds(&format!(" {first}..{end:#x}\r")), (first < end).then(|| first..=end - 1));
             prop_assert_eq!(parse_seeds(&end.to_string()), end.checked_sub(1).map(|last| 0..=last));
             prop_assert!(parse_seeds(&other).is_none_or(|seeds| !seeds.is_empty()));

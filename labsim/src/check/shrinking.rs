@@ -14,7 +14,7 @@ use crate::decision::{Decider, Kept, Taken};
 use crate::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
 /// The total budget, in simulator operations, for all the replays that shrink one failed run.
-const STEPS: u64 = 4_000_000;
+const OPERATION_BUDGET: u64 = 4_000_000;
 /// The CPU time limit for shrinking a failed run. It matters for programs whose operations are very slow.
 const CPU_MAX: Duration = Duration::from_secs(20);
 
@@ -30,27 +30,36 @@ impl Program {
     /// configuration. Returns the outcome, and the faults and preemptions that have happened.
     pub(super) fn run(&self, kept: &Kept, change: impl FnOnce(&mut Config)) -> (Outcome<()>, Taken) {
         let decider = Decider::new(kept.clone());
-        let (theirs, body) = (decider.clone(), Arc::clone(&self.body));
+        let run_decider = decider.clone();
+        let body = Arc::clone(&self.body);
         let body: Body = Arc::new(move || {
-            theirs.install();
+            run_decider.install();
             body();
         });
         let check = Check { seeds: self.config.seed..=self.config.seed, config: self.config.clone() };
         (check.config(change).sweep(&body, self.place), decider.take())
     }
 
-    /// Minimizes the failed run `whole`. Returns the smallest run that fails in the same way, and all the faults and
+    /// Minimizes a failed run. Returns the smallest run that fails in the same way, and all the faults and
     /// preemptions of the original run.
-    pub(super) fn smallest(&self, whole: &Outcome<()>) -> Option<(RunFile, Taken)> {
-        let failure = whole.result.as_ref().err().filter(|_| has_ended(whole) && whole.steps < STEPS)?;
+    pub(super) fn smallest(&self, original: &Outcome<()>) -> Option<(RunFile, Taken)> {
+        let failure = original
+            .result
+            .as_ref()
+            .err()
+            .filter(|_| is_reproducible(original) && original.steps < OPERATION_BUDGET)?;
         let mut trials = Trials { program: self, wanted: signature(failure), cpu_left: Some(CPU_MAX) };
-        let (first, all) = Some(self.run(&Kept::all(), |_| {})).filter(|(first, _)| first.hash == whole.hash)?;
-        let shrunk = shrink(Kept::all(), trials.judge(&first, all.clone()), STEPS, &mut trials);
+
+        // Rerun the seed to collect its decisions. A run that does not repeat exactly cannot be shrunk.
+        let (first, all) = Some(self.run(&Kept::all(), |_| {})).filter(|(first, _)| first.hash == original.hash)?;
+        let shrunk = shrink(Kept::all(), trials.judge(&first, all.clone()), OPERATION_BUDGET, &mut trials);
+
+        // Decisions get descriptions only in a recorded run, so replay the result once more with recording on.
         let (small, taken) = self.run(&shrunk.kept, |config| config.record = true);
         let failure = small.result.err().filter(|failure| signature(failure) == trials.wanted)?;
         let file = RunFile {
             test: std::thread::current().name().unwrap_or("main").to_owned(),
-            seed: whole.seed,
+            seed: original.seed,
             breaks: failure.message.lines().next().unwrap_or_default().to_owned(),
             hash: small.hash,
             neighbour: shrunk.neighbour,
@@ -64,7 +73,7 @@ impl Program {
 
 /// Returns true if a replay can reproduce this outcome. That is not the case if a thread could not be unwound, or if
 /// the run hit a machine-dependent limit on CPU time or memory.
-pub(super) fn has_ended(outcome: &Outcome<()>) -> bool {
+pub(super) fn is_reproducible(outcome: &Outcome<()>) -> bool {
     !outcome.abandoned && !outcome.result.as_ref().is_err_and(|failure| failure.kind.depends_on_machine())
 }
 
@@ -88,7 +97,7 @@ impl Trials<'_> {
     fn judge(&self, outcome: &Outcome<()>, taken: Taken) -> TrialResult {
         let verdict = match &outcome.result {
             Ok(()) => Verdict::Passed,
-            Err(_) if !has_ended(outcome) => Verdict::Lost,
+            Err(_) if !is_reproducible(outcome) => Verdict::Lost,
             Err(failure) if signature(failure) == self.wanted => Verdict::Same,
             Err(_) => Verdict::Other,
         };
@@ -98,7 +107,7 @@ impl Trials<'_> {
 
 impl Runner for Trials<'_> {
     fn run(&mut self, trials: &[Trial]) -> Option<Vec<TrialResult>> {
-        let make = |trial: &Trial| {
+        let run_trial = |trial: &Trial| {
             let cpu_left = self.cpu_left?;
             let (outcome, taken) = self.program.run(&trial.kept, |config| {
                 config.time_limit = config.time_limit.min(trial.time_limit);
@@ -108,6 +117,6 @@ impl Runner for Trials<'_> {
             self.cpu_left = cpu_left.checked_sub(outcome.cpu).filter(|_| !outcome.abandoned);
             Some(self.judge(&outcome, taken))
         };
-        trials.iter().map(make).collect()
+        trials.iter().map(run_trial).collect()
     }
 }

@@ -14,9 +14,9 @@ use std::time::Instant;
 use parking_lot::Mutex;
 
 use super::journal_format::{self, Edit, End, Unreadable};
-use super::journal_writer::{JOURNAL, NEXT_JOURNAL, Writer, keep_aside, sync_folder};
+use super::journal_writer::{JOURNAL, NEXT_JOURNAL, Writer, save_truncated_bytes, sync_folder};
 use super::large_files::Blob;
-use super::retry::Step;
+use super::retry::DiskOperation;
 use super::{Activity, OpenError, permissions};
 use crate::{note, watch};
 
@@ -88,24 +88,29 @@ impl Content {
 
 impl Directory {
     pub(super) fn open(folder: &Path) -> Result<Self, OpenError> {
-        create_folder(folder).map_err(refused(folder))?;
+        create_folder(folder).map_err(io_error_at(folder))?;
         let lock = lock(&folder.join(LOCK))?;
+
+        // Recover an existing disk, or create a new one. Blobs without a journal mean that the journal was lost.
         let listed = fs::read_dir(folder).and_then(|list| list.map(|entry| Ok(entry?.path())).collect());
-        let listed: Vec<PathBuf> = listed.map_err(refused(folder))?;
+        let listed: Vec<PathBuf> = listed.map_err(io_error_at(folder))?;
         let file = folder.join(JOURNAL);
         let (files, writer) = if listed.contains(&file) {
             recover(folder)?
-        } else if listed.iter().any(|path| Blob::has_path(path)) {
+        } else if listed.iter().any(|path| Blob::is_blob_path(path)) {
             return Err(OpenError::Damaged { file, at: 0 });
         } else {
-            (Files::default(), Writer::create(folder, rand::random(), &[]).map_err(refused(&file))?)
+            (Files::default(), Writer::create(folder, rand::random(), &[]).map_err(io_error_at(&file))?)
         };
+
+        // A crash may have left behind unreferenced blobs or an unfinished new journal.
         let blobs = files.blobs();
-        let is_unnamed = |path: &Path| Blob::has_path(path) && blobs.iter().all(|blob| blob.path != path);
-        for left in listed.iter().filter(|path| is_unnamed(path) || path.ends_with(NEXT_JOURNAL)) {
-            let _ = fs::remove_file(left); // Ignore errors, because a leftover file only wastes space.
+        let is_orphan = |path: &Path| Blob::is_blob_path(path) && blobs.iter().all(|blob| blob.path != path);
+        for leftover in listed.iter().filter(|path| is_orphan(path) || path.ends_with(NEXT_JOURNAL)) {
+            let _ = fs::remove_file(leftover); // Ignore errors, because a leftover file only wastes space.
         }
-        let (id, journal) = (writer.salt(), Mutex::new((writer, blobs)));
+        let id = writer.salt();
+        let journal = Mutex::new((writer, blobs));
         Ok(Self {
             folder: folder.to_owned(),
             id,
@@ -139,8 +144,8 @@ impl Directory {
         if bytes < BLOB_BYTES_MIN {
             return Content::Bytes(parts.concat());
         }
-        let blob = Step::Stage(bytes).insist(&self.folder, || Blob::write(&self.folder, parts));
-        Step::Stage(0).insist(&self.folder, || sync_folder(&self.folder));
+        let blob = DiskOperation::Stage(bytes).retry(&self.folder, || Blob::write(&self.folder, parts));
+        DiskOperation::Stage(0).retry(&self.folder, || sync_folder(&self.folder));
         Content::Blob(Arc::new(blob))
     }
 
@@ -152,31 +157,39 @@ impl Directory {
     }
 
     pub(super) fn sync(&self) {
-        let (writer, named) = &mut *self.journal.lock();
+        let (writer, referenced) = &mut *self.journal.lock();
         assert!(!self.is_unfinished.load(Ordering::Relaxed), "an earlier sync of {self:?} failed");
-        let (begun, mut files) = (Instant::now(), self.files.lock());
+
+        // Collect the changes and release `files`, so that other threads can read and write during the I/O.
+        let started = Instant::now();
+        let mut files = self.files.lock();
         if files.kept.is_empty() {
             return; // Nothing was written, or a concurrent sync has already made the writes durable.
         }
-        let is_outdated = writer.bytes() > 2 * files.bytes_in_memory() + SLACK_BYTES;
-        let (changes, blobs) = (files.take_changes(is_outdated), files.blobs());
+        let needs_compaction = writer.bytes() > 2 * files.bytes_in_memory() + SLACK_BYTES;
+        let changes = files.take_changes(needs_compaction);
+        let blobs = files.blobs();
         drop(files);
 
         self.is_unfinished.store(true, Ordering::Relaxed);
-        blobs.iter().for_each(|blob| blob.set_named(true));
-        if is_outdated {
+        // Protect the blobs from deletion before the journal starts to refer to them.
+        blobs.iter().for_each(|blob| blob.set_referenced(true));
+        if needs_compaction {
             let create = || Writer::create(&self.folder, self.id, &changes);
-            let former = std::mem::replace(writer, Step::Compaction(changes.len()).insist(&self.folder, create));
+            let previous =
+                std::mem::replace(writer, DiskOperation::Compaction(changes.len()).retry(&self.folder, create));
             // Closing the old journal frees its blocks, which is slow, so do it in the background.
-            let _ = std::thread::Builder::new().spawn(move || drop(former));
+            let _ = std::thread::Builder::new().spawn(move || drop(previous));
         } else {
-            Step::Sync.insist(&self.folder, || writer.append(&changes));
+            DiskOperation::Sync.retry(&self.folder, || writer.append(&changes));
         }
         self.is_unfinished.store(false, Ordering::Relaxed);
-        for former in std::mem::replace(named, blobs) {
-            former.set_named(named.iter().any(|blob| blob.id == former.id));
+
+        // Now that the record is durable, blobs that the journal no longer refers to can be deleted.
+        for previous in std::mem::replace(referenced, blobs) {
+            previous.set_referenced(referenced.iter().any(|blob| blob.id == previous.id));
         }
-        watch::publish(|| Activity::Synced { bytes: changes.len(), took: begun.elapsed() });
+        watch::publish(|| Activity::Synced { bytes: changes.len(), took: started.elapsed() });
     }
 }
 
@@ -218,10 +231,11 @@ impl Files {
 
     /// Encodes the changes since the last sync as the body of a journal record, and clears the list of changed files.
     /// If `is_compaction` is true, encodes all files in full instead, to start a new journal.
-    fn take_changes(&mut self, is_for_new: bool) -> Vec<u8> {
-        let (kept, mut changes) = (std::mem::take(&mut self.kept), Vec::new());
+    fn take_changes(&mut self, is_compaction: bool) -> Vec<u8> {
+        let kept = std::mem::take(&mut self.kept);
+        let mut changes = Vec::new();
         for (name, content) in &self.contents {
-            let Some(kept) = (if is_for_new { Some(0) } else { kept.get(name).copied() }) else { continue };
+            let Some(kept) = (if is_compaction { Some(0) } else { kept.get(name).copied() }) else { continue };
             let edit = match content {
                 Content::Bytes(bytes) => Edit::Write { kept, bytes: &bytes[kept..] },
                 Content::Blob(blob) => Edit::Blob(blob.id),
@@ -232,7 +246,7 @@ impl Files {
     }
 }
 
-fn refused(path: &Path) -> impl FnOnce(io::Error) -> OpenError {
+fn io_error_at(path: &Path) -> impl FnOnce(io::Error) -> OpenError {
     move |error| OpenError::Io { path: path.to_owned(), error }
 }
 
@@ -245,10 +259,10 @@ fn create_folder(folder: &Path) -> io::Result<()> {
 }
 
 fn lock(path: &Path) -> Result<FolderLock, OpenError> {
-    let mut file = permissions::writing().create(true).truncate(false).open(path).map_err(refused(path))?;
+    let mut file = permissions::writing().create(true).truncate(false).open(path).map_err(io_error_at(path))?;
     match file.try_lock() {
         Ok(()) => {}
-        Err(TryLockError::Error(error)) => return Err(refused(path)(error)),
+        Err(TryLockError::Error(error)) => return Err(io_error_at(path)(error)),
         Err(TryLockError::WouldBlock) => {
             let process = fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok());
             return Err(OpenError::InUse { file: path.to_owned(), process });
@@ -262,10 +276,10 @@ fn lock(path: &Path) -> Result<FolderLock, OpenError> {
 /// Reads the journal. Returns the files that it holds, its raw bytes, and the end of its last complete record.
 fn read_journal(folder: &Path) -> Result<(Files, Vec<u8>, End), OpenError> {
     let file = folder.join(JOURNAL);
-    let bytes = fs::read(&file).map_err(refused(&file))?;
+    let bytes = fs::read(&file).map_err(io_error_at(&file))?;
     let mut files = Files::default();
     let read = journal_format::read(&bytes, |name, edit| match edit {
-        Edit::Blob(id) => files.set(name, 0, Content::Blob(Arc::new(Blob::named(folder, id)))),
+        Edit::Blob(id) => files.set(name, 0, Content::Blob(Arc::new(Blob::referenced(folder, id)))),
         Edit::Write { kept, bytes } => files.write(name, kept, |content| {
             content.truncate(kept);
             content.extend_from_slice(bytes);
@@ -287,7 +301,7 @@ pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, Ope
     let read = |content| match content {
         Content::Bytes(bytes) => Ok(bytes),
         Content::Blob(blob) => {
-            let bytes = blob.read_whole().map_err(refused(&blob.path))?;
+            let bytes = blob.read_verified().map_err(io_error_at(&blob.path))?;
             bytes.ok_or_else(|| OpenError::Damaged { file: blob.path.clone(), at: 0 })
         }
     };
@@ -300,12 +314,12 @@ fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
     let file = folder.join(JOURNAL);
     let (files, bytes, end) = read_journal(folder)?;
     for blob in files.blobs() {
-        if !blob.is_whole().map_err(refused(&blob.path))? {
+        if !blob.is_intact().map_err(io_error_at(&blob.path))? {
             return Err(OpenError::Damaged { file: blob.path.clone(), at: 0 });
         }
     }
     if let Some(last) = bytes[end.at..].iter().rposition(|byte| *byte != 0) {
-        let kept = keep_aside(folder, &bytes[end.at..][..=last]);
+        let kept = save_truncated_bytes(folder, &bytes[end.at..][..=last]);
         note!(
             "disk",
             "{} ends with {} bytes of incomplete or damaged data. This is expected if a crash or full disk \
@@ -317,7 +331,7 @@ fn recover(folder: &Path) -> Result<(Files, Writer), OpenError> {
             kept.display()
         );
     }
-    let writer = Writer::resume(folder, &bytes, end).map_err(refused(&file))?;
+    let writer = Writer::resume(folder, &bytes, end).map_err(io_error_at(&file))?;
     Ok((Files { contents: files.contents, ..Files::default() }, writer))
 }
 

@@ -28,7 +28,7 @@ use super::large_files::BlobId;
 const MAGIC: &[u8; 8] = b"RAFTLAB\n";
 /// The format version that this release writes. It can also read all earlier versions.
 pub(super) const VERSION: u32 = 1;
-const HEAD_BYTES: usize = 20;
+const HEADER_BYTES: usize = 20;
 const FRAME_BYTES: usize = 26;
 /// The marker byte at the start and end of each journal record. A single bit flip cannot turn it into zero, which would
 /// look like unwritten space.
@@ -70,10 +70,10 @@ struct Frame {
 }
 
 /// Returns the header of a new journal, and the position for its first record.
-pub(super) fn head(salt: u32) -> (Vec<u8>, End) {
-    let mut head = [&MAGIC[..], &VERSION.to_le_bytes(), &salt.to_le_bytes()].concat();
-    head.extend(crc32fast::hash(&head).to_le_bytes());
-    (head, End { salt, number: 0, last_at: 0, at: HEAD_BYTES })
+pub(super) fn header(salt: u32) -> (Vec<u8>, End) {
+    let mut header = [&MAGIC[..], &VERSION.to_le_bytes(), &salt.to_le_bytes()].concat();
+    header.extend(crc32fast::hash(&header).to_le_bytes());
+    (header, End { salt, number: 0, last_at: 0, at: HEADER_BYTES })
 }
 
 /// Encodes an edit of the file `name`, and appends it to the `changes` of a record.
@@ -105,11 +105,11 @@ impl End {
         frame.extend(crc32fast::hash(changes).to_le_bytes());
         frame.extend(self.checksum(&frame).to_le_bytes());
         frame.push(MARK);
-        self.pass(changes);
+        self.advance(changes);
         [&frame, changes, &frame].concat()
     }
 
-    fn pass(&mut self, changes: &[u8]) {
+    fn advance(&mut self, changes: &[u8]) {
         self.number += 1;
         self.last_at = self.at;
         self.at += changes.len() + 2 * FRAME_BYTES;
@@ -147,17 +147,17 @@ impl End {
             return false;
         }
         let rest = &journal[self.at..];
-        if self.frame(rest).is_none() && !self.lacks_part(rest, FRAME_BYTES) {
+        if self.frame(rest).is_none() && !self.is_partially_written(rest, FRAME_BYTES) {
             return false;
         }
         let Some(own) = frames.iter().find(|frame| frame.number == self.number) else { return true };
         let length = own.length.saturating_add(2 * FRAME_BYTES);
-        is_zero(rest.get(length..).unwrap_or_default()) && self.lacks_part(rest, length)
+        is_zero(rest.get(length..).unwrap_or_default()) && self.is_partially_written(rest, length)
     }
 
     /// Returns true if the first `length` bytes of `rest`, the remainder of the journal, appear to be only partially
     /// written: either the data ends early, or one of its sectors is all zeros.
-    fn lacks_part(&self, rest: &[u8], length: usize) -> bool {
+    fn is_partially_written(&self, rest: &[u8], length: usize) -> bool {
         if is_zero(rest.get(length - 1..).unwrap_or_default()) {
             return true;
         }
@@ -173,26 +173,27 @@ fn is_zero(bytes: &[u8]) -> bool {
 
 /// Calls `apply` for every change in the journal's complete records, in order.
 pub(super) fn read<'a>(journal: &'a [u8], mut apply: impl FnMut(&'a str, Edit<'a>)) -> Result<End, Unreadable> {
-    let (version, salt) = read_head(journal).ok_or(Unreadable::Damaged(0))?;
+    let (version, salt) = read_header(journal).ok_or(Unreadable::Damaged(0))?;
     if version > VERSION {
         return Err(Unreadable::Newer(version));
     }
-    let mut end = End { salt, number: 0, last_at: 0, at: HEAD_BYTES };
+    let mut end = End { salt, number: 0, last_at: 0, at: HEADER_BYTES };
     while let Some(changes) = end.changes(journal) {
         let mut fields = Fields(changes);
         while !fields.0.is_empty() {
             let (name, edit) = fields.change().ok_or(Unreadable::Damaged(end.at))?;
             apply(name, edit);
         }
-        end.pass(changes);
+        end.advance(changes);
     }
     if end.is_torn(journal) { Ok(end) } else { Err(Unreadable::Damaged(end.at)) }
 }
 
-fn read_head(journal: &[u8]) -> Option<(u32, u32)> {
+fn read_header(journal: &[u8]) -> Option<(u32, u32)> {
     let mut fields = Fields(journal.strip_prefix(MAGIC)?);
-    let (version, salt) = (fields.u32()?, fields.u32()?);
-    (fields.u32()? == crc32fast::hash(&journal[..HEAD_BYTES - 4])).then_some((version, salt))
+    let version = fields.u32()?;
+    let salt = fields.u32()?;
+    (fields.u32()? == crc32fast::hash(&journal[..HEADER_BYTES - 4])).then_some((version, salt))
 }
 
 /// A cursor that parses fields from the front of a byte slice.
@@ -220,7 +221,8 @@ impl<'a> Fields<'a> {
     }
 
     fn change(&mut self) -> Option<(&'a str, Edit<'a>)> {
-        let (kind, name) = (self.take(1)?, std::str::from_utf8(self.bytes()?).ok()?);
+        let kind = self.take(1)?;
+        let name = std::str::from_utf8(self.bytes()?).ok()?;
         match kind {
             [0] => Some((name, Edit::Write { kept: self.length()?, bytes: self.bytes()? })),
             [1] => Some((name, Edit::Blob(BlobId { number: self.u64()?, len: self.length()?, crc: self.u32()? }))),
@@ -239,7 +241,7 @@ mod tests {
 
     /// Builds a journal with one record for each write. Returns it with the byte range of its last record.
     fn journal(writes: &[Vec<u8>]) -> (Vec<u8>, std::ops::Range<usize>) {
-        let (mut journal, mut end) = head(7);
+        let (mut journal, mut end) = header(7);
         let mut last = 0;
         for bytes in writes {
             let mut changes = Vec::new();
@@ -275,7 +277,7 @@ mod tests {
         }
 
         #[test]
-        fn a_torn_record_is_cut_and_nothing_else(writes in writes(), at: Index, how in 0..3) {
+        fn only_the_torn_record_is_discarded(writes in writes(), at: Index, how in 0..3) {
             let (mut journal, last) = journal(&writes);
             let at = last.start + at.index(last.len());
             let sector = at - at % SECTOR_BYTES;
@@ -310,15 +312,15 @@ mod tests {
         }
 
         #[test]
-        fn other_bytes_are_no_journal(bytes: Vec<u8>) {
+        fn arbitrary_bytes_are_rejected(bytes: Vec<u8>) {
             prop_assert_eq!(writes_in(&bytes), Err(Unreadable::Damaged(0)));
         }
     }
 
     #[test]
-    fn a_later_version_is_named() {
-        let mut head = [&MAGIC[..], &[2, 0, 0, 0], &[0; 4]].concat();
-        head.extend(crc32fast::hash(&head).to_le_bytes());
-        assert_eq!(writes_in(&head), Err(Unreadable::Newer(2)));
+    fn a_newer_version_is_reported() {
+        let mut header = [&MAGIC[..], &[2, 0, 0, 0], &[0; 4]].concat();
+        header.extend(crc32fast::hash(&header).to_le_bytes());
+        assert_eq!(writes_in(&header), Err(Unreadable::Newer(2)));
     }
 }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use super::journal_format::{self, End};
 use super::permissions;
-use super::retry::Step;
+use super::retry::DiskOperation;
 
 pub(super) const JOURNAL: &str = "journal";
 /// The file name of a new journal while it is being written.
@@ -34,7 +34,7 @@ impl Writer {
         let mut file = File::options().write(true).open(folder.join(JOURNAL))?;
         file.set_len(end.at as u64)?;
         // Rewrite the last record. After a failed sync, it may exist only in the page cache, yet be marked as clean.
-        Step::Sync.insist(folder, || {
+        DiskOperation::Sync.retry(folder, || {
             file.seek(SeekFrom::Start(end.last_at as u64)).and_then(|_| file.write_all(&journal[end.last_at..end.at]))
         });
         file.sync_all()?;
@@ -44,9 +44,9 @@ impl Writer {
 
     /// Creates a journal that contains only `changes`, replacing any existing journal.
     pub(super) fn create(folder: &Path, salt: u32, changes: &[u8]) -> io::Result<Self> {
-        let (head, mut end) = journal_format::head(salt);
+        let (header, mut end) = journal_format::header(salt);
         let mut file = permissions::writing().create(true).truncate(true).open(folder.join(NEXT_JOURNAL))?;
-        let written = file.write_all(&head).and_then(|()| file.write_all(&end.record(changes)));
+        let written = file.write_all(&header).and_then(|()| file.write_all(&end.record(changes)));
         // On failure, empty the file, so that a partial journal does not use up the remaining disk space.
         written.and_then(|()| file.sync_all()).inspect_err(|_| _ = file.set_len(0))?;
         fs::rename(folder.join(NEXT_JOURNAL), folder.join(JOURNAL))?;
@@ -74,7 +74,8 @@ impl Writer {
         self.file.seek(SeekFrom::Start(self.end.at as u64))?;
         self.file.write_all(&bytes)?;
         self.file.sync_data()?;
-        (self.len, self.end) = (self.len.max(self.end.at + bytes.len()), end);
+        self.len = self.len.max(self.end.at + bytes.len());
+        self.end = end;
         Ok(())
     }
 }
@@ -85,7 +86,7 @@ pub(super) fn sync_folder(folder: &Path) -> io::Result<()> {
 }
 
 /// Durably saves bytes that are about to be truncated from the journal to a new file, and returns its path.
-pub(super) fn keep_aside(folder: &Path, bytes: &[u8]) -> PathBuf {
+pub(super) fn save_truncated_bytes(folder: &Path, bytes: &[u8]) -> PathBuf {
     let mut path = folder.join(format!("{CUT_JOURNAL}1"));
     for number in 2.. {
         if path.symlink_metadata().is_err() {
@@ -93,7 +94,7 @@ pub(super) fn keep_aside(folder: &Path, bytes: &[u8]) -> PathBuf {
         }
         path.set_file_name(format!("{CUT_JOURNAL}{number}"));
     }
-    Step::Sync.insist(folder, || {
+    DiskOperation::Sync.retry(folder, || {
         let mut file = permissions::writing().create_new(true).open(&path)?;
         let written = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| sync_folder(folder));
         written.inspect_err(|_| _ = fs::remove_file(&path))

@@ -13,11 +13,11 @@ const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 /// Limits the rate, in bytes per second, at which a large write is retried on a full disk. The pause between attempts
 /// is the file's size divided by this rate.
-const WASTE_BYTES: f64 = (1 << 20) as f64;
+const RETRY_BYTES_PER_SECOND: f64 = (1 << 20) as f64;
 
 /// A kind of disk operation that may have to wait for free space or for a file descriptor.
 #[derive(Clone, Copy)]
-pub(super) enum Step {
+pub(super) enum DiskOperation {
     /// Writing to the journal, during a sync or recovery. All syncs are blocked while this waits for space.
     Sync,
     /// Writing a compacted journal of the given size in bytes. All syncs are blocked while this waits for space.
@@ -28,20 +28,21 @@ pub(super) enum Step {
     Read,
 }
 
-impl Step {
+impl DiskOperation {
     /// Repeats `attempt` until it no longer fails for lack of free space or file descriptors.
     ///
     /// # Panics
     ///
     /// Panics on any other error, because the state of the disk is then unknown.
-    pub(super) fn insist<T>(self, path: &Path, mut attempt: impl FnMut() -> io::Result<T>) -> T {
+    pub(super) fn retry<T>(self, path: &Path, mut attempt: impl FnMut() -> io::Result<T>) -> T {
         const FULL: [ErrorKind; 3] = [ErrorKind::StorageFull, ErrorKind::QuotaExceeded, ErrorKind::FileTooLarge];
         let (what, verb, activities) = match self {
             Self::Sync | Self::Compaction(_) => ("this write", "written", Some((Activity::Full, Activity::HasRoom))),
             Self::Stage(_) => ("writing a large file", "written", Some((Activity::StageWaits, Activity::StageDone))),
             Self::Read => ("this read", "read", None),
         };
-        let (path, mut has_waited) = (path.display(), false);
+        let path = path.display();
+        let mut has_waited = false;
         loop {
             let error = match attempt() {
                 Ok(done) if has_waited => {
@@ -54,7 +55,10 @@ impl Step {
             };
             let is_full = FULL.contains(&error.kind());
             assert!(is_full || lacks_descriptors(&error), "{path} cannot be {verb}: {error}");
-            if !std::mem::replace(&mut has_waited, true) {
+
+            // Report the problem only once, no matter how many attempts it takes.
+            if !has_waited {
+                has_waited = true;
                 if is_full {
                     note!("disk", "{path} is full: {error}; {what} is blocked until you free some space");
                 } else {
@@ -71,7 +75,7 @@ impl Step {
     fn pause(self) -> Duration {
         match self {
             Self::Compaction(bytes) | Self::Stage(bytes) => {
-                Duration::from_secs_f64(bytes as f64 / WASTE_BYTES).clamp(PAUSE_MIN, PAUSE_MAX)
+                Duration::from_secs_f64(bytes as f64 / RETRY_BYTES_PER_SECOND).clamp(PAUSE_MIN, PAUSE_MAX)
             }
             Self::Sync | Self::Read => PAUSE_MIN,
         }

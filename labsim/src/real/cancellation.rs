@@ -59,16 +59,21 @@ pub(super) struct ThreadControl {
     alive: Mutex<Option<Sender<()>>>,
     /// Disconnected when the node crashes or the run ends. Threads check it to find out whether they have been killed.
     cancelled: Receiver<()>,
-    is_gate_shut: AtomicBool,
+    is_paused: AtomicBool,
     /// The channel on which a paused node's threads wait, or `None` if the node is not paused. Resuming the node drops
     /// it, which wakes them.
-    gate: Mutex<Option<Ends>>,
+    pause_channel: Mutex<Option<Ends>>,
 }
 
 impl ThreadControl {
     fn new() -> Self {
         let (alive, cancelled) = crossbeam_channel::bounded(0);
-        Self { alive: Mutex::new(Some(alive)), cancelled, is_gate_shut: AtomicBool::default(), gate: Mutex::default() }
+        Self {
+            alive: Mutex::new(Some(alive)),
+            cancelled,
+            is_paused: AtomicBool::default(),
+            pause_channel: Mutex::default(),
+        }
     }
 
     fn cancel(&self) {
@@ -76,27 +81,27 @@ impl ThreadControl {
         drop(alive);
     }
 
-    fn shut_gate(&self) {
-        let mut gate = self.gate.lock();
-        gate.get_or_insert_with(|| crossbeam_channel::bounded(0));
-        self.is_gate_shut.store(true, Ordering::SeqCst);
+    fn pause(&self) {
+        let mut pause_channel = self.pause_channel.lock();
+        pause_channel.get_or_insert_with(|| crossbeam_channel::bounded(0));
+        self.is_paused.store(true, Ordering::SeqCst);
     }
 
-    fn open_gate(&self) {
-        let mut gate = self.gate.lock();
-        self.is_gate_shut.store(false, Ordering::SeqCst);
-        let opened = gate.take();
-        drop(gate);
-        drop(opened); // Disconnecting the channel wakes the paused threads.
+    fn resume(&self) {
+        let mut pause_channel = self.pause_channel.lock();
+        self.is_paused.store(false, Ordering::SeqCst);
+        let resumed = pause_channel.take();
+        drop(pause_channel);
+        drop(resumed); // Disconnecting the channel wakes the paused threads.
     }
 
     /// Blocks the calling thread while its node is paused. Also returns if the node crashes or the run ends.
-    fn pass_gate(&self) {
+    fn wait_until_resumed(&self) {
         loop {
-            let Some(opened) = self.gate.lock().as_ref().map(|(_, opened)| opened.clone()) else { return };
+            let Some(resumed) = self.pause_channel.lock().as_ref().map(|(_, resumed)| resumed.clone()) else { return };
             crossbeam_channel::select_biased! {
                 recv(self.cancelled) -> _ => return,
-                recv(opened) -> _ => {}
+                recv(resumed) -> _ => {}
             }
         }
     }
@@ -130,7 +135,7 @@ pub(crate) fn with<R>(f: impl FnOnce(&RealThread) -> R) -> Option<R> {
 #[inline]
 pub(crate) fn check() {
     if is_paused() {
-        stay_while_paused();
+        block_while_paused();
     }
     check_alive();
 }
@@ -152,14 +157,14 @@ pub(crate) fn is_dead() -> bool {
 /// callback runs, because threads of other nodes may be waiting for that callback to finish.
 #[inline]
 pub(crate) fn is_paused() -> bool {
-    let is_held_back = |thread: &RealThread| thread.control.is_gate_shut.load(Ordering::SeqCst) && !thread.is_dead();
-    with(is_held_back) == Some(true) && OBSERVING.get() == 0 && FINISHING.get() == 0
+    let must_pause = |thread: &RealThread| thread.control.is_paused.load(Ordering::SeqCst) && !thread.is_dead();
+    with(must_pause) == Some(true) && OBSERVING.get() == 0 && FINISHING.get() == 0
 }
 
 #[cold]
-pub(super) fn stay_while_paused() {
+pub(super) fn block_while_paused() {
     if let Some(control) = with(|thread| Arc::clone(&thread.control)) {
-        control.pass_gate();
+        control.wait_until_resumed();
     }
 }
 
@@ -233,7 +238,7 @@ impl Shared {
         Self { control: Mutex::new(Some(BTreeMap::new())), threads: AtomicUsize::default() }
     }
 
-    pub(super) fn reins_of(&self, incarnation: Option<Incarnation>) -> Arc<ThreadControl> {
+    pub(super) fn control_for(&self, incarnation: Option<Incarnation>) -> Arc<ThreadControl> {
         let mut control = self.control.lock();
         let Some(all) = &mut *control else {
             let control = ThreadControl::new();
@@ -251,23 +256,23 @@ impl Shared {
 
 /// Kills the threads that belong to `incarnation`. Does not return if the caller is one of them.
 pub(crate) fn crash(incarnation: Incarnation) {
-    reins_of(incarnation).cancel();
+    control_for(incarnation).cancel();
     check();
 }
 
 /// Pauses the threads that belong to `incarnation` at their next call into labsim. If the caller is one of them, blocks
 /// until they are resumed.
 pub(crate) fn pause(incarnation: Incarnation) {
-    reins_of(incarnation).shut_gate();
+    control_for(incarnation).pause();
     check();
 }
 
 pub(crate) fn resume(incarnation: Incarnation) {
-    reins_of(incarnation).open_gate();
+    control_for(incarnation).resume();
 }
 
-fn reins_of(incarnation: Incarnation) -> Arc<ThreadControl> {
-    with(|thread| thread.shared.reins_of(Some(incarnation))).expect("a world has threads")
+fn control_for(incarnation: Incarnation) -> Arc<ThreadControl> {
+    with(|thread| thread.shared.control_for(Some(incarnation))).expect("a world has threads")
 }
 
 pub(super) fn enter(thread: RealThread) {

@@ -44,7 +44,8 @@ pub(crate) fn spawn(
 ) -> (Ended, Parker, Option<ThreadId>) {
     let me = with(Clone::clone).expect("the caller runs in a real world");
     let (ended_tx, ended_rx) = crossbeam_channel::bounded::<()>(0);
-    let thread = RealThread { control: me.shared.reins_of(incarnation), incarnation, parker: Parker::default(), ..me };
+    let thread =
+        RealThread { control: me.shared.control_for(incarnation), incarnation, parker: Parker::default(), ..me };
     let shared = Arc::clone(&thread.shared);
     shared.threads.fetch_add(1, Ordering::SeqCst);
     let parker = thread.parker.clone();
@@ -105,7 +106,7 @@ pub(crate) fn run_boxed<T: Send + 'static>(
 }
 
 fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
-    let begun = ProcessTime::now();
+    let cpu_start = ProcessTime::now();
     let world = Arc::new(World::new(config.seed));
     let shared = Arc::new(Shared::new());
     // Enter the world temporarily, so that the main thread can be spawned like any other.
@@ -113,7 +114,7 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
         world: Arc::clone(&world),
         incarnation: None,
         shared: Arc::clone(&shared),
-        control: shared.reins_of(None),
+        control: shared.control_for(None),
         parker: Parker::default(),
     });
     let (ended, ..) = spawn(None, Builder::new().name("main".to_owned()), body);
@@ -131,10 +132,12 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
         let message = format!("the run exceeded its time limit of {:.3}s", config.time_limit.as_secs_f64());
         world.fail(Failure::new(FailureKind::TimeLimit, message, world.wall_start.elapsed(), "main"));
     }
+
+    // Cancellation is cooperative, so a thread that never calls labsim may not exit. Wait only for a limited time.
     let elapsed = world.wall_start.elapsed();
     shared.cancel_all();
-    let patience = Instant::now() + STRAGGLERS_WAIT;
-    while shared.threads.load(Ordering::SeqCst) > 0 && Instant::now() < patience {
+    let exit_deadline = Instant::now() + STRAGGLERS_WAIT;
+    while shared.threads.load(Ordering::SeqCst) > 0 && Instant::now() < exit_deadline {
         std::thread::sleep(Duration::from_millis(1));
     }
 
@@ -142,7 +145,7 @@ fn run(config: Config, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
     Outcome {
         result: outcome.result.map_err(|failure| failure.resolved(false)),
         elapsed,
-        cpu: begun.elapsed(),
+        cpu: cpu_start.elapsed(),
         ..outcome
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, TryRecvError};
 use parking_lot::Mutex;
 
-use super::cancellation::{cancellation, check, die, is_dead, is_paused, stay_while_paused, with};
+use super::cancellation::{block_while_paused, cancellation, check, die, is_dead, is_paused, with};
 use crate::base::execution_mode::{Mode, mode};
 
 /// Lets other threads wait for an OS thread to finish.
@@ -83,20 +83,20 @@ impl Waiters {
         // Join the queue before releasing the lock, so that no later notification is missed.
         self.waiting.lock().push_back(woken_tx.clone());
         let never = crossbeam_channel::never();
-        let time_up = timeout.map_or(never, crossbeam_channel::after);
+        let timer = timeout.map_or(never, crossbeam_channel::after);
         let woken = parking_lot::MutexGuard::unlocked(data, || {
             let woken = crossbeam_channel::select! {
                 recv(woken_rx) -> _ => true,
                 recv(cancelled) -> _ => false,
-                recv(time_up) -> _ => false,
+                recv(timer) -> _ => false,
             };
             if is_paused() {
-                stay_while_paused(); // Pause before reacquiring the lock, so that other threads can use it.
+                block_while_paused(); // Pause before reacquiring the lock, so that other threads can use it.
             }
             woken
         });
         // If another thread has removed this one from the queue in the meantime, that counts as a notification.
-        let is_notified = woken || !self.take_off(&woken_tx);
+        let is_notified = woken || !self.remove(&woken_tx);
         if is_dead() {
             if is_notified {
                 self.wake_one(); // Pass the notification on to a thread that is still alive.
@@ -107,7 +107,7 @@ impl Waiters {
     }
 
     /// Removes a thread from the queue of waiters. Returns whether it was there.
-    fn take_off(&self, thread: &Sender<()>) -> bool {
+    fn remove(&self, thread: &Sender<()>) -> bool {
         let mut waiting = self.waiting.lock();
         let at = waiting.iter().position(|waiter| waiter.same_channel(thread));
         at.map(|at| waiting.remove(at)).is_some()

@@ -117,17 +117,23 @@ impl RunFile {
     /// Compares the saved decisions with `now`, the decisions of a replay, and describes the first one that is missing
     /// or has changed. Returns `None` if they all match, or if the user has deliberately changed the run by deleting a
     /// decision from the file.
-    pub fn misfit(&self, now: &[Decision]) -> Option<String> {
+    pub fn first_mismatch(&self, now: &[Decision]) -> Option<String> {
         let mut by_name: BTreeMap<Name, Vec<&Decision>> = BTreeMap::new();
         now.iter().rev().for_each(|decision| by_name.entry(decision.name).or_default().push(decision));
-        self.story.iter().filter(|_| self.removed == 0).find_map(|then| {
-            match by_name.get_mut(&then.name).and_then(Vec::pop) {
-                None => Some(format!("\"{}\" no longer happens", then.text)),
+        self.story.iter().filter(|_| self.removed == 0).find_map(|saved| {
+            match by_name.get_mut(&saved.name).and_then(Vec::pop) {
+                None => Some(format!("\"{}\" no longer happens", saved.text)),
                 // If the times are identical, it is the same decision, even if its source line has moved.
-                Some(now) if now.text == then.text || now.at == then.at => None,
-                Some(now) => Some(format!("\"{}\" has become \"{}\"", then.text, now.text)),
+                Some(now) if now.text == saved.text || now.at == saved.at => None,
+                Some(now) => Some(format!("\"{}\" has become \"{}\"", saved.text, now.text)),
             }
         })
+    }
+
+    /// The former name of [`first_mismatch`](Self::first_mismatch).
+    #[doc(hidden)]
+    pub fn misfit(&self, now: &[Decision]) -> Option<String> {
+        self.first_mismatch(now)
     }
 
     fn read_field(&mut self, key: &str, value: &str) -> Result<(), String> {
@@ -142,29 +148,29 @@ impl RunFile {
             "difference" => value.clone_into(&mut self.difference),
             "all" => self.kept.kinds = value.split_whitespace().map(kind).collect::<Result<_, _>>()?,
             "passes without" => self.neighbour = Some(name(value)?),
-            _ => return Err(NO_LINE.to_owned()),
+            _ => return Err(INVALID_LINE.to_owned()),
         }
         Ok(())
     }
 }
 
-const NO_LINE: &str = "expected a field such as `seed: 17`, a decision such as `0.31 S1 crashes [fault 0 1]`, or a \
-    comment starting with #";
+const INVALID_LINE: &str = "expected a field such as `seed: 17`, a decision such as `0.31 S1 crashes [fault 0 1]`, or \
+                            a comment starting with #";
 
 impl fmt::Display for RunFile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let line = |text: &str| text.replace(char::is_control, " ");
-        writeln!(f, "{FIRST_LINE}{VERSION}\ntest: {}\nseed: {}", line(&self.test), self.seed)?;
+        let one_line = |text: &str| text.replace(char::is_control, " ");
+        writeln!(f, "{FIRST_LINE}{VERSION}\ntest: {}\nseed: {}", one_line(&self.test), self.seed)?;
         if self.kept.variant != 0 {
             writeln!(f, "variant: {}", self.kept.variant)?;
         }
-        writeln!(f, "hash: {:016x}\nbreaks: {}", self.hash, line(&self.breaks))?;
+        writeln!(f, "hash: {:016x}\nbreaks: {}", self.hash, one_line(&self.breaks))?;
         writeln!(f, "decisions: {}", self.story.len() + self.removed)?;
         if let Some(name) = self.neighbour {
             writeln!(f, "passes without: {name}")?;
         }
         if !self.difference.is_empty() {
-            writeln!(f, "difference: {}", line(&self.difference))?;
+            writeln!(f, "difference: {}", one_line(&self.difference))?;
         }
         if !self.kept.kinds.is_empty() {
             let words: Vec<_> = self.kept.kinds.iter().map(|kind| kind.word()).collect();
@@ -174,12 +180,16 @@ impl fmt::Display for RunFile {
             f,
             "\n# Events, with times in seconds. A line with a [name] is a decision: delete the line to disable it."
         )?;
+
+        // Merge the decisions and comments into a single timeline.
         let width =
             self.story.iter().map(|line| line.text.len()).filter(|width| *width <= TEXT_WIDTH_MAX).max().unwrap_or(0);
-        let decisions =
-            self.story.iter().map(|Decision { name, at, text }| (at, ' ', format!("{:width$}  [{name}]", line(text))));
+        let decisions = self
+            .story
+            .iter()
+            .map(|Decision { name, at, text }| (at, ' ', format!("{:width$}  [{name}]", one_line(text))));
         let mut lines = Vec::from_iter(
-            decisions.chain(self.comments.iter().map(|(at, text)| (at, '#', format!("  {}", line(text))))),
+            decisions.chain(self.comments.iter().map(|(at, text)| (at, '#', format!("  {}", one_line(text))))),
         );
         shared_sort::by_key(&mut lines, |(at, ..)| *at);
         lines
@@ -192,6 +202,7 @@ impl FromStr for RunFile {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
+        // Check the version first, because other versions may use a different syntax.
         let mut lines = lines(text);
         let (number, first) = lines.next().unwrap_or((1, ""));
         match first.strip_prefix(FIRST_LINE).and_then(|version| version.parse().ok()) {
@@ -204,7 +215,10 @@ impl FromStr for RunFile {
             }
             None => return Err(format!("line {number}: not a saved run; expected `{FIRST_LINE}{VERSION}`")),
         }
-        let (mut file, mut keys) = (Self::default(), Vec::new());
+
+        // A field starts with a letter, whereas a decision starts with its time.
+        let mut file = Self::default();
+        let mut keys = Vec::new();
         for (number, line) in lines {
             let read = match line.split_once(':').filter(|_| line.starts_with(char::is_alphabetic)) {
                 Some((key, _)) if keys.contains(&key) => Err(format!("`{key}:` appears twice; remove one")),
@@ -216,6 +230,8 @@ impl FromStr for RunFile {
         if let Some(key) = ["test", "seed"].iter().find(|key| !keys.contains(key)) {
             return Err(format!("end of file: the `{key}: ..` line is missing"));
         }
+
+        // So far, `removed` holds the count from the `decisions:` line. Subtract the decisions that are still present.
         file.removed = file.removed.saturating_sub(file.story.len());
         file.kept.names = file.story.iter().map(|decision| decision.name).collect();
         Ok(file)
@@ -240,17 +256,21 @@ fn decoded(bytes: &[u8]) -> String {
 }
 
 fn decision(line: &str) -> Result<Decision, String> {
-    let (words, its_name) = line.strip_suffix(']').and_then(|line| line.rsplit_once('[')).ok_or(NO_LINE)?;
-    let (seconds, text) = words.split_once(char::is_whitespace).ok_or(NO_LINE)?;
-    let seconds = seconds.parse().ok().filter(|seconds: &f64| *seconds >= 0.0).ok_or(NO_LINE)?;
+    let (words, name_text) = line.strip_suffix(']').and_then(|line| line.rsplit_once('[')).ok_or(INVALID_LINE)?;
+    let (seconds, text) = words.split_once(char::is_whitespace).ok_or(INVALID_LINE)?;
+    let seconds = seconds.parse().ok().filter(|seconds: &f64| *seconds >= 0.0).ok_or(INVALID_LINE)?;
     let at = Duration::from_micros((seconds * 1e6).round() as u64);
-    Ok(Decision { name: name(its_name)?, at, text: text.trim().to_owned() })
+    Ok(Decision { name: name(name_text)?, at, text: text.trim().to_owned() })
 }
 
 fn name(text: &str) -> Result<Name, String> {
-    const NO_NAME: &str = "a decision name must be a kind followed by two numbers, such as `fault 0 1`";
-    let [word, owner, index] = Vec::from_iter(text.split_whitespace())[..] else { return Err(NO_NAME.to_owned()) };
-    Ok(Name(kind(word)?, u64::from_str_radix(owner, 16).map_err(|_| NO_NAME)?, index.parse().map_err(|_| NO_NAME)?))
+    const INVALID_NAME: &str = "a decision name must be a kind followed by two numbers, such as `fault 0 1`";
+    let [word, owner, index] = Vec::from_iter(text.split_whitespace())[..] else { return Err(INVALID_NAME.to_owned()) };
+    Ok(Name(
+        kind(word)?,
+        u64::from_str_radix(owner, 16).map_err(|_| INVALID_NAME)?,
+        index.parse().map_err(|_| INVALID_NAME)?,
+    ))
 }
 
 fn kind(word: &str) -> Result<Kind, String> {

@@ -18,10 +18,10 @@ use crate::base::decision::{Kept, Kind, Name, Taken};
 use crate::base::shared_sort;
 
 /// The kinds of decisions that the test itself makes, in the order in which the search tries to remove them.
-const OF_THE_TEST: [Kind; 5] = [Kind::Scenario, Kind::Size, Kind::Fault, Kind::Operation, Kind::Pause];
+const TEST_KINDS: [Kind; 5] = [Kind::Scenario, Kind::Size, Kind::Fault, Kind::Operation, Kind::Pause];
 /// The kinds of decisions that the simulator makes, such as preemptions and lost messages. They are hard to remove
 /// individually, because after most changes to a run, the same name refers to a different event.
-const NOISE: [Kind; 7] =
+const SIMULATOR_KINDS: [Kind; 7] =
     [Kind::Preemption, Kind::WakeUp, Kind::Duplicate, Kind::Loss, Kind::SlowSync, Kind::LateStart, Kind::Delay];
 
 /// How much longer a replay may last than the smallest failing run so far, in virtual time. This is roughly the
@@ -29,10 +29,10 @@ const NOISE: [Kind; 7] =
 const TIME_SLACK: Duration = Duration::from_millis(500);
 /// The fixed margin in a replay's operation limit. The limit is 1.25 times the operation count of the smallest failing
 /// run so far, plus this margin.
-const STEP_SLACK: u64 = 20_000;
+const OPERATION_SLACK: u64 = 20_000;
 /// The fixed cost of starting a replay, expressed in simulator operations. It is charged to the budget in addition to
 /// the replay's own operations.
-const TRIAL_STEPS: u64 = 300;
+const TRIAL_COST: u64 = 300;
 /// `keep_one_part` splits the events of one kind, such as client calls, into at most this many slices, and checks
 /// whether a single slice reproduces the failure.
 const PARTS: usize = 16;
@@ -56,14 +56,16 @@ pub fn shrink(kept: Kept, first: TrialResult, budget: u64, runner: &mut dyn Runn
         limit: 0,
         spent: 0,
         trials: 0,
-        known: BTreeSet::new(),
+        tried_hashes: BTreeSet::new(),
         is_stopped: false,
     };
-    search.with_tenths(5, Search::take_large_steps);
-    search.with_tenths(9, |search| search.halve(&[&NOISE[..], &OF_THE_TEST].concat(), 1));
-    Kind::all().for_each(|kind| search.close(kind));
-    let is_minimal = search.with_tenths(9, Search::take_single_steps).is_some();
-    let neighbour = search.neighbour();
+
+    // Work from coarse to fine. The last tenth of the budget is reserved for finding a required decision.
+    search.run_stage(5, Search::remove_large_groups);
+    search.run_stage(9, |search| search.halve(&[&SIMULATOR_KINDS[..], &TEST_KINDS].concat(), 1));
+    Kind::all().for_each(|kind| search.freeze(kind));
+    let is_minimal = search.run_stage(9, Search::remove_single_events).is_some();
+    let neighbour = search.find_required_decision();
     ShrinkResult { kept: search.kept, neighbour, trials: search.trials, is_minimal }
 }
 
@@ -82,12 +84,13 @@ struct Search<'a> {
     spent: u64,
     trials: u64,
     /// The hash of each `Kept` that has been tried, so that none is replayed twice.
-    known: BTreeSet<u64>,
+    tried_hashes: BTreeSet<u64>,
     is_stopped: bool,
 }
 
 impl Search<'_> {
-    fn with_tenths(&mut self, tenths: u64, stage: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
+    /// Runs `stage` until it finishes, or until the search as a whole has spent `tenths` tenths of its budget.
+    fn run_stage(&mut self, tenths: u64, stage: impl FnOnce(&mut Self) -> Option<()>) -> Option<()> {
         self.limit = self.budget / 10 * tenths;
         stage(self)
     }
@@ -95,26 +98,26 @@ impl Search<'_> {
     /// Runs the first, coarse stage of the search, which tries to remove large parts of the test and entire kinds of
     /// simulator events, such as all preemptions. If the failure depends on such a kind, all of its events are kept for
     /// now.
-    fn take_large_steps(&mut self) -> Option<()> {
+    fn remove_large_groups(&mut self) -> Option<()> {
         // Freeze the set of client calls. Otherwise, clients that call as fast as they can would make more calls as
         // faults are removed.
         if self.names(Kind::Operation).len() > STORY_MAX {
-            self.close(Kind::Operation);
+            self.freeze(Kind::Operation);
         }
         self.adopt([Kept::default()], 1)?;
         for variants in [1, 4, 16] {
             self.keep_one_part(Kind::Scenario, variants)?;
             self.keep_one_part(Kind::Operation, variants)?;
-            self.calm_whole(&NOISE, 4 * variants)?;
-            for kind in NOISE {
-                self.calm_whole(&[kind], 2 * variants)?;
+            self.remove_kinds(&SIMULATOR_KINDS, 4 * variants)?;
+            for kind in SIMULATOR_KINDS {
+                self.remove_kinds(&[kind], 2 * variants)?;
             }
-            self.halve(&OF_THE_TEST, variants)?;
+            self.halve(&TEST_KINDS, variants)?;
         }
         Some(())
     }
 
-    fn calm_whole(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
+    fn remove_kinds(&mut self, kinds: &[Kind], variants: u64) -> Option<()> {
         if self.best.taken.count(|kind| kinds.contains(&kind)) == 0 {
             self.kept = self.without(kinds); // No such events occurred, so omitting them changes nothing.
         }
@@ -122,7 +125,7 @@ impl Search<'_> {
     }
 
     /// Removes individual events from the failing run until every remaining event is needed to cause the failure.
-    fn take_single_steps(&mut self) -> Option<()> {
+    fn remove_single_events(&mut self) -> Option<()> {
         loop {
             let before = self.kept.clone();
             self.halve(&Vec::from_iter(Kind::all()), 1)?;
@@ -136,7 +139,8 @@ impl Search<'_> {
     /// failures need only one scenario or one short burst of calls, and such runs are also cheap. Each slice is tried
     /// with up to `variants` sets of random timeouts.
     fn keep_one_part(&mut self, kind: Kind, variants: u64) -> Option<()> {
-        let (names, none) = (self.names(kind), self.without(&[kind]));
+        let names = self.names(kind);
+        let none = self.without(&[kind]);
         if names.len() > PARTS || kind == Kind::Scenario && names.len() > 1 {
             self.adopt(names.rchunks(names.len().div_ceil(PARTS)).map(|part| with(&none, part)), variants)?;
         }
@@ -150,7 +154,12 @@ impl Search<'_> {
         let mut parts = 1;
         loop {
             for kind in kinds {
-                while self.calm_parts(*kind, parts, variants)? {}
+                loop {
+                    let has_removed = self.remove_parts(*kind, parts, variants)?;
+                    if !has_removed {
+                        break;
+                    }
+                }
             }
             if kinds.iter().all(|kind| self.names(*kind).len() <= parts) {
                 return Some(());
@@ -162,16 +171,19 @@ impl Search<'_> {
     /// Splits the events of `kind` into `parts` chronological slices, and removes each slice that is not needed for the
     /// failure. Each removal is tried with up to `variants` sets of random timeouts. Returns whether any slice was
     /// removed.
-    fn calm_parts(&mut self, kind: Kind, parts: usize, variants: u64) -> Option<bool> {
+    fn remove_parts(&mut self, kind: Kind, parts: usize, variants: u64) -> Option<bool> {
         let size = self.names(kind).len().div_ceil(parts).max(1);
-        let (mut from, mut has_calmed) = (0, false);
+        let mut from = 0;
+        let mut has_removed = false;
         loop {
-            let (names, none) = (self.names(kind), self.without(&[kind]));
-            let others = |at| with(&none, names[..at].iter().chain(names.iter().skip(at + size)));
-            let Some(nth) = self.adopt((from..names.len()).step_by(size).map(others), variants)? else {
-                return Some(has_calmed);
+            let names = self.names(kind);
+            let none = self.without(&[kind]);
+            let without_slice_at = |at| with(&none, names[..at].iter().chain(names.iter().skip(at + size)));
+            let Some(nth) = self.adopt((from..names.len()).step_by(size).map(without_slice_at), variants)? else {
+                return Some(has_removed);
             };
-            (from, has_calmed) = (from + nth * size, true);
+            from += nth * size;
+            has_removed = true;
         }
     }
 
@@ -192,9 +204,9 @@ impl Search<'_> {
     /// Replaces "keep every event of `kind`" with an explicit list of those that occurred in the smallest failing run
     /// so far. That run stays the same, but later replays cannot gain new events of this kind. Does nothing if the list
     /// would be too long.
-    fn close(&mut self, kind: Kind) {
-        let most = if NOISE.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
-        if self.best.taken.count(|other| other == kind) <= most {
+    fn freeze(&mut self, kind: Kind) {
+        let max_listed = if SIMULATOR_KINDS.contains(&kind) { STORY_MAX } else { Taken::LISTED_MAX };
+        if self.best.taken.count(|other| other == kind) <= max_listed {
             self.kept = with(&self.without(&[kind]), &self.names(kind));
         }
     }
@@ -205,34 +217,44 @@ impl Search<'_> {
     /// Returns `Some(Some(index))` for the adopted candidate, `Some(None)` if no candidate reproduces the failure, and
     /// `None` if the search has to stop.
     fn adopt(&mut self, candidates: impl IntoIterator<Item = Kept>, variants: u64) -> Option<Option<usize>> {
+        // A candidate is an improvement only if it does not run much longer than the best run so far.
         let time_limit = self.best.elapsed.min(self.horizon).saturating_add(TIME_SLACK);
-        let step_limit = self.best.steps + self.best.steps / 4 + STEP_SLACK;
+        let step_limit = self.best.steps + self.best.steps / 4 + OPERATION_SLACK;
+
+        // Try each candidate with its current variant first. Other variants matter only if nodes draw random numbers.
         let variants = if self.best.taken.has_variants { variants } else { 1 };
-        let present = self.kept.clone();
-        let mut left =
-            candidates.into_iter().enumerate().filter(|(_, kept)| *kept != present).flat_map(|(nth, kept)| {
+        let current = self.kept.clone();
+        let mut pending =
+            candidates.into_iter().enumerate().filter(|(_, kept)| *kept != current).flat_map(|(nth, kept)| {
                 let own = kept.variant;
                 let variants = [own].into_iter().chain((1..variants).filter(move |variant| *variant != own));
                 variants
                     .map(move |variant| (nth, Trial { kept: Kept { variant, ..kept.clone() }, time_limit, step_limit }))
             });
         loop {
-            let is_new = |(_, trial): &(usize, Trial)| !self.known.contains(&digest(&trial.kept));
-            let (places, trials): (Vec<_>, Vec<_>) =
-                left.by_ref().filter(is_new).take(self.runner.width().max(1)).unzip();
+            let is_new = |(_, trial): &(usize, Trial)| !self.tried_hashes.contains(&digest(&trial.kept));
+            let (indices, trials): (Vec<_>, Vec<_>) =
+                pending.by_ref().filter(is_new).take(self.runner.width().max(1)).unzip();
             if trials.is_empty() {
                 return Some(None);
             }
-            let results = (self.spent < self.limit).then(|| self.run(&trials))??;
+            if self.spent >= self.limit {
+                return None;
+            }
+            let results = self.run(&trials)?;
             // Use only the results that a sequential search would have reached, so that parallelism does not affect the
             // outcome.
-            for ((nth, trial), tried) in places.into_iter().zip(trials).zip(results) {
-                (self.spent < self.limit).then(|| self.pay(&trial, &tried))?;
-                self.known.insert(digest(&trial.kept));
-                if tried.verdict == Verdict::Same && tried.elapsed <= time_limit && tried.steps <= step_limit {
+            for ((nth, trial), result) in indices.into_iter().zip(trials).zip(results) {
+                if self.spent >= self.limit {
+                    return None;
+                }
+                self.charge(&trial, &result);
+                self.tried_hashes.insert(digest(&trial.kept));
+                if result.verdict == Verdict::Same && result.elapsed <= time_limit && result.steps <= step_limit {
                     let names =
-                        tried.taken.names.iter().copied().filter(|name| trial.kept.names.contains(name)).collect();
-                    (self.kept, self.best) = (Kept { names, ..trial.kept }, tried);
+                        result.taken.names.iter().copied().filter(|name| trial.kept.names.contains(name)).collect();
+                    self.kept = Kept { names, ..trial.kept };
+                    self.best = result;
                     return Some(Some(nth));
                 }
             }
@@ -241,7 +263,7 @@ impl Search<'_> {
 
     /// Finds one event, such as a fault, whose removal makes the failing run pass. It tries the latest faults and
     /// preemptions first, which are the likeliest causes: an early one may only decide which server becomes leader.
-    fn neighbour(&mut self) -> Option<Name> {
+    fn find_required_decision(&mut self) -> Option<Name> {
         let mut names: Vec<Name> =
             self.best.taken.names.iter().rev().copied().filter(|name| self.kept.names.contains(name)).collect();
         shared_sort::by_key(&mut names, |name| match name.kind() {
@@ -252,9 +274,9 @@ impl Search<'_> {
         for name in names {
             let mut trial = Trial::whole(self.kept.clone());
             trial.kept.names.remove(&name);
-            let tried = self.run(std::slice::from_ref(&trial))?.pop()?;
-            self.pay(&trial, &tried);
-            if tried.verdict == Verdict::Passed {
+            let result = self.run(std::slice::from_ref(&trial))?.pop()?;
+            self.charge(&trial, &result);
+            if result.verdict == Verdict::Passed {
                 return Some(name);
             }
             if self.spent >= self.budget {
@@ -270,10 +292,11 @@ impl Search<'_> {
         results
     }
 
-    fn pay(&mut self, trial: &Trial, tried: &TrialResult) {
-        let names = (trial.kept.names.len() + tried.taken.names.len()) as u64;
-        let cost = if tried.verdict == Verdict::Lost { self.budget / 2 } else { tried.steps + tried.overhead + names };
-        self.spent = self.spent.saturating_add(TRIAL_STEPS + cost);
+    fn charge(&mut self, trial: &Trial, result: &TrialResult) {
+        let names = (trial.kept.names.len() + result.taken.names.len()) as u64;
+        let cost =
+            if result.verdict == Verdict::Lost { self.budget / 2 } else { result.steps + result.overhead + names };
+        self.spent = self.spent.saturating_add(TRIAL_COST + cost);
         self.trials += 1;
         self.runner.progress(self.spent, &self.best);
     }

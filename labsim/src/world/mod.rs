@@ -41,11 +41,11 @@ pub(crate) type Values = Mutex<Vec<Arc<dyn Any + Send + Sync>>>;
 const REMARKS_KEPT: usize = 4;
 
 /// The maximum number of reset statics that a failure report lists.
-const STATICS_NAMED: usize = 3;
+const STATICS_LISTED: usize = 3;
 
 /// How long to wait for the lock on the notes or recorded events at the end of a run. A thread abandoned by the
 /// watchdog may hold the lock forever, in which case the outcome omits that data.
-const FREE_WITHIN: Duration = Duration::from_millis(500);
+const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The state of one shrinking trial: which faults and preemptions are allowed, and which have occurred so far.
 #[derive(Debug)]
@@ -121,12 +121,12 @@ impl World {
 
     pub(crate) fn draw(&self, incarnation: Option<Incarnation>) -> u64 {
         match incarnation {
-            Some(incarnation) => self.nodes.lock().draw(self.seed_of_nodes(), incarnation),
+            Some(incarnation) => self.nodes.lock().draw(self.node_seed(), incarnation),
             None => self.draws.lock().next_u64(),
         }
     }
 
-    fn seed_of_nodes(&self) -> u64 {
+    fn node_seed(&self) -> u64 {
         let Some(decisions) = self.decisions.get() else { return self.seed };
         decisions.taken.lock().has_variants = true;
         match decisions.kept.variant {
@@ -180,7 +180,7 @@ impl World {
     /// Returns a hint for the failure report that lists the statics most recently reset for this run, if any.
     fn remark_on_statics(&self) -> Option<String> {
         let resets = self.static_resets.try_lock().filter(|resets| !resets.is_empty())?;
-        let places: Vec<_> = resets.iter().rev().take(STATICS_NAMED).map(|(_, place)| place.to_string()).collect();
+        let places: Vec<_> = resets.iter().rev().take(STATICS_LISTED).map(|(_, place)| place.to_string()).collect();
         Some(format!(
             "labsim resets its statics for each run, including the static used at {}; for setup that must happen \
              once per process, such as installing a logger, use std's Once, OnceLock or LazyLock",
@@ -198,8 +198,8 @@ impl World {
             let remarks = remarks.into_iter().map(|remark| remark.text).chain(on_statics).collect();
             Failure { remarks, follows_static_reset, ..failure }
         });
-        let notes = self.notes.try_lock_for(FREE_WITHIN).map(|mut notes| std::mem::take(&mut *notes));
-        let record = self.record.try_lock_for(FREE_WITHIN).map(|mut record| record.take(failure.as_ref()));
+        let notes = self.notes.try_lock_for(LOCK_TIMEOUT).map(|mut notes| std::mem::take(&mut *notes));
+        let record = self.record.try_lock_for(LOCK_TIMEOUT).map(|mut record| record.take(failure.as_ref()));
         let mut record = record.unwrap_or_default();
         if !record.events.is_empty() {
             record.nodes = self.nodes.try_lock().map_or(Vec::new(), |nodes| nodes.names());

@@ -105,7 +105,8 @@ impl NodeTable {
             return None;
         }
         node.threads_delayed += 1;
-        let (owner, index) = (u64::from(id.0), node.threads_delayed);
+        let owner = u64::from(id.0);
+        let index = node.threads_delayed;
         let delay = between_once(seed, "thread start", owner, index, node.start_delay.clone());
         Some(Drawn { name: Name(Kind::LateStart, owner, index), delay, least: node.start_delay.start })
     }

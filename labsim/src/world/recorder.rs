@@ -62,7 +62,7 @@ impl Recorder {
         }
         self.events.push((class, event));
         if self.events.len() > self.drop_at {
-            self.drop_some();
+            self.drop_excess();
             // Raise the threshold if milestones alone exceed the limit. Otherwise, every new event would trigger
             // another full scan.
             self.drop_at = self.events.len().max(self.limit) + self.limit / 4;
@@ -93,7 +93,7 @@ impl Recorder {
 
     /// Reduces the number of stored events to `limit` by dropping the oldest `Detail` events, and then the oldest
     /// `Normal` events. Milestones are never dropped.
-    fn drop_some(&mut self) {
+    fn drop_excess(&mut self) {
         let count = |class| self.events.iter().filter(|(known, _)| *known == class).count();
         let excess = self.events.len().saturating_sub(self.limit);
         let mut details = count(Class::Detail).min(excess);
@@ -119,20 +119,21 @@ impl Recorder {
         if let Some(failure) = failure.filter(|_| !is_recorded) {
             let last = self.events.last().map_or(Duration::ZERO, |(_, event)| event.at);
             let thread = self.add_thread(ThreadName { name: failure.thread.clone().into(), node: None });
-            let (causes, fields) = (Vec::new(), fields_of(failure));
+            let causes = Vec::new();
+            let fields = fields_of(failure);
             let at = failure.at.max(last);
             self.push(Class::Milestone, Event { number: 0, at, node: None, thread, kind: "fail", causes, fields });
         }
-        self.drop_some();
+        self.drop_excess();
         let Self { events, threads, emitted, .. } = std::mem::take(self);
         let mut record = Record { dropped: emitted - events.len() as u64, ..Record::default() };
         // Keep and renumber only the threads that the remaining events refer to. In a long run, most threads have no
         // events left.
         let mut numbers: Vec<Option<u32>> = vec![None; threads.len()];
         record.events.extend(events.into_iter().map(|(_, mut event)| {
-            let former = event.thread as usize;
-            event.thread = *numbers[former].get_or_insert_with(|| {
-                record.threads.push(threads[former].clone());
+            let old_index = event.thread as usize;
+            event.thread = *numbers[old_index].get_or_insert_with(|| {
+                record.threads.push(threads[old_index].clone());
                 record.threads.len() as u32 - 1
             });
             event
