@@ -1,7 +1,7 @@
 //! Applies user-defined faults, which may corrupt or drop a message when it arrives at its receiver.
 //!
-//! Every request, duplicate and reply passes `Arrival::apply_faults` once. A message that is dropped there, or can no
-//! longer be decoded, is lost like any other: its caller learns of the loss within 100 ms.
+//! Every request, duplicate and reply passes through `Arrival::apply_faults` once on arrival. If a fault drops the
+//! message or makes it impossible to decode, the message counts as lost, and the caller finds out within 100 ms.
 
 use std::sync::Arc;
 
@@ -11,34 +11,33 @@ use labsim::rand::Stream;
 
 use crate::call_id::{CallId, Leg};
 
-/// A function that may change or drop a message, as given to [`Network::add_fault`](crate::Network::add_fault).
+/// A function that may modify or drop a message. See [`Network::add_fault`](crate::Network::add_fault).
 pub(crate) type Fault = Arc<dyn Fn(&mut Arrival) + Send + Sync>;
 
-/// A message that has reached its receiver and is not decoded yet. A fault may change or drop it.
+/// A message that has reached its receiver but has not been decoded yet. A fault may modify or drop it.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Arrival {
-    /// The node that has sent the message.
+    /// The node that sent the message.
     pub from: Node,
-    /// The node that the message is for.
+    /// The node that receives the message.
     pub to: Node,
     /// The name of the RPC method that the message belongs to.
     pub method: &'static str,
     /// True if the arriving message is a reply, and false if it is a request.
     pub is_reply: bool,
     bytes: Vec<u8>,
-    /// A number that is unique to this message among the calls between its two nodes. It seeds the random number
-    /// generator that a fault gets for this message.
+    /// Identifies this message among all calls from its caller to its server. Used to seed `random_stream`.
     number: u64,
     is_changed: bool,
     is_lost: bool,
 }
 
-/// An arriving message after the injected faults have run on it, none of which has dropped it. Its bytes may have been
-/// changed.
+/// A message that has passed through the arrival faults without being dropped. Its bytes may have been modified.
 pub(crate) struct Arrived {
     pub(crate) bytes: Vec<u8>,
-    /// True if a fault has changed the bytes. A failure to decode them is then a loss, and not a bug of the program.
+    /// True if a fault modified the bytes. In that case, a decoding error counts as a lost message rather than a bug in
+    /// the program.
     pub(crate) is_changed: bool,
 }
 
@@ -47,26 +46,30 @@ impl Arrival {
         let CallId { caller, server, method, nth, .. } = call;
         let is_reply = leg == Leg::Reply;
         let (from, to) = if is_reply { (server, caller) } else { (caller, server) };
+        // Each call reserves three message numbers, one for each `Leg`.
         Self { from, to, method, is_reply, bytes, number: 3 * nth + leg as u64, is_changed: false, is_lost: false }
     }
 
-    /// Runs each injected fault on the arriving message, and returns the resulting bytes, or `None` if a fault has
-    /// dropped it. To add a built-in fault of links, apply it here, before `faults`.
+    /// Applies each fault to the message and returns the resulting bytes, or `None` if a fault dropped the message.
+    ///
+    /// If you add a new kind of fault to `Link`, apply it here, before `faults`.
     pub(crate) fn apply_faults<'a>(mut self, faults: impl Iterator<Item = &'a Fault>) -> Option<Arrived> {
         faults.for_each(|fault| fault(&mut self));
         (!self.is_lost).then_some(Arrived { bytes: self.bytes, is_changed: self.is_changed })
     }
 
-    /// Returns the current settings of the link on which the message has travelled.
+    /// Returns the current settings of the link that carried the message.
     pub fn link(&self) -> Link {
         links::get(self.from, self.to)
     }
 
-    /// Returns a random number generator with which a fault can decide what to do to this message. It depends only on
-    /// the run's seed, the message and the name `fault`, so using it changes no other random numbers of the simulation.
-    pub fn draws(&self, fault: &str) -> Stream {
-        let owner = (u64::from(self.from.id().0) << 32) | u64::from(self.to.id().0);
-        Stream::new(labsim::seed().unwrap_or_default(), fault, owner, self.number)
+    /// Returns a random number generator that a fault can use to decide what happens to this message.
+    ///
+    /// The generator depends only on the run's seed, the message and the name passed as `fault`, so using it does not
+    /// affect any other random choice in the simulation.
+    pub fn random_stream(&self, fault: &str) -> Stream {
+        let pair_id = (u64::from(self.from.id().0) << 32) | u64::from(self.to.id().0);
+        Stream::new(labsim::seed().unwrap_or_default(), fault, pair_id, self.number)
     }
 
     /// Returns the encoded message, which may be empty.
@@ -74,7 +77,7 @@ impl Arrival {
         &self.bytes
     }
 
-    /// Returns the encoded message, so that a fault can change it.
+    /// Returns a mutable reference to the encoded message, so that a fault can modify it.
     pub fn bytes_mut(&mut self) -> &mut Vec<u8> {
         self.is_changed = true;
         &mut self.bytes

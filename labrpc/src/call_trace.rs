@@ -1,23 +1,26 @@
 //! Records the send, delivery and loss events of a call in the simulation's event log (see [`labsim::record`]).
 //!
-//! | kind | fields | on which thread |
+//! | Event | Fields | Recorded by |
 //! |---|---|---|
-//! | `send` | `call`, `method`, `from`, `to`, `bytes`, `leg`; of a reply also `delivery` | the sender's |
-//! | `duplicate` | `call`, `from`, `to`, `leg` | the sender's |
-//! | `deliver` | the fields of `send` | the receiver's; its cause is its `send` |
-//! | `loss` | `call`, `from`, `to`, `leg`, `why` | the thread that had the message |
+//! | `send` | `call`, `method`, `from`, `to`, `bytes`, `leg`, and `delivery` for a reply | the sending thread |
+//! | `duplicate` | `call`, `from`, `to`, `leg` | the sending thread |
+//! | `deliver` | the same as `send` | the receiving thread, with the `send` event as its cause |
+//! | `loss` | `call`, `from`, `to`, `leg`, `why` | the thread that owned the message |
 //!
 //! `leg` is `request` or `reply`. `delivery` is the number of the request's `deliver` event. `why` is `lost` for a
-//! random loss, `cut` for a cut link, `crashed` if the sender or the receiver is gone, and `late` for a reply that no
-//! thread waits for. The reply to a call of an unknown method has the field `refused`. Its delivery has the call
-//! site as `place`, and the server's `known_methods`. A delivery that cannot be decoded has `has_wrong_type`.
+//! random loss, `cut` for a cut link, `crashed` if the sender or receiver is gone, and `late` for a reply that no
+//! thread is waiting for.
 //!
-//! A `send` also locates its sender's code: `site` is the call site of a request, `section` is where the sending thread
-//! last took a lock, and `waker_section` is the same for the thread that woke or spawned it.
+//! If the method is unknown, the reply's `send` event includes the field `refused`, and its `deliver` event includes
+//! `place` (the call site) and the server's `known_methods`. If a message cannot be decoded, its `deliver` event
+//! includes `has_wrong_type`.
 //!
-//! Every call and every duplicate ends in exactly one event, the delivery of its reply or a `loss`, unless the run ends
-//! first. To ensure this, each message travels with a [`CallTrace`]. A trace that is dropped early, for example with
-//! the thread of a crashed server, records the loss.
+//! A `send` event also records source locations: `site` is the request's call site, `section` is where the sending
+//! thread last acquired a lock, and `waker_section` is the same for the thread that woke or spawned the sender.
+//!
+//! Unless the run ends first, every call and every duplicate ends with exactly one event: either the delivery of its
+//! reply or a `loss`. To guarantee this, each message carries a [`CallTrace`], which records a loss if it is dropped
+//! early, for example because a crash kills the handler's thread.
 
 use std::cell::Cell;
 
@@ -26,20 +29,20 @@ use labsim::record::{self, Field};
 
 use crate::call_id::CallId;
 
-/// Follows one simulated call, and writes the sending, delivery or loss of its messages to the simulation's event log.
-/// A duplicated request gets a trace of its own.
+/// Tracks one simulated call and records an event whenever one of its messages is sent, delivered or lost. A duplicated
+/// request gets its own trace.
 pub(crate) struct CallTrace {
     call: CallId,
     stage: Cell<Stage>,
-    /// The number of this call's latest event in the simulation's event log. The call's next event cites it as its
-    /// cause. It is 0 if the run keeps no event log.
+    /// The number of this call's latest event, which becomes the cause of its next event. This is 0 if the run is not
+    /// being recorded.
     event: Cell<u64>,
 }
 
 /// Where a simulated RPC currently is: on its way to the server, in the handler, on its way back, or finished.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Stage {
-    /// The request is travelling from the caller to the server.
+    /// The request is traveling from the caller to the server.
     Request,
     /// The server is handling the request.
     Server,
@@ -49,19 +52,19 @@ enum Stage {
     End,
 }
 
-/// Why a message does not arrive.
+/// The reason why a message was lost.
 #[derive(Clone, Copy)]
 pub(crate) enum LossCause {
-    /// A link, the rules or a fault has dropped the message.
+    /// The message was dropped by a link, the network's rules or an injected fault.
     Dropped,
     Cut,
     Crashed,
-    /// No thread waits for the reply.
+    /// No thread is waiting for the reply.
     Late,
 }
 
 impl LossCause {
-    /// Returns the value of the field `why` in a record.
+    /// Returns the value of the `why` field in a `loss` event.
     fn name(self) -> &'static str {
         match self {
             Self::Dropped => "lost",
@@ -73,7 +76,7 @@ impl LossCause {
 }
 
 impl CallTrace {
-    /// Records that the caller sends its request.
+    /// Starts a trace by recording that the request was sent.
     pub(crate) fn begin(call: CallId, bytes: usize) -> Self {
         let event = record::emit("send", || message_fields(call, Stage::Request, bytes));
         Self { call, stage: Cell::new(Stage::Request), event: Cell::new(event) }
@@ -83,25 +86,26 @@ impl CallTrace {
         self.event.get()
     }
 
-    /// Writes to the simulation's event log that the network has duplicated the request. Returns a separate `CallTrace`
-    /// that follows the copy.
+    /// Records that the network duplicated the request, and returns a separate trace for the copy.
     pub(crate) fn duplicate(&self) -> Self {
         record::emit_caused_by("duplicate", &[self.event()], || endpoint_fields(self.call, Stage::Request));
         Self { call: self.call, stage: Cell::new(Stage::Request), event: self.event.clone() }
     }
 
     /// Records that the request has reached its server.
-    pub(crate) fn request_arrives(&self, bytes: usize) {
+    pub(crate) fn record_request_arrival(&self, bytes: usize) {
         self.deliver(Stage::Server, || message_fields(self.call, Stage::Request, bytes));
     }
 
-    /// Records that the server sends its reply. `bytes` is None if the server has no such method.
-    pub(crate) fn reply_leaves(&self, bytes: Option<usize>) {
+    /// Records that the server sent its reply. `bytes` is `None` if the server has no such method.
+    pub(crate) fn record_reply_sent(&self, bytes: Option<usize>) {
         let delivery = self.event();
         let fields = || {
             let mut fields = message_fields(self.call, Stage::Reply, bytes.unwrap_or(0));
             fields.push(("delivery", delivery.into()));
-            fields.extend(bytes.is_none().then_some(("refused", true.into())));
+            if bytes.is_none() {
+                fields.push(("refused", true.into()));
+            }
             fields.extend(record::sections());
             fields
         };
@@ -110,7 +114,7 @@ impl CallTrace {
     }
 
     /// Records that a reply of `bytes` bytes has reached the caller.
-    pub(crate) fn reply_arrives(&self, bytes: usize) {
+    pub(crate) fn record_reply_arrival(&self, bytes: usize) {
         self.deliver(Stage::End, || message_fields(self.call, Stage::Reply, bytes));
     }
 
@@ -119,9 +123,8 @@ impl CallTrace {
         self.event.set(record::emit_caused_by("deliver", &[self.event()], fields));
     }
 
-    /// Writes to the simulation's event log that the call's request or reply was lost, for the reason `why`. Does
-    /// nothing if the call has ended already.
-    pub(crate) fn lost(&self, why: LossCause) {
+    /// Records that the request or reply was lost. Does nothing if the call has already ended.
+    pub(crate) fn record_loss(&self, why: LossCause) {
         let stage = self.stage.replace(Stage::End);
         if stage == Stage::End || self.event() == 0 {
             return;
@@ -133,10 +136,10 @@ impl CallTrace {
 
 impl Drop for CallTrace {
     fn drop(&mut self) {
-        // A reply that is dropped by a living thread is one that no thread waits for.
-        // A dropped request was for a server that is gone, or its handler has died.
+        // If a live thread drops a reply, the caller must have stopped waiting for it. In all other cases, either the
+        // server is gone or the thread that owned the message was killed.
         let is_late = self.stage.get() == Stage::Reply && !record::is_dying();
-        self.lost(if is_late { LossCause::Late } else { LossCause::Crashed });
+        self.record_loss(if is_late { LossCause::Late } else { LossCause::Crashed });
     }
 }
 

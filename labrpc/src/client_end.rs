@@ -1,4 +1,4 @@
-//! `ClientEnd`, the endpoint with which a program makes RPCs, in a simulation or over TCP.
+//! Defines `ClientEnd`, the endpoint that a program uses to make RPCs, either in a simulation or over TCP.
 
 use std::fmt::{self, Write as _};
 use std::sync::Arc;
@@ -17,29 +17,28 @@ use crate::network_state::NetworkState;
 use crate::observe::Message;
 use crate::route::Route;
 
-/// An RPC endpoint with which one node calls another. Clones call the same node.
+/// An RPC endpoint that one node uses to call another. All clones of an endpoint call the same node.
 #[derive(Clone, Debug)]
 pub struct ClientEnd {
     pub(crate) transport: Transport,
 }
 
-/// The way in which a `ClientEnd` reaches its server, through the simulated network or over TCP.
+/// How a `ClientEnd` reaches its server: through the simulated network or over TCP.
 #[derive(Clone, Debug)]
 pub(crate) enum Transport {
     Simulated(Route),
     Remote(Arc<dyn RemoteCaller>),
 }
 
-/// The calling side of a connection to another process. The module `tcp` implements it.
+/// The client side of a connection to another process. Implemented in the `tcp` module.
 pub(crate) trait RemoteCaller: fmt::Debug + Send + Sync {
     fn address(&self) -> &str;
-    /// Returns a `ClientEnd` that calls the server at `address`, with the same connection settings, such as TLS, as
-    /// this one.
+    /// Returns a `ClientEnd` for the server at `address`, reusing this connection's settings, such as TLS.
     fn end_to(&self, address: &str) -> ClientEnd;
-    fn trouble(&self) -> Option<Trouble>;
+    fn last_error(&self) -> Option<Trouble>;
     /// Sends a request without waiting, and calls `then` with the result.
     fn call(&self, method: &str, args: &[u8], then: OnReply);
-    /// Sends a request, and waits for its reply, for at most `timeout` if there is one.
+    /// Sends a request and blocks until the reply arrives or the optional `timeout` expires.
     fn call_and_wait(&self, method: &str, args: &[u8], timeout: Option<Duration>) -> Result<Vec<u8>, CallError>;
 }
 
@@ -51,7 +50,7 @@ impl ClientEnd {
         Self { transport: Transport::Simulated(Route::new(network, from, to)) }
     }
 
-    /// Returns the server's address. That is the node's name in a simulation, or else the address given to
+    /// Returns the server's address: the node's name in a simulation, or the address that was passed to
     /// [`tcp::end`](crate::tcp::end).
     pub fn address(&self) -> String {
         match &self.transport {
@@ -60,12 +59,12 @@ impl ClientEnd {
         }
     }
 
-    /// Returns an endpoint with which the same caller reaches another [`address`](Self::address) on the same network.
-    /// Keep it for later calls, since over TCP each endpoint has its own connection.
+    /// Returns an endpoint from the same caller to another [`address`](Self::address) on the same network. Reuse the
+    /// endpoint for later calls, because each TCP endpoint opens its own connection.
     ///
     /// # Panics
     ///
-    /// Panics in a simulation that has no node of that name.
+    /// In a simulation, panics if there is no node with that name.
     #[must_use]
     #[track_caller]
     pub fn to(&self, address: &str) -> Self {
@@ -77,34 +76,38 @@ impl ClientEnd {
         Self::simulated(&route.network.upgrade().unwrap_or_default(), route.from, node)
     }
 
-    /// Returns the reason why this endpoint's last TCP connection failed, or why the server last refused a request. A
-    /// new connection clears the reason. In a simulation it is always `None`, since a caller there cannot learn why a
-    /// call failed.
-    pub fn trouble(&self) -> Option<Trouble> {
+    /// Returns the reason why this endpoint's last TCP connection failed, or why the server last rejected a request. A
+    /// successful reconnection clears the error.
+    ///
+    /// Always returns `None` in a simulation, where a caller cannot find out why a call failed.
+    pub fn last_error(&self) -> Option<Trouble> {
         let Transport::Remote(caller) = &self.transport else { return None };
-        caller.trouble()
+        caller.last_error()
     }
 
     /// Sends `args` to the server and waits for its reply.
     ///
-    /// Returns when the reply arrives or the network gives up: on a cut link within 7 s of virtual
-    /// time, or 100 ms without long delays. A handler that never returns is waited for as long as
-    /// its server lives and can be reached. Calls may overlap, and may arrive in another order than
-    /// they were made. `A` and `R` must be the types that the server's method has, and derive
-    /// `Debug`, so that a log of the run can show the messages. For TCP, see [`tcp`](crate::tcp).
+    /// Returns when the reply arrives or the network gives up. If the link is cut, the network gives up within 7 s of
+    /// virtual time, or within 100 ms if long delays are disabled. If the handler never returns, the call blocks for as
+    /// long as the server is up and reachable. Calls may overlap and may arrive out of order.
+    ///
+    /// `A` and `R` must match the argument and reply types of the server's method. Both must implement `Debug` so that
+    /// the run's log can show the messages. For calls between processes, see [`tcp`](crate::tcp).
     ///
     /// # Errors
     ///
-    /// - [`CallError::Lost`]: no reply. The request may have been executed, even twice, or may yet
-    ///   be.
-    /// - [`CallError::Refused`]: the server has no such method, or over TCP does not take the request. It was not
-    ///   executed.
+    /// - [`CallError::Lost`]: no reply arrived. The request may have been executed, possibly twice, or may still be
+    ///   executed later.
+    /// - [`CallError::Refused`]: the server has no such method, or a TCP server rejected the request. The request was
+    ///   not executed.
     ///
     /// # Panics
     ///
-    /// Fails the run if the calling thread holds a lock: a server that waits for
-    /// the network with its state locked cannot answer a server that waits for it.
-    /// Panics if the reply is not an `R`.
+    /// Panics if the reply cannot be decoded as an `R`.
+    ///
+    /// Do not hold a lock during a call: a server that waits for a reply with its state locked cannot answer other
+    /// servers, which may be waiting for it in turn. Doing so fails a simulated run unless its [`Rules`](labsim::Rules)
+    /// allow it. The lab tests report a warning instead.
     #[track_caller]
     pub fn call<A, R>(&self, method: &'static str, args: &A) -> Result<R, CallError>
     where
@@ -119,10 +122,11 @@ impl ClientEnd {
         }
     }
 
-    /// Makes a [`call`](Self::call), and gives it up after `timeout` on the caller's clock. It needs no further thread.
+    /// Like [`call`](Self::call), but gives up once `timeout` has elapsed on the caller's clock. The timeout does not
+    /// require an extra thread.
     ///
-    /// Giving up does not take the request back: it travels on, and its handler runs to the end. A reply that comes
-    /// later is dropped, and an [observer](crate::Network::observe) does not see it arrive.
+    /// A timeout does not cancel the request, which can still arrive and run its handler to completion. A late reply is
+    /// dropped, and [observers](crate::Network::observe) do not see it arrive.
     ///
     /// ```
     /// use labrpc::{CallError, Network, Service};
@@ -138,13 +142,13 @@ impl ClientEnd {
     ///
     /// # Errors
     ///
-    /// - [`CallError::Lost`]: the time is over, or the network has given up before. The request may have been executed,
-    ///   even twice, or may yet be.
-    /// - [`CallError::Refused`]: as for [`call`](Self::call). The request was not executed.
+    /// - [`CallError::Lost`]: the timeout expired, or the network gave up first. The request may have been executed,
+    ///   possibly twice, or may still be executed later.
+    /// - [`CallError::Refused`]: see [`call`](Self::call). The request was not executed.
     ///
     /// # Panics
     ///
-    /// In the cases of [`call`](Self::call).
+    /// Panics in the same cases as [`call`](Self::call).
     #[track_caller]
     pub fn call_timeout<A, R>(&self, method: &'static str, args: &A, timeout: Duration) -> Result<R, CallError>
     where
@@ -159,11 +163,12 @@ impl ClientEnd {
         }
     }
 
-    /// Makes a [`call`](Self::call) without waiting for it, and later calls `then` with the arguments and the result.
+    /// Starts a [`call`](Self::call) without blocking. When the call finishes, the callback `then` receives the
+    /// arguments and the result.
     ///
-    /// In a simulation, a new thread named `thread` makes the call. Over TCP, `then` runs on the connection's thread,
-    /// or on the calling thread if the call fails at once. So `then` may take a lock, which the calling thread must not
-    /// hold, and should wait for nothing else.
+    /// In a simulation, the call runs on a new thread whose name is given by `thread`. Over TCP, the callback runs on
+    /// the connection's thread, or on the calling thread if the call fails immediately. The callback may acquire a lock
+    /// that the calling thread does not hold, but should not block on anything else.
     #[track_caller]
     pub fn call_then<A, R>(
         &self,
@@ -179,7 +184,7 @@ impl ClientEnd {
         match &self.transport {
             Transport::Simulated(route) => {
                 let route = route.clone();
-                let mut name = String::with_capacity(32); // So that it need not grow part by part.
+                let mut name = String::with_capacity(32); // Avoid reallocating while the name is formatted.
                 write!(name, "{thread}").expect("a thread's name can be written");
                 let site = std::panic::Location::caller();
                 thread::spawn(name, move || route.call_then(method, &args, site, then));

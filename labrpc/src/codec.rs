@@ -1,7 +1,7 @@
-//! Encodes values as bytes for the network and for disks. This is the only file of the crate that uses bincode.
+//! Encodes values as bytes for the network and for disks. This is the only file in the crate that uses bincode.
 //!
-//! The format is that of bincode 2.0 through serde, with the standard configuration. It has no field names and no
-//! type tags, so both sides must use the same types.
+//! The format is bincode 2.0's standard configuration, used through serde. It contains no field names or type tags, so
+//! both sides must use the same types.
 //!
 //! | value | bytes |
 //! |---|---|
@@ -16,8 +16,9 @@
 //! | an `Option` | the byte 0, or the byte 1 and the value |
 //! | an enum | the index of the variant as an integer, then its fields |
 //!
-//! bincode is no longer maintained, and its last release, 3.0.0, only says so and does not compile. We stay on 2.0,
-//! because stored logs and snapshots have these bytes. A replacement must pass `the_format_is_as_documented` below.
+//! bincode is no longer maintained. Its final release, 3.0.0, contains only a notice to that effect and does not
+//! compile. We stay on 2.0 because existing logs and snapshots use its format. Any replacement must pass the test
+//! `the_format_is_as_documented` below.
 
 use std::fmt;
 
@@ -39,9 +40,9 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 
 /// Encodes a request or a reply. Unlike [`encode`], it records nothing, because messages have their own events.
 pub(crate) fn encode_message<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    /// The initial capacity of the buffer that `encode` writes to. Most messages fit, so it seldom has to grow.
-    const USUAL_BYTES: usize = 120;
-    let mut bytes = Vec::with_capacity(USUAL_BYTES);
+    /// The initial capacity of the output buffer. Most messages fit, so the buffer rarely needs to grow.
+    const INITIAL_CAPACITY: usize = 120;
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
     encode_into(value, &mut bytes);
     bytes
 }
@@ -62,8 +63,8 @@ pub fn encode_into<T: Serialize + ?Sized>(value: &T, bytes: &mut Vec<u8>) {
         .unwrap_or_else(|error| panic!("cannot encode a value of type {}: {error}", std::any::type_name::<T>()));
 }
 
-/// The byte buffer that `encode` writes to. It is a non-generic type, so that its code is compiled with this crate's
-/// optimizations even if the calling crate is built without any.
+/// The buffer that `encode` writes to. This type is not generic, so it is compiled at this crate's optimization level
+/// even if the calling crate is unoptimized.
 struct Sink<'a>(&'a mut Vec<u8>);
 
 impl bincode::enc::write::Writer for Sink<'_> {
@@ -76,11 +77,12 @@ impl bincode::enc::write::Writer for Sink<'_> {
     }
 }
 
-/// Decodes a value that must take up all of `bytes`. It accepts any output of [`encode`], however large.
+/// Decodes a value, consuming all of `bytes`. Accepts any output of [`encode`], regardless of size.
 ///
 /// # Errors
 ///
-/// Fails if the bytes are too short, too long or malformed for a `T`. The bytes of another type may happen to fit.
+/// Returns an error if the input is too short, too long or not a valid `T`. Bytes that were encoded from a different
+/// type may happen to decode successfully.
 ///
 /// ```
 /// let bytes = labrpc::encode(&(7u64, "seven"));
@@ -95,9 +97,9 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
 
 /// Decodes a request or a reply. Unlike [`decode`], it records nothing.
 pub(crate) fn decode_message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
-    // The bytes come from a program under test: a false length must not allocate what it
-    // claims. bincode counts what values take in memory, up to 16 times their bytes
-    // here, and knows its limit when it is compiled.
+    // The bytes come from the program under test, so a corrupt length prefix must not trigger a huge allocation.
+    // bincode's limit applies to the decoded size in memory, which can be up to 16 times the encoded size. The limit
+    // must be a compile-time constant, so choose one of three based on the input size.
     let decoded = if bytes.len() <= SMALL_BYTES {
         decode_within::<T, { 16 * SMALL_BYTES }>(bytes)
     } else if bytes.len() <= LARGE_BYTES {
@@ -112,7 +114,7 @@ pub(crate) fn decode_message<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Dec
     }
 }
 
-/// Decodes the reply to a call of `method`, and panics if the reply has another type.
+/// Decodes the reply from `method`. Panics if the reply cannot be decoded as an `R`.
 pub(crate) fn decode_reply<R: DeserializeOwned>(method: &str, reply: &[u8]) -> R {
     decode_message(reply).unwrap_or_else(|error| {
         record_wrong_type();
@@ -120,13 +122,13 @@ pub(crate) fn decode_reply<R: DeserializeOwned>(method: &str, reply: &[u8]) -> R
     })
 }
 
-/// Marks the delivery that the calling thread has just recorded, so that a report can point to the call.
+/// Marks this thread's latest `deliver` event as a type mismatch, so that a report can point to the call.
 pub(crate) fn record_wrong_type() {
     record::amend(record::last(), || vec![("has_wrong_type", true.into())]);
 }
 
-/// The largest input that `decode` treats as small, and for which it allows at most 16 times this size in memory. The
-/// cap keeps a corrupt length from causing a huge allocation. Nearly every message is smaller.
+/// Inputs up to this size are decoded with a memory limit of `16 * SMALL_BYTES`, which prevents a corrupt length from
+/// causing a huge allocation. Nearly all messages are in this range.
 const SMALL_BYTES: usize = 4 << 20;
 /// The size above which input is decoded without a memory limit. Every snapshot is smaller.
 const LARGE_BYTES: usize = 1 << 30;
@@ -139,7 +141,7 @@ fn decode_within<T: DeserializeOwned, const LIMIT: usize>(
     bincode::serde::decode_from_slice(bytes, bincode::config::standard().with_limit::<LIMIT>())
 }
 
-/// The error of [`decode`]: the bytes do not encode a value of the requested type.
+/// The error returned by [`decode`] when the bytes do not encode a value of the requested type.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DecodeError {
     why: String,
@@ -170,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn every_prefix_of_an_encoding_is_refused() {
+    fn every_prefix_of_an_encoding_is_rejected() {
         let bytes = encode(&(300u32, vec![1u8, 2, 3], Some("text")));
         type Value = (u32, Vec<u8>, Option<String>);
         assert_eq!(decode::<Value>(&bytes), Ok((300, vec![1, 2, 3], Some("text".to_owned()))));
@@ -180,7 +182,7 @@ mod tests {
     }
 
     #[test]
-    fn bytes_left_over_are_refused() {
+    fn trailing_bytes_are_rejected() {
         let mut bytes = encode(&7u64);
         bytes.push(0);
         assert!(decode::<u64>(&bytes).unwrap_err().to_string().contains("1 bytes are left over"));
@@ -189,20 +191,20 @@ mod tests {
     /// Large values can be decoded, even those that take 8 bytes in memory for each encoded byte.
     #[test]
     fn large_values_are_decoded() {
-        fn is_read<T: Serialize + DeserializeOwned + PartialEq>(value: &T) -> bool {
+        fn round_trips<T: Serialize + DeserializeOwned + PartialEq>(value: &T) -> bool {
             decode::<T>(&encode(value)).as_ref() == Ok(value)
         }
-        assert!(is_read(&"x".repeat(65 << 20)));
-        assert!(is_read(&vec![7u64; SMALL_BYTES - 10]));
-        assert!(is_read(&vec![7u64; 2 * SMALL_BYTES + 1]));
+        assert!(round_trips(&"x".repeat(65 << 20)));
+        assert!(round_trips(&vec![7u64; SMALL_BYTES - 10]));
+        assert!(round_trips(&vec![7u64; 2 * SMALL_BYTES + 1]));
     }
 
     #[test]
-    fn a_false_length_allocates_nothing() {
+    fn a_corrupt_length_allocates_nothing() {
         let claims_a_terabyte = encode(&(1u64 << 40));
-        let at_the_end_of_much = encode(&(vec![0u8; 5 << 20], 1u64 << 40));
+        let after_large_prefix = encode(&(vec![0u8; 5 << 20], 1u64 << 40));
         assert!(decode::<Vec<u64>>(&claims_a_terabyte).is_err());
         assert!(decode::<String>(&claims_a_terabyte).is_err());
-        assert!(decode::<(Vec<u8>, String)>(&at_the_end_of_much).is_err());
+        assert!(decode::<(Vec<u8>, String)>(&after_large_prefix).is_err());
     }
 }

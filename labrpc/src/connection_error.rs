@@ -1,24 +1,23 @@
-//! The reason why a TCP connection has failed, in words for an operator.
+//! Human-readable explanations of TCP connection failures.
 //!
-//! What a caller may conclude about its call is in `CallError`.
+//! To find out whether a failed call may have been executed, use `CallError` instead.
 
 use std::fmt;
 use std::io::{self, ErrorKind};
 
-/// The reason for a failure over TCP, in words for an operator: why a `ClientEnd` last failed to connect or lost its
-/// connection, or why its server refused a request.
+/// A human-readable explanation of why a TCP `ClientEnd` failed to connect, lost its connection or had a request
+/// rejected.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Trouble {
-    /// Nothing has answered at the address, or the connection has broken.
+    /// The server did not respond, or the connection was lost.
     Unreachable(String),
-    /// The address is reachable, but the connection or a request was rejected, by the server or by the caller. The text
-    /// says why.
+    /// The server is reachable, but one side rejected the connection or a request. The string gives the reason.
     Refused(String),
 }
 
 impl Trouble {
-    /// Creates a `Trouble::Refused` from an untrusted reason that the other side has sent.
+    /// Creates a `Trouble::Refused` from untrusted text sent by the other side.
     pub(crate) fn refused(why: &[u8]) -> Self {
         Self::Refused(printable(&String::from_utf8_lossy(why)))
     }
@@ -49,13 +48,12 @@ impl fmt::Display for Trouble {
     }
 }
 
-/// Creates an I/O error that means that a connection or request was rejected for the reason `why`. It converts to a
-/// [`Trouble::Refused`].
+/// Creates an I/O error for a rejected connection or request. The error converts to [`Trouble::Refused`].
 pub(crate) fn refusal(why: impl Into<String>) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, why.into())
 }
 
-/// Cuts untrusted text down to one short line without control characters.
+/// Truncates untrusted text and replaces its control characters, so that it prints as a single line.
 pub(crate) fn printable(text: &str) -> String {
     const CHARS_MAX: usize = 600;
     text.chars().take(CHARS_MAX).map(|char| if char.is_control() { '?' } else { char }).collect()

@@ -1,4 +1,4 @@
-//! Limits each wait of a simulated call to the time at which its caller gives up.
+//! Implements timeouts for simulated calls by ending every wait at the call's deadline.
 
 use std::time::Duration;
 
@@ -6,30 +6,31 @@ use labsim::node::Node;
 use labsim::time::Instant;
 use labsim::{links, record, thread};
 
-/// The time on the caller's clock at which it gives a call up, if it ever does.
+/// The time at which a call times out, measured on the caller's clock, or `None` if the call has no timeout.
 #[derive(Clone, Copy)]
 pub(crate) struct Deadline(Option<Instant>);
 
 impl Deadline {
     pub(crate) const NEVER: Self = Self(None);
 
-    /// Returns the deadline `timeout` from now. A timeout that is too long for the clock never ends.
+    /// Returns a deadline that is `timeout` from now. If that time would overflow, the deadline never expires.
     pub(crate) fn after(timeout: Duration) -> Self {
         Self(Instant::now().checked_add(timeout))
     }
 
-    pub(crate) fn is_at_most(self, moment: Instant) -> bool {
+    /// Returns true if the deadline is at or before `moment`.
+    pub(crate) fn expires_by(self, moment: Instant) -> bool {
         self.0.is_some_and(|deadline| deadline <= moment)
     }
 
-    /// Returns `moment`, or the deadline if that comes first.
+    /// Returns `moment` or the deadline, whichever is earlier.
     pub(crate) fn limit(self, moment: Instant) -> Instant {
         self.0.map_or(moment, |deadline| deadline.min(moment))
     }
 
-    /// Waits while a message travels for `duration`. Returns false, at the deadline, if that comes first.
+    /// Sleeps for a network delay of `duration`. If the deadline expires first, stops early and returns false.
     #[track_caller]
-    pub(crate) fn travel(self, duration: Duration) -> bool {
+    pub(crate) fn sleep(self, duration: Duration) -> bool {
         match self.0 {
             Some(deadline) if deadline.saturating_duration_since(Instant::now()) < duration => {
                 record::quietly(|| thread::sleep_until(deadline));
@@ -42,15 +43,24 @@ impl Deadline {
         }
     }
 
-    /// Waits while a message travels for `delay`, and then while its link is held. Returns false, at the deadline, if
-    /// that comes first.
+    /// Waits for a message to arrive: first for `delay`, then for as long as the link is held. If the deadline expires
+    /// first, stops early and returns false.
     #[inline]
-    pub(crate) fn outlasts_trip(self, from: Node, to: Node, delay: Duration) -> bool {
-        (delay.is_zero() || self.travel(delay)) && (links::is_instant(from, to) || self.is_released(from, to))
+    pub(crate) fn wait_for_arrival(self, from: Node, to: Node, delay: Duration) -> bool {
+        if !delay.is_zero() {
+            let is_in_time = self.sleep(delay);
+            if !is_in_time {
+                return false;
+            }
+        }
+        if links::is_instant(from, to) {
+            return true;
+        }
+        self.wait_for_release(from, to)
     }
 
-    /// Waits while the link is held. Returns false, at the deadline, if that comes first.
-    fn is_released(self, from: Node, to: Node) -> bool {
+    /// Waits for as long as the link is held. If the deadline expires first, stops early and returns false.
+    fn wait_for_release(self, from: Node, to: Node) -> bool {
         let Some(deadline) = self.0 else {
             links::wait_until_released(from, to);
             return true;

@@ -1,6 +1,8 @@
-//! Takes a request to its server, runs the handler there, and passes the reply to the waiting caller.
+//! Delivers a request to its server, runs the handler and passes the reply to the waiting caller.
 //!
-//! This is the part of a call that does not run on the caller's thread.
+//! This is stage 4 of a call, which does not run on the caller's thread. `spawn_carrier` starts a thread that
+//! waits while the request is in transit, and `spawn_handler` starts a thread on the server. The reply returns through
+//! a channel to `call.rs`, which decides whether it reaches the caller.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
@@ -19,57 +21,67 @@ use crate::observe::{CallPhase, Message};
 use crate::packet::Packet;
 use crate::service::ReplySink;
 
-/// The caller's handle for a request that is on its way, or in its handler.
-pub(crate) struct Delivery(Receiver<Option<Packet>>);
+/// The caller's handle to a request that is in transit or being handled.
+pub(crate) struct Delivery(Receiver<Response>);
 
-/// What has become of a request.
+/// What the server passes back to the waiting caller.
+enum Response {
+    Reply(Packet),
+    /// The handler will never reply.
+    Abandoned,
+}
+
+/// The status of a request, as seen by the waiting caller.
 pub(crate) enum RequestStatus {
     Answered(Packet),
     /// The request is still on its way, or its handler has not replied yet.
     Pending,
-    /// The handler has dropped its `Responder`.
+    /// The handler dropped its `Responder` without replying.
     Abandoned,
-    /// The request and its duplicate were dropped on arrival, or have died with their server.
+    /// Every copy of the request was dropped on arrival or lost because the server went away.
     Gone,
 }
 
 impl Delivery {
-    /// Lets `request` arrive after `delay` and its time on the link. If it has a duplicate, the handler runs twice.
+    /// Sends `request` so that it arrives after `delay + link_delay`. If `duplicate_link_delay` is set, also sends a
+    /// copy, which runs the handler a second time.
     pub(crate) fn start(
         network: &Arc<NetworkState>,
         call: CallId,
         server: &Arc<Server>,
         request: Packet,
         delay: Duration,
-        on_link: Duration,
-        duplicate_on_link: Option<Duration>,
+        link_delay: Duration,
+        duplicate_link_delay: Option<Duration>,
     ) -> Self {
+        // The request and its duplicate share one channel, and the caller uses only the first response.
         let (reply_tx, reply_rx) = channel::bounded(1);
         let Packet { bytes: args, trace, .. } = request;
         let network = Arc::downgrade(network);
         let request = Request { call, network, args, leg: Leg::Request, is_changed: false, reply_tx, trace };
-        if let Some(on_link) = duplicate_on_link {
-            carry(request.duplicate(), delay + on_link);
+        if let Some(link_delay) = duplicate_link_delay {
+            spawn_carrier(request.duplicate(), delay + link_delay);
         }
         if links::is_instant(call.caller, call.server) {
-            // The request belongs to the server from the start, and needs no thread on its way.
-            hand_over(server, delay, request);
+            // The link adds no delay, so skip the carrier thread and start the handler's thread directly. If the server
+            // crashes during `delay`, the request is lost.
+            spawn_handler(server, delay, request);
         } else {
-            carry(request, delay + on_link);
+            spawn_carrier(request, delay + link_delay);
         }
         Self(reply_rx)
     }
 
-    /// Waits for the first reply, at most until `limit`.
+    /// Waits until the first reply arrives or the time `limit` is reached.
     #[inline]
     pub(crate) fn wait_until(&self, limit: Instant) -> RequestStatus {
-        // These waits are the network's. The record shows no timer, since the caller has set none.
+        // Use `quietly` to avoid recording timer events, because the caller's own code did not set these timers.
         match record::quietly(|| self.0.recv_deadline(limit)) {
-            Ok(Some(reply)) => RequestStatus::Answered(reply),
-            Ok(None) => RequestStatus::Abandoned,
+            Ok(Response::Reply(reply)) => RequestStatus::Answered(reply),
+            Ok(Response::Abandoned) => RequestStatus::Abandoned,
             Err(RecvTimeoutError::Timeout) => RequestStatus::Pending,
             Err(RecvTimeoutError::Disconnected) => {
-                // The caller must not learn of a crash sooner than it would if the handler were still running.
+                // A crash disconnects the channel immediately, but the caller must not find out before its next check.
                 record::quietly(|| thread::sleep_until(limit));
                 RequestStatus::Gone
             }
@@ -81,69 +93,82 @@ impl Delivery {
 struct Request {
     call: CallId,
     network: Weak<NetworkState>,
-    /// The encoded arguments. They are empty once the handler has taken them.
+    /// The encoded arguments. Empty once the handler's thread has taken them.
     args: Vec<u8>,
     leg: Leg,
-    /// True if an injected fault has corrupted the encoded arguments on arrival. If they then fail to decode, the
-    /// request counts as lost.
+    /// True if an arrival fault modified the encoded arguments. If they then fail to decode, the request counts as
+    /// lost.
     is_changed: bool,
-    /// The channel on which the server sends its reply to the waiting caller. Sending `None` means that no reply will
-    /// come.
-    reply_tx: Sender<Option<Packet>>,
+    /// Passes the handler's response to the waiting caller.
+    reply_tx: Sender<Response>,
     trace: CallTrace,
 }
 
 impl Request {
-    fn show(&self, moment: CallPhase, value: &dyn Message) {
+    fn notify_observers(&self, moment: CallPhase, value: &dyn Message) {
         if let Some(network) = self.network.upgrade() {
-            network.show(self.call, self.trace.event(), moment, value);
+            network.notify_observers(self.call, self.trace.event(), moment, value);
         }
     }
 
+    /// Passes the encoded reply to the caller. `bytes` is `None` if the server has no such method.
     fn send_reply(self, bytes: Option<Vec<u8>>) {
         let reply = Packet { is_refusal: bytes.is_none(), bytes: bytes.unwrap_or_default(), trace: self.trace };
-        // The caller may be gone, or have the reply of a duplicate already.
-        let _ = self.reply_tx.try_send(Some(reply));
+        // Ignore send errors: the caller may be gone, or another copy of the request may have been answered first.
+        let _ = self.reply_tx.try_send(Response::Reply(reply));
     }
 
     fn duplicate(&self) -> Self {
         let Self { call, network, args, reply_tx, trace, .. } = self;
-        let (network, args, reply_tx) = (Weak::clone(network), args.clone(), reply_tx.clone());
+        let network = Weak::clone(network);
+        let args = args.clone();
+        let reply_tx = reply_tx.clone();
         Self { call: *call, network, args, leg: Leg::Duplicate, is_changed: false, reply_tx, trace: trace.duplicate() }
     }
 }
 
-/// Spawns a thread that delivers a request to its server after the network delay `travel`. The thread belongs to no
-/// node, so the request survives if its sender crashes or its receiver restarts meanwhile.
-fn carry(request: Request, travel: Duration) {
+/// Spawns a thread that delivers a request to its server after `delay`. The thread does not belong to any node, so the
+/// request survives if its sender crashes or its receiver restarts in the meantime.
+fn spawn_carrier(request: Request, delay: Duration) {
     thread::spawn_off_node("message", move || {
         let CallId { caller, server, .. } = request.call;
-        links::travel(travel);
+        links::travel(delay);
         links::wait_until_released(caller, server);
+
+        // Look up the server only now, because it may have restarted while the request was in transit. If there is no
+        // live server, dropping the request records the loss.
         let server = request.network.upgrade().and_then(|network| network.server(server));
-        if let Some(server) = server.filter(|server| server.is_alive()) {
-            hand_over(&server, Duration::ZERO, request);
+        if let Some(server) = server
+            && server.is_alive()
+        {
+            spawn_handler(&server, Duration::ZERO, request);
         }
     });
 }
 
-/// Runs the request's handler on a new thread of the serving node.
-fn hand_over(server: &Arc<Server>, delay: Duration, mut request: Request) {
+/// Spawns a thread on the server that runs the request's handler after `delay`.
+fn spawn_handler(server: &Arc<Server>, delay: Duration, mut request: Request) {
     let server = Arc::clone(server);
     request.call.server.spawn_after(delay, request.call.method, move || {
         // The node may have crashed and restarted since the service was looked up. This thread then belongs to the new
         // incarnation, which must not run the old one's handlers.
         if !server.is_alive() {
-            return request.trace.lost(LossCause::Crashed);
+            return request.trace.record_loss(LossCause::Crashed);
         }
+
+        // Arrival faults may drop or corrupt the request before the server sees it.
         let network = request.network.upgrade().unwrap_or_default();
         let arrived = network.apply_arrival_faults(request.call, request.leg, std::mem::take(&mut request.args));
-        drop(network); // A handler that waits must not keep it.
-        let Some(Arrived { bytes: args, is_changed }) = arrived else { return request.trace.lost(LossCause::Dropped) };
+        drop(network); // A blocked handler must not keep the network alive.
+        let Some(Arrived { bytes: args, is_changed }) = arrived else {
+            return request.trace.record_loss(LossCause::Dropped);
+        };
         request.is_changed = is_changed;
-        request.trace.request_arrives(args.len());
+        request.trace.record_request_arrival(args.len());
+
+        // Dispatch the request. The handler decodes the arguments and replies through the `ReplySink` methods below.
         let Some(method) = server.service.find(request.call.method) else {
-            request.trace.reply_leaves(None);
+            request.trace.record_reply_sent(None);
             return request.send_reply(None);
         };
         server.requests.fetch_add(1, Ordering::Relaxed);
@@ -153,25 +178,27 @@ fn hand_over(server: &Arc<Server>, delay: Duration, mut request: Request) {
 
 impl ReplySink for Request {
     fn arrived(&self, args: &dyn Message) {
-        self.show(CallPhase::RequestArrives, args);
+        self.notify_observers(CallPhase::RequestArrives, args);
     }
 
     fn reply(self: Box<Self>, reply: &dyn Message, bytes: Vec<u8>) {
-        self.trace.reply_leaves(Some(bytes.len()));
-        self.show(CallPhase::ReplyLeaves, reply);
+        self.trace.record_reply_sent(Some(bytes.len()));
+        self.notify_observers(CallPhase::ReplyLeaves, reply);
         self.send_reply(Some(bytes));
     }
 
     fn refuse(self: Box<Self>, why: String) {
-        assert!(self.is_changed, "{why}"); // Both sides are one program, which is wrong.
-        self.trace.lost(LossCause::Dropped);
+        // Unless a fault corrupted the arguments, the caller and the handler disagree on their type, which is a bug.
+        assert!(self.is_changed, "{why}");
+        self.trace.record_loss(LossCause::Dropped);
     }
 
     fn abandon(self: Box<Self>) {
-        // After a crash, the caller learns of it by its checks.
+        // Notify the caller only if the server dropped the responder during normal operation. The caller detects a
+        // crash through its periodic checks instead.
         if Node::current() == Some(self.call.server) && !record::is_dying() && !std::thread::panicking() {
-            self.trace.lost(LossCause::Dropped);
-            let _ = self.reply_tx.try_send(None);
+            self.trace.record_loss(LossCause::Dropped);
+            let _ = self.reply_tx.try_send(Response::Abandoned);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Lets a test lose, delay or duplicate one chosen message, whatever its link does.
+//! Lets a test drop, delay or duplicate one specific message, independently of the link's settings.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,19 +9,19 @@ use parking_lot::Mutex;
 use crate::call_id::CallId;
 use crate::observe::CallPhase;
 
-/// A fault for one message, which an observer passes to [`Network::divert`](crate::Network::divert).
+/// A fault that affects a single message. An observer injects it with [`Network::divert`](crate::Network::divert).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Diversion {
     /// The message is lost.
     Lose,
-    /// The message takes this much longer.
+    /// The message is delayed by this additional amount.
     Delay(Duration),
     /// A copy of the request arrives this long after the original. A reply is never duplicated.
     Duplicate(Duration),
 }
 
-/// The faults that wait for their messages, by the number of the call and the phase in which the message leaves.
+/// The pending diversions, keyed by call number and by the phase in which the message is sent.
 #[derive(Default)]
 pub(crate) struct Diversions(Mutex<BTreeMap<(u64, CallPhase), Vec<Diversion>>>);
 
@@ -30,7 +30,8 @@ impl Diversions {
         self.0.lock().entry((call, phase)).or_default().push(diversion);
     }
 
-    /// Applies the faults of one message to the fate that its link has drawn. Returns the new fate, and an extra delay.
+    /// Applies a message's diversions on top of the `fate` chosen by its link. Returns the resulting fate and any
+    /// additional delay.
     pub(crate) fn apply(&self, call: CallId, phase: CallPhase, mut fate: Fate) -> (Fate, Duration) {
         let mut extra = Duration::ZERO;
         for diversion in self.0.lock().remove(&(call.number, phase)).unwrap_or_default() {

@@ -1,16 +1,16 @@
-//! The error of a call that ends without a reply.
+//! The error type for failed calls.
 
 use std::fmt;
 
-/// Why a call has ended without a reply.
+/// The reason why a call failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CallError {
-    /// No reply came. The request may have been executed, may yet be, or may
-    /// have been executed twice. The caller cannot tell a dead server from a
-    /// slow one or from a broken link.
+    /// No reply arrived. The request may have been executed, possibly twice, or may still be executed later. The caller
+    /// cannot distinguish between a crashed server, a slow server and a broken link.
     Lost,
-    /// The server has no such method, or over TCP the arguments are unreadable or too large. The request was not
-    /// executed, and will not be. [`ClientEnd::trouble`](crate::ClientEnd::trouble) has the server's reason.
+    /// The server has no such method or, over TCP, the arguments are malformed or too large. The request was not
+    /// executed and never will be. Over TCP, [`ClientEnd::last_error`](crate::ClientEnd::last_error) returns the
+    /// server's reason.
     Refused,
 }
 

@@ -1,8 +1,20 @@
 //! Typed RPCs between nodes, over simulated links that can lose, delay and hold back messages.
 //!
-//! A [`Network`] connects nodes. A node offers a [`Service`], and holds a [`ClientEnd`] for each node that it calls.
-//! Only bytes cross: arguments and replies are encoded, counted, and decoded on the other side, so nothing is ever
-//! shared between two machines. In a simulation each request has a new thread of the serving node.
+//! # Start here: how a reply is lost
+//!
+//! Read these four files in order:
+//!
+//! 1. `call.rs` takes a call through eight stages. The handler runs in stage 4, and stages 5 to 8 can each lose the
+//!    reply, so a call may fail *even though its handler has run*.
+//! 2. `unreliable.rs` makes the random choice for stage 6: an unreliable network drops one reply in ten.
+//! 3. `packet.rs` defines `Packet::lose`, which records the loss and discards the reply.
+//! 4. `route.rs` turns the loss into [`CallError::Lost`], the same error as for a lost request. It does not retry.
+//!
+//! # Making a call
+//!
+//! A [`Network`] connects nodes. A node provides a [`Service`] and holds a [`ClientEnd`] for each node that it calls.
+//! Only bytes cross the network: arguments and replies are encoded, counted and decoded on the other side, so two nodes
+//! never share a value. In a simulation, each request is handled by a new thread on the server.
 //!
 //! ```
 //! use labrpc::{Network, Service};
@@ -19,57 +31,54 @@
 //! assert_eq!(outcome.result.unwrap(), Ok(42));
 //! ```
 //!
-//! # What can go wrong on the way
+//! # Network faults
 //!
-//! Four layers decide what happens to a message, and a test can change each while the simulation runs.
+//! Four layers determine what happens to a message. A test can reconfigure any of them while it runs.
 //!
-//! - The *links* of [`labsim::links`] are the wires. Each direction between two nodes can be cut or held, and can lose,
-//!   delay, duplicate and reorder messages.
-//! - The *rules* of the course's network apply to every call of a [`Network`]:
+//! - A *link* ([`labsim::links`]) connects two nodes in one direction. It can be cut or held (paused), and it can
+//!   randomly drop, delay, duplicate and reorder messages.
+//! - The *rules* reproduce MIT's original network and apply to every call on a [`Network`]. See
 //!   [`set_reliable`](Network::set_reliable), [`set_long_delays`](Network::set_long_delays) and
 //!   [`set_long_reordering`](Network::set_long_reordering).
-//! - A *diversion* loses, delays or duplicates one chosen message: [`Network::divert`].
-//! - A *fault on arrival* is a function of your own, which may change or drop each message: [`Network::add_fault`].
-//!
-//! A call may return an error *although its handler has taken effect*. README.md follows a call through its eight
-//! stages, and `call.rs` has the same numbers.
+//! - A *diversion* drops, delays or duplicates one specific message. See [`Network::divert`].
+//! - An *arrival fault* is a user-defined function that can modify or drop any message. See [`Network::add_fault`].
 //!
 //! # Between processes
 //!
-//! Ends and services also work over [`tcp`].
+//! Endpoints and services also work over [`tcp`].
 //!
 //! # What is left out
 //!
-//! A simulation has no connections, flow control or partial messages: a message arrives whole or not at all. Only
-//! [`tcp`] has encryption and authentication; in a simulation every node is trusted.
+//! The simulator does not model connections, flow control or partial messages: a message arrives whole or not at all.
+//! Only [`tcp`] supports encryption and authentication. In a simulation, every node is trusted.
 //!
-//! # The files
+//! # Source files
 //!
-//! Each file uses only the files above it in this table. To see how a call works, read `call.rs`.
+//! Each file depends only on the files above it in this table.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `error.rs`, `connection_error.rs` | why a call, or a TCP connection, has failed |
+//! | `error.rs`, `connection_error.rs` | errors for calls and TCP connections |
 //! | `codec.rs` | the byte format of arguments and replies |
 //! | `observe.rs` | a message as an observer sees it |
 //! | `service.rs` | the methods that a server offers |
-//! | `call_id.rs` | the identity of a call, and its random streams |
-//! | `arrival_faults.rs` | the faults that change or drop an arriving message |
-//! | `diversion.rs` | the loss, delay or duplicate of one chosen message |
+//! | `call_id.rs` | call IDs and per-call random streams |
+//! | `arrival_faults.rs` | faults that modify or drop an arriving message |
+//! | `diversion.rs` | dropping, delaying or duplicating one specific message |
 //! | `unreliable.rs` | the delays and losses of an unreliable network |
-//! | `call_trace.rs` | the events that a call adds to the record of a run |
-//! | `network_state.rs` | the servers, switches and counts of a network |
-//! | `deadline.rs` | the waits of a call that has a time-out |
-//! | `packet.rs` | an encoded message, which arrives or is lost |
+//! | `call_trace.rs` | the events recorded for a call |
+//! | `network_state.rs` | a network's servers, settings and counters |
+//! | `deadline.rs` | call timeouts |
+//! | `packet.rs` | an encoded message in transit |
 //! | `delivery.rs` | the threads that carry a request and run its handler |
 //! | `call.rs` | one simulated call, from its request to its reply |
-//! | `route.rs` | the encoding and decoding around that call |
-//! | `client_end.rs` | [`ClientEnd`], with which a program makes calls |
-//! | `network.rs` | [`Network`], with which a test connects nodes |
+//! | `route.rs` | encoding a call's arguments and producing its result |
+//! | `client_end.rs` | [`ClientEnd`], which programs use to make calls |
+//! | `network.rs` | [`Network`], which tests use to connect nodes |
 //! | `tcp/` | calls between real processes, which no lab needs |
 //! | `compat.rs` | former names |
 //!
-//! Boundary: moves bytes between nodes. Does not know what the calls mean.
+//! Boundary: this crate moves bytes between nodes and does not interpret the calls.
 
 mod arrival_faults;
 mod call;

@@ -1,4 +1,4 @@
-//! The simulated network, with which a test connects nodes and sets the rules for their calls.
+//! The simulated network. Tests use it to connect nodes and to inject faults into their calls.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,10 +12,9 @@ use crate::network_state::{NetworkState, Server, Traffic};
 use crate::observe::{CallPhase, ObservedMessage};
 use crate::service::Service;
 
-/// Connects the nodes of a simulation. Clones are the same network.
+/// Connects the nodes in a simulation. All clones refer to the same network.
 ///
-/// New networks are reliable, with long delays and no long reordering, as in the
-/// Raft labs.
+/// By default, a network is reliable, with long delays enabled and long reordering disabled, as in the Raft labs.
 #[derive(Clone, Debug, Default)]
 pub struct Network {
     state: Arc<NetworkState>,
@@ -27,32 +26,32 @@ impl Network {
         Self::default()
     }
 
-    /// Makes `node` answer calls with `service` until the node crashes, replacing any earlier service. Resets the
-    /// node's request count.
+    /// Registers `service` on `node` until the node crashes. Replaces any previous service and resets the node's
+    /// request count.
     ///
-    /// A restarted node serves no calls until this is called again. A handler that needs the
-    /// network should hold ends: the network itself would never be dropped.
+    /// Call this method again after restarting a node. A handler that makes calls should capture a [`ClientEnd`],
+    /// because capturing the `Network` creates a reference cycle that leaks it.
     pub fn serve(&self, node: Node, service: Service) {
         let server = Server { node, incarnation: node.incarnation(), service, requests: AtomicU64::new(0) };
-        let former = self.state.servers.lock().insert(node.id(), Arc::new(server));
-        // Its handlers may own anything, so it is dropped with nothing locked.
-        drop(former);
+        let previous = self.state.servers.lock().insert(node.id(), Arc::new(server));
+        // Dropping the old handlers can run arbitrary destructors, so do it after releasing the lock.
+        drop(previous);
     }
 
-    /// Removes the service of `node`, so that calls to it get no reply.
+    /// Unregisters the service on `node`, so that calls to the node get no reply.
     pub fn withdraw(&self, node: Node) {
-        let former = self.state.servers.lock().remove(&node.id());
-        drop(former);
+        let previous = self.state.servers.lock().remove(&node.id());
+        drop(previous);
     }
 
-    /// Returns an RPC endpoint with which `from` calls `to`. Calls get no reply once every clone of this network is
-    /// dropped.
+    /// Returns an RPC endpoint for calls from node `from` to node `to`. Once every clone of this network has been
+    /// dropped, the endpoint's calls get no reply.
     pub fn end(&self, from: Node, to: Node) -> ClientEnd {
         ClientEnd::simulated(&self.state, from, to)
     }
 
-    /// Makes the network reliable or unreliable. In an unreliable network a request takes up to 27 ms, and one request
-    /// and one reply in ten are lost.
+    /// Makes the network reliable or unreliable. An unreliable network delays each request by up to 27 ms and drops 10%
+    /// of requests and 10% of replies.
     pub fn set_reliable(&self, reliable: bool) {
         self.state.unreliability.unreliable.store(!reliable, Ordering::Relaxed);
     }
@@ -62,12 +61,12 @@ impl Network {
         self.state.short_delays.store(!long_delays, Ordering::Relaxed);
     }
 
-    /// Turns long reordering on or off. It delays two replies in three, by between 200 ms and 2.2 s.
+    /// Enables or disables long reordering, which delays two out of three replies by 200 ms to 2.2 s.
     pub fn set_long_reordering(&self, long_reordering: bool) {
         self.state.unreliability.long_reordering.store(long_reordering, Ordering::Relaxed);
     }
 
-    /// Returns the live traffic counts of this network. They can still be read after the network is dropped.
+    /// Returns a handle to this network's live traffic counters, which remain readable after the network is dropped.
     pub fn traffic(&self) -> Traffic {
         self.state.traffic.clone()
     }
@@ -124,8 +123,8 @@ impl Network {
         self.state.faults.push(Arc::new(fault));
     }
 
-    /// Loses, delays or duplicates one message. An observer calls this as the message leaves, with the message's `call`
-    /// and `moment`. For a message that is arriving, this does nothing.
+    /// Drops, delays or duplicates one message. Call this from an observer while the message is being sent, passing the
+    /// message's `call` and `moment` fields. It has no effect on a message that is already arriving.
     ///
     /// ```
     /// use labrpc::{CallError, CallPhase, Diversion, Network, Service};
@@ -144,7 +143,8 @@ impl Network {
         self.state.diversions.add(call, moment, diversion);
     }
 
-    /// Sends all further calls of `caller` to `server`, whichever endpoint it uses. `None` ends the redirection.
+    /// Redirects all future calls from `caller` to `server`, regardless of the endpoint used. Pass `None` to remove the
+    /// redirection.
     pub fn redirect(&self, caller: Node, server: Option<Node>) {
         let mut redirections = self.state.redirections.lock();
         match server {
@@ -153,7 +153,8 @@ impl Network {
         };
     }
 
-    /// Returns how many requests `node` has begun to handle since the last [`serve`](Self::serve) on it.
+    /// Returns the number of requests that `node` has started handling since its service was last registered with
+    /// [`serve`](Self::serve).
     pub fn requests_to(&self, node: Node) -> u64 {
         self.state.server(node).map_or(0, |server| server.requests.load(Ordering::Relaxed))
     }

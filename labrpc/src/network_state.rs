@@ -1,5 +1,4 @@
-//! The state that all clones of a `Network` share, which is its servers, settings, observers, faults and traffic
-//! counts.
+//! The state shared by all clones of a `Network`: servers, settings, observers, faults and traffic counters.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -29,53 +28,66 @@ pub(crate) struct NetworkState {
     pub(crate) diversions: Diversions,
     /// The RPC service that each node has registered. The lock is held for a lookup only, never while other code runs.
     pub(crate) servers: Mutex<BTreeMap<NodeId, Arc<Server>>>,
-    /// For some callers, the node that gets all their calls.
+    /// Maps each redirected caller to the node that receives all of its calls.
     pub(crate) redirections: Mutex<BTreeMap<NodeId, Node>>,
-    /// A count of the calls so far for each pair of caller and server. Each call takes its sequence number from here,
-    /// which seeds its random delays and losses.
-    pub(crate) pairs: Mutex<BTreeMap<(NodeId, NodeId), Arc<AtomicU64>>>,
+    /// The number of calls made so far for each (caller, server) pair. These counters provide the sequence numbers that
+    /// seed each call's random delays and losses.
+    pub(crate) calls_by_pair: Mutex<BTreeMap<(NodeId, NodeId), Arc<AtomicU64>>>,
 }
 
 impl NetworkState {
-    /// Shows a request or reply of `call` to every callback that was registered with `Network::observe`. `moment` says
-    /// whether it leaves or arrives, and `event` is its number in the simulation's event log.
-    pub(crate) fn show(&self, call: CallId, event: u64, moment: CallPhase, value: &dyn Message) {
+    /// Passes a request or reply to every callback registered with `Network::observe`. `event` is the number of the
+    /// corresponding `send` or `deliver` event.
+    pub(crate) fn notify_observers(&self, call: CallId, event: u64, moment: CallPhase, value: &dyn Message) {
         let CallId { number, caller, server, method, .. } = call;
         let message = ObservedMessage { call: number, caller, server, method, moment, event, value };
         self.observers.iter().for_each(|observer| observer(&message));
     }
 
-    /// Runs the faults that were registered with `Network::add_fault` on an arriving message. Returns the resulting
-    /// bytes, or `None` if a fault drops the message.
+    /// Applies the faults registered with `Network::add_fault` to an arriving message. Returns the resulting bytes, or
+    /// `None` if a fault drops the message.
     pub(crate) fn apply_arrival_faults(&self, call: CallId, leg: Leg, bytes: Vec<u8>) -> Option<Arrived> {
-        // Shrinking may leave the fault out, and then the message arrives as it was sent.
-        let sent = decision::may_calm().then(|| bytes.clone());
+        // Shrinking replays a failed run with some faults removed. Only then do we need a copy of the original bytes.
+        let original = decision::may_calm().then(|| bytes.clone());
         let arrived = Arrival::new(call, leg, bytes).apply_faults(self.faults.iter());
-        let text = || format!("is {} as it arrives", if arrived.is_some() { "changed" } else { "dropped" });
-        let is_hit = arrived.as_ref().is_none_or(|arrived| arrived.is_changed);
-        let spared = sent.filter(|_| is_hit && !call.keeps(Kind::Fault, leg, &text));
-        spared.map(|bytes| Arrived { bytes, is_changed: false }).or(arrived)
+        let Some(original) = original else { return arrived };
+
+        // If no fault affected the message, there is nothing for shrinking to remove.
+        let effect = match &arrived {
+            None => "dropped",
+            Some(Arrived { is_changed: true, .. }) => "changed",
+            Some(_) => return arrived,
+        };
+
+        // If this replay removes the fault, deliver the message exactly as it was sent.
+        let keeps_fault = call.keeps(Kind::Fault, leg, &|| format!("is {effect} as it arrives"));
+        if keeps_fault { arrived } else { Some(Arrived { bytes: original, is_changed: false }) }
     }
 
-    /// Returns the node that gets all calls of `caller`, if `Network::redirect` has named such a node.
+    /// Returns the node that calls from `caller` are redirected to, if any. See `Network::redirect`.
     pub(crate) fn redirection(&self, caller: Node) -> Option<Node> {
         self.redirections.lock().get(&caller.id()).copied()
     }
 
-    /// Returns the server that `node` has last registered, even if the node is down.
+    /// Returns the server most recently registered on `node`, even if the node is down.
     pub(crate) fn server(&self, node: Node) -> Option<Arc<Server>> {
         self.servers.lock().get(&node.id()).map(Arc::clone)
     }
 
     /// True if `server` is still registered on its node, and the node has not crashed since.
     pub(crate) fn still_serves(&self, server: &Arc<Server>) -> bool {
-        let is_same = self.servers.lock().get(&server.node.id()).is_some_and(|present| Arc::ptr_eq(present, server));
+        let is_same = self.servers.lock().get(&server.node.id()).is_some_and(|current| Arc::ptr_eq(current, server));
         is_same && server.is_alive()
     }
 }
 
-/// A linked list to which items can only be appended, so that threads can iterate over it without a lock.
-pub(crate) struct AppendOnlyList<T>(OnceLock<Box<(T, Self)>>);
+/// An append-only linked list that threads can iterate over without locking.
+pub(crate) struct AppendOnlyList<T>(OnceLock<Box<ListEntry<T>>>);
+
+struct ListEntry<T> {
+    item: T,
+    rest: AppendOnlyList<T>,
+}
 
 impl<T> Default for AppendOnlyList<T> {
     fn default() -> Self {
@@ -84,14 +96,16 @@ impl<T> Default for AppendOnlyList<T> {
 }
 
 impl<T> AppendOnlyList<T> {
-    pub(crate) fn push(&self, hook: T) {
-        if let Err(refused) = self.0.set(Box::new((hook, Self::default()))) {
-            self.0.wait().1.push(refused.0);
+    pub(crate) fn push(&self, item: T) {
+        let inserted = self.0.set(Box::new(ListEntry { item, rest: Self::default() }));
+        if let Err(rejected) = inserted {
+            // This slot is already occupied, so try the next one.
+            self.0.wait().rest.push(rejected.item);
         }
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &T> {
-        std::iter::successors(self.0.get(), |entry| entry.1.0.get()).map(|entry| &entry.0)
+        std::iter::successors(self.0.get(), |entry| entry.rest.0.get()).map(|entry| &entry.item)
     }
 }
 
@@ -102,23 +116,25 @@ impl fmt::Debug for NetworkState {
     }
 }
 
-/// The number of calls and bytes that a network has carried. Clones read the same counts.
+/// Counts the calls and bytes sent over a network. All clones share the same counters.
 #[derive(Clone, Debug, Default)]
 pub struct Traffic {
+    /// The number of calls and the number of bytes, in that order.
     counts: Arc<(AtomicU64, AtomicU64)>,
 }
 
 impl Traffic {
-    /// Returns the number of calls that were made, including the failed calls.
+    /// Returns the number of calls made so far, including failed calls.
     pub fn calls(&self) -> u64 {
         self.counts.0.load(Ordering::Relaxed)
     }
 
-    /// Returns the bytes of all requests, and of the replies that have arrived.
+    /// Returns the total size in bytes of all requests sent and all replies delivered.
     pub fn bytes(&self) -> u64 {
         self.counts.1.load(Ordering::Relaxed)
     }
 
+    /// Counts a new call and returns its number, starting at 1.
     pub(crate) fn count_call(&self) -> u64 {
         self.counts.0.fetch_add(1, Ordering::Relaxed) + 1
     }
@@ -139,8 +155,7 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    /// Returns true if this service is still running, which means that its node has not crashed since the service was
-    /// registered.
+    /// Returns true if the node has not crashed since this service was registered.
     pub(crate) fn is_alive(&self) -> bool {
         self.node.is_in_incarnation(self.incarnation)
     }

@@ -1,7 +1,7 @@
-//! The types with which an observer sees the messages on a network. Tests use observers to check a program by its RPCs.
+//! Types for observing the messages on a network. Tests use observers to check a program's RPCs.
 //!
-//! An observer sees each message as it leaves and as it arrives, as a value and not as bytes, with
-//! its number and that of its call.
+//! An observer is called when a message is sent and again when it arrives. It receives the decoded value, along with
+//! the event number and the call number.
 
 use std::any::Any;
 use std::fmt;
@@ -21,12 +21,12 @@ pub struct ObservedMessage<'a> {
     pub server: Node,
     /// The name of the RPC method that the message belongs to.
     pub method: &'static str,
-    /// Whether the message is the request or the reply, and whether it leaves or arrives.
+    /// Whether the message is a request or a reply, and whether it is leaving or arriving.
     pub moment: CallPhase,
-    /// The number under which the simulation's event log has this sending or arrival. An observer can pass it to
-    /// [`amend`](labsim::record::amend) to add details to that event. It is 0 if the run keeps no event log.
+    /// The number of the corresponding `send` or `deliver` event, or 0 if the run is not being recorded. An observer
+    /// can pass this number to [`amend`](labsim::record::amend) to add details to the event.
     pub event: u64,
-    /// The decoded arguments or reply, in the program's own type.
+    /// The decoded arguments or reply, as a value of the program's own type.
     pub value: &'a dyn Message,
 }
 
@@ -46,8 +46,8 @@ impl dyn Message + '_ {
 /// One of the four points at which an observer sees an RPC: when the request leaves or arrives, and when the reply
 /// leaves or arrives.
 ///
-/// A request that is lost never arrives. A duplicated one arrives twice, and two
-/// replies leave, of which one at the most arrives.
+/// A lost request never arrives. A duplicated request arrives twice and produces two replies, but at most one of those
+/// replies arrives.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum CallPhase {
     /// The caller is sending its request. If its node crashes at this point, the request is not sent.
@@ -75,7 +75,7 @@ impl ObservedMessage<'_> {
     }
 
     /// True if the message is leaving its sender, false if it is arriving.
-    pub fn leaves(&self) -> bool {
+    pub fn is_leaving(&self) -> bool {
         matches!(self.moment, CallPhase::RequestLeaves | CallPhase::ReplyLeaves)
     }
 }

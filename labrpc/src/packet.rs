@@ -1,4 +1,4 @@
-//! An encoded request or reply on its way. It either arrives or is lost, and adds that event to the record of the run.
+//! An encoded request or reply in transit. When a packet arrives or is lost, it records the corresponding event.
 
 use std::time::Duration;
 
@@ -7,32 +7,34 @@ use crate::call_trace::{CallTrace, LossCause};
 
 pub(crate) struct Packet {
     pub(crate) bytes: Vec<u8>,
-    /// True for the empty reply of a server that has no method of the call's name.
+    /// True if this is the empty reply that a server sends for an unknown method.
     pub(crate) is_refusal: bool,
     pub(crate) trace: CallTrace,
 }
 
-/// Why a call ends without a reply.
+/// The reason why a call produced no reply.
 pub(crate) enum NoReply {
+    /// The server has no such method.
     Refused,
     /// The request or the reply was lost. The caller has to wait this much longer before its call fails.
     LostAfter(Duration),
 }
 
 impl Packet {
+    /// Creates a request packet and records that it was sent.
     pub(crate) fn request(call: CallId, bytes: Vec<u8>) -> Self {
         Self { trace: CallTrace::begin(call, bytes.len()), bytes, is_refusal: false }
     }
 
-    /// Loses the packet. Its call fails after `wait`.
+    /// Records the loss and discards the packet. Always returns an error, which makes the call fail after `wait`.
     pub(crate) fn lose(self, cause: LossCause, wait: Duration) -> Result<Self, NoReply> {
-        self.trace.lost(cause);
+        self.trace.record_loss(cause);
         Err(NoReply::LostAfter(wait))
     }
 
-    /// Hands a reply to its caller.
+    /// Records that this reply reached the caller. Returns the reply, or an error if the server refused the call.
     pub(crate) fn arrive(self) -> Result<Self, NoReply> {
-        self.trace.reply_arrives(self.bytes.len());
+        self.trace.record_reply_arrival(self.bytes.len());
         if self.is_refusal { Err(NoReply::Refused) } else { Ok(self) }
     }
 }

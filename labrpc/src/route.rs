@@ -1,4 +1,4 @@
-//! Turns a typed call into bytes for `call.rs`, and its outcome into the result that the caller sees.
+//! Encodes a call's arguments for `call.rs` and converts the outcome into the result that the caller sees.
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,8 +19,7 @@ use crate::network_state::NetworkState;
 use crate::observe::{CallPhase, Message};
 use crate::packet::{NoReply, Packet};
 
-/// The part of a simulated `ClientEnd` that says which node calls which, and on what network. It also counts the calls
-/// between the two nodes.
+/// The caller, server and network behind a simulated `ClientEnd`, plus a count of the calls between the two nodes.
 #[derive(Clone, Debug)]
 pub(crate) struct Route {
     /// The simulated network. The reference is weak to avoid a cycle: the network owns servers, which own `ClientEnd`s.
@@ -31,12 +30,22 @@ pub(crate) struct Route {
     pub(crate) calls: Arc<AtomicU64>,
 }
 
+/// How a call ends, from the caller's point of view.
+enum CallOutcome<R> {
+    Replied(R),
+    /// The call fails immediately.
+    Failed(CallError),
+    /// The request or reply was lost. The call fails with `CallError::Lost` after this additional wait.
+    LostAfter(Duration),
+}
+
 impl Route {
     pub(crate) fn new(network: &Arc<NetworkState>, from: Node, to: Node) -> Self {
-        let calls = Arc::clone(network.pairs.lock().entry((from.id(), to.id())).or_default());
+        let calls = Arc::clone(network.calls_by_pair.lock().entry((from.id(), to.id())).or_default());
         Self { network: Arc::downgrade(network), from, to, calls }
     }
 
+    /// Makes a simulated RPC and blocks until it succeeds or fails.
     #[track_caller]
     pub(crate) fn call<A, R>(&self, method: &'static str, args: &A, deadline: Deadline) -> Result<R, CallError>
     where
@@ -44,16 +53,17 @@ impl Route {
         R: DeserializeOwned + Message,
     {
         match self.try_call(method, args, deadline, Location::caller()) {
-            Ok(result) => result,
-            Err(wait) => {
-                deadline.travel(wait);
+            CallOutcome::Replied(reply) => Ok(reply),
+            CallOutcome::Failed(error) => Err(error),
+            CallOutcome::LostAfter(wait) => {
+                deadline.sleep(wait);
                 Err(CallError::Lost)
             }
         }
     }
 
-    /// Makes a simulated RPC on the current thread, and passes its result to the callback `then`. If the caller's node
-    /// crashes, it may return without calling `then`, so the thread should do nothing after it.
+    /// Makes a simulated RPC on the current thread and passes the result to `then`. If the caller's node crashes, this
+    /// function may return without calling `then`, so it must be the last thing that the thread does.
     pub(crate) fn call_then<A, R>(
         &self,
         method: &'static str,
@@ -65,17 +75,23 @@ impl Route {
         R: DeserializeOwned + Message,
     {
         let result = match self.try_call(method, args, Deadline::NEVER, site) {
-            Ok(result) => result,
-            // A leader that is cut off has hundreds of threads that wait here, and a crash ends them all.
-            Err(wait) if links::travel_unless_killed(wait) => Err(CallError::Lost),
-            Err(_) => return,
+            CallOutcome::Replied(reply) => Ok(reply),
+            CallOutcome::Failed(error) => Err(error),
+            CallOutcome::LostAfter(wait) => {
+                // A partitioned leader can have hundreds of threads waiting here. If it crashes, returning from
+                // those threads is much faster than unwinding them.
+                let is_alive = links::travel_unless_killed(wait);
+                if !is_alive {
+                    return;
+                }
+                Err(CallError::Lost)
+            }
         };
         then(args, result);
     }
 
-    /// Makes a simulated RPC, without the final wait after a lost message. In that case it returns `Err` with the time
-    /// that the caller must wait before the call fails. Waiting outside this function means that a crash during the
-    /// wait leaves nothing to clean up.
+    /// Makes a simulated RPC, but does not perform the final wait after a lost message. That wait happens after this
+    /// function returns, so a crash during the wait leaves nothing to clean up.
     #[track_caller]
     fn try_call<A, R>(
         &self,
@@ -83,43 +99,52 @@ impl Route {
         args: &A,
         deadline: Deadline,
         site: &'static Location<'static>,
-    ) -> Result<Result<R, CallError>, Duration>
+    ) -> CallOutcome<R>
     where
         A: Serialize + Message,
         R: DeserializeOwned + Message,
     {
         sync::assert_no_lock_held("makes a call");
         let Some(network) = self.network.upgrade() else {
-            return Ok(Err(CallError::Lost)); // The network itself is gone.
+            return CallOutcome::Failed(CallError::Lost); // The network has been dropped.
         };
-        if let Some(to) = network.redirection(self.from).filter(|to| *to != self.to) {
+        // A test may have redirected this caller to a different server.
+        if let Some(to) = network.redirection(self.from)
+            && to != self.to
+        {
             return Self::new(&network, self.from, to).try_call(method, args, deadline, site);
         }
 
+        // Assign the call's ID, which determines its random delays and losses.
         let nth = self.calls.fetch_add(1, Ordering::Relaxed);
-        let id = CallId { number: network.traffic.count_call(), nth, caller: self.from, server: self.to, method };
+        let number = network.traffic.count_call();
+        let id = CallId { number, nth, caller: self.from, server: self.to, method };
+
+        // Encode the request, and record where it was sent from so that reports can point to that line.
         let bytes = encode_message(args);
         record::flow::note_call(site, &bytes);
         let request = Packet::request(id, bytes);
         record::amend(request.trace.event(), || [vec![("site", record::place(site))], record::sections()].concat());
-        network.show(id, request.trace.event(), CallPhase::RequestLeaves, args);
+        network.notify_observers(id, request.trace.event(), CallPhase::RequestLeaves, args);
+
+        // Run the call. If a reply arrives, decode it and pass it to the observers.
         let call = Call { id, network: &network, deadline, is_decodable: |bytes| decode_message::<R>(bytes).is_ok() };
         match call.run(request) {
             Ok(packet) => {
                 let reply = decode_reply(method, &packet.bytes);
-                network.show(id, packet.trace.event(), CallPhase::ReplyArrives, &reply);
-                Ok(Ok(reply))
+                network.notify_observers(id, packet.trace.event(), CallPhase::ReplyArrives, &reply);
+                CallOutcome::Replied(reply)
             }
             Err(NoReply::Refused) => {
                 record_unknown_method(&network, id, site);
-                Ok(Err(CallError::Refused))
+                CallOutcome::Failed(CallError::Refused)
             }
-            Err(NoReply::LostAfter(wait)) => Err(wait),
+            Err(NoReply::LostAfter(wait)) => CallOutcome::LostAfter(wait),
         }
     }
 }
 
-/// Adds the call site and the server's methods to the event in which a refusal has just arrived.
+/// Adds the call site and the server's method names to the `deliver` event that was just recorded for a refused call.
 #[cold]
 fn record_unknown_method(network: &NetworkState, call: CallId, site: &'static Location<'static>) {
     let Some(server) = network.server(call.server) else { return };

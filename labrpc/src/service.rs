@@ -1,4 +1,4 @@
-//! `Service`, the set of named, typed RPC methods that a node offers.
+//! Defines `Service`, the set of named, typed RPC methods that a node provides.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -9,18 +9,15 @@ use serde::de::DeserializeOwned;
 use crate::codec::{decode_message, encode_message, record_wrong_type};
 use crate::observe::Message;
 
-/// The handler of an RPC method, with its argument and reply types erased. It takes the encoded arguments, and the
-/// object through which it sends the reply.
+/// A type-erased RPC handler. It takes the encoded arguments and a sink for the reply.
 type Handler = Box<dyn Fn(&[u8], Box<dyn ReplySink>) + Send + Sync>;
 
-/// The transport's side of one received request, through which the handler's reply goes back to the caller. The
-/// simulated network and TCP each implement it.
+/// Sends the response to one request back to its caller. Implemented by both the simulated network and TCP.
 pub(crate) trait ReplySink: Send {
-    /// Is called with the request's decoded arguments just before the handler runs, so that the network's observers can
-    /// see them.
+    /// Called with the decoded arguments just before the handler runs, so that the network's observers can see them.
     fn arrived(&self, _args: &dyn Message) {}
     fn reply(self: Box<Self>, reply: &dyn Message, bytes: Vec<u8>);
-    /// Refuses the request, because its arguments cannot be decoded.
+    /// Rejects the request because its arguments cannot be decoded.
     fn refuse(self: Box<Self>, why: String);
     /// Ends the call without a reply.
     fn abandon(self: Box<Self>);
@@ -30,7 +27,7 @@ pub(crate) struct Method {
     name: &'static str,
     pub(crate) handler: Handler,
     /// True if the handler may block, and so needs a thread of its own.
-    pub(crate) may_wait: bool,
+    pub(crate) may_block: bool,
 }
 
 /// The RPC methods that one server offers, each with its name and handler.
@@ -39,15 +36,15 @@ pub struct Service {
     methods: Vec<Method>,
 }
 
-/// Sends the reply to one request, from any thread of the server. If the responder is dropped instead, the call is
-/// [lost](crate::CallError::Lost).
+/// A handle that any thread on the server can use to reply to one request. If it is dropped without sending a reply,
+/// the call is [lost](crate::CallError::Lost).
 pub struct Responder<R> {
     sink: Option<Box<dyn ReplySink>>,
     reply: PhantomData<fn(R)>,
 }
 
 impl<R: Serialize + Message> Responder<R> {
-    /// Sends the reply, and does not wait.
+    /// Sends the reply without blocking.
     pub fn send(mut self, reply: R) {
         if let Some(sink) = self.sink.take() {
             sink.reply(&reply, encode_message(&reply));
@@ -70,33 +67,33 @@ impl<R> fmt::Debug for Responder<R> {
 }
 
 impl Service {
-    /// Creates a service without methods.
+    /// Creates a service with no methods.
     pub fn new() -> Self {
         Self::default()
     }
 
     /// Adds a method whose handler returns the reply.
     ///
-    /// Each request runs `handler` on a thread of its own, named after the
-    /// method, on the serving node: requests overlap, and arrive in any order.
+    /// The server runs `handler` on a separate thread for each request, so requests can overlap and may be handled in
+    /// any order. In a simulation, the thread is named after the method.
     ///
     /// # Panics
     ///
-    /// Panics if the service has a method of that name. In a simulation, a request whose arguments are not an `A`
-    /// panics too; over TCP such a request is refused.
+    /// Panics if the service already has a method with this name. If a request's arguments cannot be decoded as an `A`,
+    /// a simulated server panics and a TCP server rejects the request.
     #[must_use]
     pub fn method<A, R>(self, name: &'static str, handler: impl Fn(A) -> R + Send + Sync + 'static) -> Self
     where
         A: DeserializeOwned + Message,
         R: Serialize + Message,
     {
-        self.with(name, true, move |args, responder| responder.send(handler(args)))
+        self.add_method(name, true, move |args, responder| responder.send(handler(args)))
     }
 
-    /// Adds a method that may reply after its handler has returned, so that no thread has to wait meanwhile.
+    /// Adds a method that can reply after its handler has returned, so that a pending request does not tie up a thread.
     ///
-    /// Over TCP, `handler` runs on the connection's thread, in the order of the requests. So it may take a lock, and
-    /// should wait for nothing else. In a simulation each request has its own thread.
+    /// Over TCP, `handler` runs on the connection's thread and processes requests in order. It may acquire a lock, but
+    /// should not block on anything else. In a simulation, each request runs on its own thread.
     ///
     /// # Panics
     ///
@@ -111,7 +108,7 @@ impl Service {
         A: DeserializeOwned + Message,
         R: Serialize + Message,
     {
-        self.with(name, false, handler)
+        self.add_method(name, false, handler)
     }
 
     /// Returns the names of the service's methods.
@@ -119,10 +116,10 @@ impl Service {
         self.methods.iter().map(|method| method.name)
     }
 
-    fn with<A: DeserializeOwned + Message, R>(
+    fn add_method<A: DeserializeOwned + Message, R>(
         mut self,
         name: &'static str,
-        may_wait: bool,
+        may_block: bool,
         handler: impl Fn(A, Responder<R>) + Send + Sync + 'static,
     ) -> Self {
         assert!(self.find(name).is_none(), "the method {name} is registered twice");
@@ -136,12 +133,12 @@ impl Service {
                 sink.refuse(format!("cannot decode the arguments of {name} as {}: {error}", std::any::type_name::<A>()))
             }
         };
-        self.methods.push(Method { name, handler: Box::new(handler), may_wait });
+        self.methods.push(Method { name, handler: Box::new(handler), may_block });
         self
     }
 
     pub(crate) fn find(&self, name: &str) -> Option<&Method> {
-        // A server has a handful of methods: a search is as quick as a table.
+        // A server has only a few methods, so a linear search is as fast as a map lookup.
         self.methods.iter().find(|method| method.name == name)
     }
 }

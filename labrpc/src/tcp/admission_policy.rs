@@ -2,18 +2,19 @@
 
 use std::fmt;
 
-/// A policy that decides which processes this process talks to. Each side of a connection asks its own gate before the
-/// first call is sent.
+/// A policy that decides which other processes this process may communicate with. Each side of a connection consults
+/// its own gate before the first call is sent.
 ///
-/// The methods run on the connection's thread. They may block, for example on a disk, but a caller waits for only two
-/// seconds.
+/// The methods run on the connection's thread. They may block, for example on disk I/O, but the caller's handshake
+/// times out after two seconds.
 pub trait Gate: Send + Sync {
-    /// Returns the bytes that this process sends when a connection opens: at least one byte, and at most 64 KiB.
+    /// Returns the handshake data that this process sends when a connection opens. It must be 1 byte to 64 KiB long.
     fn introduction(&self) -> Vec<u8>;
 
-    /// Returns the version number of this process's handshake data (`introduction`), which must change after that data
-    /// has changed. Each `ClientEnd` then resends the data before its next call, and the server [admits](Self::admit)
-    /// it anew. This method runs for every call, and must not block.
+    /// Returns the version number of the handshake data. The number must change after every change to `introduction`.
+    /// Each `ClientEnd` then resends the data before its next call, and the server runs [`admit`](Self::admit) again.
+    ///
+    /// This method runs on every call and must not block.
     fn revision(&self) -> u64 {
         0
     }
@@ -22,7 +23,7 @@ pub trait Gate: Send + Sync {
     ///
     /// # Errors
     ///
-    /// The reason to refuse the caller, which both sides report.
+    /// Returns the reason for rejecting the caller. Both sides log this reason.
     fn admit(&self, visitor: Visitor<'_>) -> Result<Pass, String>;
 
     /// Decides whether this process may call a server, given the server's handshake data (`introduction`). The data is
@@ -30,21 +31,22 @@ pub trait Gate: Send + Sync {
     ///
     /// # Errors
     ///
-    /// The reason to send no call to the server.
+    /// Returns the reason why this process must not call the server.
     fn approve(&self, introduction: &[u8]) -> Result<(), String>;
 
-    /// Logs a line about a failed or refused connection, or about a limit. A line comes once for each peer and reason,
-    /// and again after a call to that peer has succeeded. A line about a limit comes once a minute at most.
+    /// Logs a message about a failed or rejected connection, or about a limit being reached. Each connection error is
+    /// logged once per peer and reason, until a call to that peer succeeds. Each message about a limit is logged at
+    /// most once a minute.
     fn report(&self, _line: &str) {}
 }
 
-/// What a server knows of a caller when the connection opens.
+/// The information that a server receives about a caller during the handshake.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Visitor<'a> {
-    /// The bytes with which the caller's `Gate` identifies it. They are empty if the caller has no gate.
+    /// The handshake data from the caller's `Gate`. Empty if the caller has no gate.
     pub introduction: &'a [u8],
-    /// The role in the caller's certificate, which TLS has verified. None without TLS.
+    /// The role in the caller's verified certificate, or `None` if TLS is not in use.
     pub certificate: Option<Role>,
 }
 
@@ -60,24 +62,23 @@ pub enum Role {
 
 type Check = Box<dyn FnMut(&str) -> Result<(), String> + Send>;
 
-/// The rights of a caller that was admitted.
+/// The permissions granted to an admitted caller.
 pub struct Pass {
     pub(super) is_peer: bool,
     pub(super) check: Check,
 }
 
 impl Pass {
-    /// Creates a pass that admits a caller as a client, so the server's [`Limits`](super::Limits) apply to it. `check`
-    /// decides, by a method's name, whether the caller may call that method.
+    /// Creates a pass that admits the caller as a client, which is subject to the server's [`Limits`](super::Limits).
     ///
-    /// `check` gets the method's name before each request is read. Its error ends the connection, and both sides
-    /// report it.
+    /// Before each request body is read, `check` receives the method name and decides whether to allow the call. If it
+    /// returns an error, the connection is closed and both sides log the error.
     pub fn client(check: impl FnMut(&str) -> Result<(), String> + Send + 'static) -> Self {
         Self { is_peer: false, check: Box::new(check) }
     }
 
-    /// Creates a pass that admits a caller as a peer, which is another server. Clients cannot use up the peers'
-    /// connections, threads and memory. `check` decides, by a method's name, whether the caller may call that method.
+    /// Creates a pass that admits the caller as a peer (another server). Clients cannot exhaust the connections,
+    /// threads or memory available to peers. `check` works as it does for [`client`](Self::client).
     pub fn peer(check: impl FnMut(&str) -> Result<(), String> + Send + 'static) -> Self {
         Self { is_peer: true, check: Box::new(check) }
     }

@@ -21,13 +21,13 @@ use crate::error::CallError;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a server may take to complete the handshake of a new connection.
-const GREETING_TIME: Duration = Duration::from_secs(2);
-/// The time that a call to an unreachable server takes, so that a caller that retries at once does not spin.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long to wait before failing calls to an unreachable server, so that a caller's retry loop does not spin.
 const UNREACHABLE_PAUSE: Duration = Duration::from_millis(10);
-/// The caller pings the server after this much silence.
+/// The caller sends a ping after receiving nothing from the server for this long.
 const PING_INTERVAL: Duration = Duration::from_millis(500);
 /// The caller closes the connection once the server has sent nothing for this many ping intervals in a row.
-const SILENCES_MAX: u32 = 4;
+const IDLE_INTERVALS_MAX: u32 = 4;
 const CALLS_MAX: usize = 4096;
 
 /// The TCP transport of a `ClientEnd`. All clones of the `ClientEnd` share it.
@@ -41,25 +41,25 @@ struct Shared {
 
 #[derive(Default)]
 struct State {
-    /// The queue of outgoing frames of the current connection, or None if there is no connection.
+    /// The current connection's queue of outgoing frames, or `None` if there is no connection.
     outbox: Option<Arc<Outbox>>,
-    open: BTreeMap<u64, OnReply>,
+    pending: BTreeMap<u64, OnReply>,
     calls: u64,
-    /// The `Gate::revision` of the handshake data that the server was last sent. If the data changes, the caller queues
-    /// it again, so the server gets this revision or a later one before the next request.
+    /// The `Gate::revision` of the handshake data that was last queued. The data is queued again whenever it changes,
+    /// so the server receives this revision or a later one before the next request.
     revision: u64,
-    trouble: Option<Trouble>,
-    /// True if all clones of the `ClientEnd` were dropped. The connection then closes after its last call.
+    last_error: Option<Trouble>,
+    /// True once every clone of the `ClientEnd` has been dropped. The connection then closes when its last call ends.
     is_dropped: bool,
 }
 
 impl Host {
-    /// Returns a `ClientEnd` that calls `address` with this host's admission policy (`Gate`) and TLS settings. Each
-    /// `ClientEnd` that [`ClientEnd::to`] makes from it uses these settings too.
+    /// Returns a `ClientEnd` that calls `address` using this host's admission policy (`Gate`) and TLS settings.
+    /// Endpoints created from it with [`ClientEnd::to`] inherit these settings.
     ///
     /// # Panics
     ///
-    /// Panics in a simulation, because the seed would no longer decide the run.
+    /// Panics if called in a simulation, because real sockets would make the run nondeterministic.
     pub fn end(&self, address: impl Into<String>) -> ClientEnd {
         assert!(!labsim::is_simulated(), "a simulation cannot use sockets; use `Network::end`");
         let shared = Shared { host: self.clone(), address: address.into(), state: Mutex::default() };
@@ -68,39 +68,46 @@ impl Host {
 }
 
 impl Caller {
+    /// Starts connecting in the background. Returns the new outbox, or `None` if the thread cannot be spawned.
     fn connect(&self) -> Option<Arc<Outbox>> {
         let outbox = Arc::new(Outbox::new(None));
-        let (shared, own) = (Arc::clone(&self.0), Arc::clone(&outbox));
-        super::spawn("replies", move || shared.run(&own)).ok().map(|_| outbox)
+        let shared = Arc::clone(&self.0);
+        let thread_outbox = Arc::clone(&outbox);
+        super::spawn("replies", move || shared.run(&thread_outbox)).ok().map(|_| outbox)
     }
 
-    /// Queues a request, and returns the number of its call.
+    /// Queues a request and returns its call number.
     fn send(&self, name: &str, body: &[u8], then: OnReply) -> u64 {
         let mut state = self.0.state.lock();
+
+        // The server must see our current handshake data before the request. A new connection sends it automatically.
         let revision = self.0.host.revision();
-        let is_introduced = match &state.outbox {
-            Some(outbox) => {
-                revision == state.revision
-                    || outbox.push(&Frame { body: &self.0.host.introduction(), ..Frame::empty(Kind::Hello, 0) })
-            }
+        let is_hello_current = match &state.outbox {
+            Some(_) if revision == state.revision => true,
+            Some(outbox) => outbox.push(&Frame { body: &self.0.host.introduction(), ..Frame::empty(Kind::Hello, 0) }),
             None => {
                 state.outbox = self.connect();
                 true
             }
         };
-        if is_introduced {
+        if is_hello_current {
             state.revision = revision;
         }
+
+        // Fail immediately if the connection is unusable or too many calls are pending.
         state.calls += 1;
         let call = state.calls;
-        let Some(outbox) = state.outbox.clone().filter(|_| is_introduced && state.open.len() < CALLS_MAX) else {
+        let Some(outbox) = state.outbox.clone().filter(|_| is_hello_current && state.pending.len() < CALLS_MAX) else {
             drop(state);
             then(Err(CallError::Lost));
             return call;
         };
-        state.open.insert(call, then);
+
+        // Register the callback before queuing the request, because the reply may arrive at any time afterward.
+        state.pending.insert(call, then);
         drop(state);
-        if !outbox.push(&Frame { kind: Kind::Request, call, name, body }) {
+        let is_queued = outbox.push(&Frame { kind: Kind::Request, call, name, body });
+        if !is_queued {
             self.0.finish(call, Err(CallError::Lost));
         }
         call
@@ -116,12 +123,12 @@ impl RemoteCaller for Caller {
         self.0.host.end(address)
     }
 
-    fn trouble(&self) -> Option<Trouble> {
-        self.0.state.lock().trouble.clone()
+    fn last_error(&self) -> Option<Trouble> {
+        self.0.state.lock().last_error.clone()
     }
 
-    /// Sends a request, and blocks until its reply comes. It waits on a Condvar, because a channel's receiver spins
-    /// first, which under load takes the CPU from the threads that bring the reply.
+    /// Sends a request and blocks until the reply arrives. This uses a `Condvar` because a channel receiver spins
+    /// before blocking. Under load, spinning takes CPU time away from the threads that deliver the reply.
     fn call_and_wait(&self, method: &str, args: &[u8], timeout: Option<Duration>) -> Result<Vec<u8>, CallError> {
         let slot = Arc::new((Mutex::new(None), Condvar::new()));
         let filled = Arc::clone(&slot);
@@ -134,7 +141,7 @@ impl RemoteCaller for Caller {
         if let Some(deadline) = deadline {
             let waited = slot.1.wait_while_until(&mut slot.0.lock(), |reply| reply.is_none(), deadline);
             if waited.timed_out() {
-                // This frees the call's place among the open calls. It does nothing if the reply has just come.
+                // Remove the call from the pending calls. This has no effect if the reply has just arrived.
                 self.0.finish(call, Err(CallError::Lost));
             }
         }
@@ -164,40 +171,50 @@ impl fmt::Debug for Caller {
 
 impl State {
     fn is_unused(&self) -> bool {
-        self.is_dropped && self.open.is_empty()
+        self.is_dropped && self.pending.is_empty()
     }
 
     fn close_if_unused(&self) {
-        if let Some(outbox) = self.outbox.as_ref().filter(|_| self.is_unused()) {
+        if let Some(outbox) = &self.outbox
+            && self.is_unused()
+        {
             outbox.close();
         }
     }
 }
 
 impl Shared {
-    /// Opens a connection, and reads its replies until it closes. Then fails all open calls as lost.
+    /// Opens a connection and reads replies until it closes, then fails all pending calls with `Lost`.
     fn run(&self, outbox: &Arc<Outbox>) {
-        let trouble = match self.dial().map(Arc::new) {
+        let last_error = match self.dial().map(Arc::new) {
             Ok(stream) => {
-                let ended = catch_unwind(AssertUnwindSafe(|| self.converse(&stream, outbox)));
+                let ended = catch_unwind(AssertUnwindSafe(|| self.run_session(&stream, outbox)));
                 let _ = stream.shutdown(Shutdown::Both);
-                ended.ok().and_then(Result::err)
+                match ended {
+                    Ok(result) => result.err(),
+                    Err(_panic) => None,
+                }
             }
             Err(error) => Some(error.into()),
         };
-        // The connection of an end that is dropped ends on purpose.
+        // Do not log an error if we closed the connection ourselves because the endpoint was dropped.
         let is_needed = !self.state.lock().is_unused();
-        if let Some(trouble) = trouble.as_ref().filter(|_| is_needed) {
-            self.host.reports.cannot_call(&self.address, &trouble.to_string());
+        if let Some(last_error) = &last_error
+            && is_needed
+        {
+            self.host.reports.cannot_call(&self.address, &last_error.to_string());
         }
         std::thread::sleep(UNREACHABLE_PAUSE);
-        let open = {
+
+        // Clear the connection so that the next call reconnects, then run the callbacks without holding the lock.
+        let pending = {
             let mut state = self.state.lock();
-            (state.outbox, state.trouble) = (None, trouble);
-            std::mem::take(&mut state.open)
+            state.outbox = None;
+            state.last_error = last_error;
+            std::mem::take(&mut state.pending)
         };
         outbox.close();
-        open.into_values().for_each(|then| _ = catch_unwind(AssertUnwindSafe(|| then(Err(CallError::Lost)))));
+        pending.into_values().for_each(|then| _ = catch_unwind(AssertUnwindSafe(|| then(Err(CallError::Lost)))));
     }
 
     fn dial(&self) -> io::Result<TcpStream> {
@@ -208,61 +225,69 @@ impl Shared {
         dialed
     }
 
-    /// Does the handshake, and then reads replies. No request is sent before both sides have accepted each other.
-    fn converse(&self, stream: &Arc<TcpStream>, outbox: &Arc<Outbox>) -> Result<(), Trouble> {
+    /// Performs the handshake and then reads replies. No request is sent until both sides have accepted each other.
+    fn run_session(&self, stream: &Arc<TcpStream>, outbox: &Arc<Outbox>) -> Result<(), Trouble> {
         stream.set_nodelay(true)?;
-        let (input, mut output) = socket_halves::halves(stream, GREETING_TIME);
-        let silences = Arc::new(AtomicU32::new(0));
-        let mut frames = Frames::new(PingingReader { input, outbox, silences: &silences });
+        let (input, mut output) = socket_halves::halves(stream, HANDSHAKE_TIMEOUT);
+        let idle_intervals = Arc::new(AtomicU32::new(0));
+        let mut frames = Frames::new(PingingReader { input, outbox, idle_intervals: &idle_intervals });
         #[cfg(feature = "tls")]
         if let Some(tls) = &self.host.tls {
             tls.connect(&mut frames.get_mut().input, &mut output)?;
         }
-        let (name, introduction) = (super::split(&self.address).0, self.host.introduction());
+
+        // Follow `Hello` with a ping, so that even a server without handshake data sends a frame in response.
+        let name = super::split(&self.address).0;
+        let introduction = self.host.introduction();
         let hello = Frame { kind: Kind::Hello, call: 0, name, body: &introduction };
         output.send(&frame::opening(&[hello, Frame::empty(Kind::Ping, 0)]))?;
-        frames.greeting()?;
-        self.check_greeting(&frames.read()?)?;
-        self.state.lock().trouble = None;
+        frames.read_version()?;
+        self.check_handshake(&frames.read()?)?;
+        self.state.lock().last_error = None;
 
+        // The handshake succeeded, so the writer thread can start sending the queued requests.
         frames.get_mut().input.socket.set_idle_timeout(PING_INTERVAL)?;
-        let (requests, counted) = (Arc::clone(outbox), Arc::clone(&silences));
-        super::spawn("requests", move || requests.run(output, || counted.store(0, Ordering::Relaxed)))?;
+        let requests = Arc::clone(outbox);
+        let writer_idle_intervals = Arc::clone(&idle_intervals);
+        super::spawn("requests", move || requests.run(output, || writer_idle_intervals.store(0, Ordering::Relaxed)))?;
         self.read_replies(&mut frames, outbox)
     }
 
-    /// Checks the server's answer to the handshake. Fails if the server refuses this caller, or if this process's
-    /// `Gate` rejects the server.
-    fn check_greeting(&self, first: &Frame<'_>) -> Result<(), Trouble> {
+    /// Checks the server's handshake response. Fails if the server rejects this caller or the local `Gate` rejects the
+    /// server.
+    fn check_handshake(&self, first: &Frame<'_>) -> Result<(), Trouble> {
         let approve = || self.host.approve(first.body).map_err(|why| Trouble::refused(why.as_bytes()));
         match first.kind {
             Kind::Hello | Kind::Ping => approve(),
             Kind::Refused if first.body.is_empty() => Err(Trouble::refused(first.name.as_bytes())),
-            // The gate may know better why the two sides do not belong together.
+            // Prefer the local gate's error, which may explain the mismatch better than the server's.
             Kind::Refused => approve().and(Err(Trouble::refused(first.name.as_bytes()))),
             _ => Err(io::Error::from(ErrorKind::InvalidData).into()),
         }
     }
 
     fn read_replies(&self, frames: &mut Frames<PingingReader<'_>>, outbox: &Outbox) -> Result<(), Trouble> {
-        let (mut pinged, mut has_reply) = (Instant::now(), false);
+        let mut last_ping = Instant::now();
+        let mut has_reply = false;
         loop {
-            // The server needs signs of life too, while it only answers.
-            if pinged.elapsed() > SILENCES_MAX * PING_INTERVAL {
-                pinged = Instant::now();
+            // Keep pinging even while replies arrive, because the server closes connections on which it receives
+            // nothing.
+            if last_ping.elapsed() > IDLE_INTERVALS_MAX * PING_INTERVAL {
+                last_ping = Instant::now();
                 outbox.push(&Frame::empty(Kind::Ping, 0));
             }
             let Frame { kind, call, name, body } = frames.read()?;
             match kind {
                 Kind::Reply => {
-                    if !std::mem::replace(&mut has_reply, true) {
-                        self.host.reports.has_called(&self.address);
+                    if !has_reply {
+                        has_reply = true;
+                        self.host.reports.call_succeeded(&self.address);
                     }
                     self.finish(call, Ok(body));
                 }
                 Kind::Refused if call == 0 => return Err(Trouble::refused(name.as_bytes())),
                 Kind::Refused => {
-                    self.state.lock().trouble = Some(Trouble::refused(body));
+                    self.state.lock().last_error = Some(Trouble::refused(body));
                     self.finish(call, Err(CallError::Refused));
                 }
                 Kind::Abandoned => self.finish(call, Err(CallError::Lost)),
@@ -272,9 +297,10 @@ impl Shared {
         }
     }
 
+    /// Passes `result` to the callback of a pending call. Does nothing if the call has already finished.
     fn finish(&self, call: u64, result: Result<&[u8], CallError>) {
         let mut state = self.state.lock();
-        let Some(then) = state.open.remove(&call) else { return };
+        let Some(then) = state.pending.remove(&call) else { return };
         state.close_if_unused();
         drop(state);
         then(result);
@@ -285,16 +311,16 @@ impl Shared {
 struct PingingReader<'a> {
     input: Input,
     outbox: &'a Outbox,
-    silences: &'a AtomicU32,
+    idle_intervals: &'a AtomicU32,
 }
 
 impl Read for PingingReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.silences.store(0, Ordering::Relaxed);
+        self.idle_intervals.store(0, Ordering::Relaxed);
         loop {
             match self.input.read(buffer) {
                 Err(error) if error.kind() == ErrorKind::TimedOut && !self.input.socket.has_deadline() => {
-                    if self.silences.fetch_add(1, Ordering::Relaxed) + 1 >= SILENCES_MAX {
+                    if self.idle_intervals.fetch_add(1, Ordering::Relaxed) + 1 >= IDLE_INTERVALS_MAX {
                         return Err(error);
                     }
                     self.outbox.push(&Frame::empty(Kind::Ping, 0));

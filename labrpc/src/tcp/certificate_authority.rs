@@ -18,12 +18,12 @@ const CLOCKS_APART: Duration = Duration::from_secs(24 * 60 * 60);
 #[derive(Debug)]
 pub struct Authority(KeyPair);
 
-/// A certificate and its private key, in PEM.
+/// A certificate and its private key, in PEM format.
 #[non_exhaustive]
 pub struct Credentials {
-    /// The certificate, which its holder shows to others.
+    /// The certificate, which is presented during the TLS handshake.
     pub certificate: String,
-    /// The private key, which its holder keeps secret.
+    /// The private key, which must be kept secret.
     pub key: String,
 }
 
@@ -39,7 +39,7 @@ impl Authority {
     ///
     /// # Errors
     ///
-    /// Fails if the system provides no random numbers.
+    /// Fails if the system's random number generator is unavailable.
     pub fn new() -> io::Result<Self> {
         KeyPair::generate().map(Self).map_err(io::Error::other)
     }
@@ -48,30 +48,30 @@ impl Authority {
     ///
     /// # Errors
     ///
-    /// Fails if the text is not a private key in PEM.
+    /// Fails if `key` is not a PEM-encoded private key.
     pub fn from_key(key: &str) -> io::Result<Self> {
         KeyPair::from_pem(key).map(Self).map_err(io::Error::other)
     }
 
-    /// Returns the authority's private key in PEM. Keep it secret, since it can sign any certificate.
+    /// Returns the authority's private key in PEM format. Keep it secret, since it can sign any certificate.
     pub fn key(&self) -> String {
         self.0.serialize_pem()
     }
 
-    /// Returns the authority's own certificate in PEM, which every server and client needs. It does not expire.
+    /// Returns the authority's own certificate in PEM format. Every server and client needs it. It does not expire.
     ///
     /// # Errors
     ///
-    /// Fails if the key cannot sign.
+    /// Returns an error if signing fails.
     pub fn certificate(&self) -> io::Result<String> {
         Ok(self.params().self_signed(&self.0).map_err(io::Error::other)?.pem())
     }
 
-    /// Generates a key, and issues a server's or a client's certificate for it that expires at `until`.
+    /// Generates a key and issues a certificate for it with the given `role`. The certificate expires at `until`.
     ///
     /// # Errors
     ///
-    /// Fails if the key cannot sign, or if the time is not between the years 1970 and 9999.
+    /// Returns an error if signing fails or if `until` is not between the years 1970 and 9999.
     pub fn issue(&self, role: Role, until: SystemTime) -> io::Result<Credentials> {
         let date = |time: SystemTime| {
             let (epoch, since) = (rcgen::date_time_ymd(1970, 1, 1), time.duration_since(SystemTime::UNIX_EPOCH).ok());

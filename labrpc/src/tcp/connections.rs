@@ -1,7 +1,7 @@
 //! Tracks a server's open connections, and picks the one to close when the server is full.
 //!
-//! If a full server refused new connections, idle connections could lock everybody out. So it closes the longest-idle
-//! connection instead, whose caller connects again with its next call.
+//! If a full server rejected new connections, idle clients could lock everyone else out. Instead, the server closes the
+//! connection that has been idle the longest. That client reconnects on its next call.
 
 use std::net::{Shutdown, TcpStream};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,9 +18,9 @@ pub(super) struct Connections {
 }
 
 struct Entry {
-    /// The socket. Its file descriptor is free once the connection's threads have dropped it.
+    /// The socket. Its file descriptor is released once the connection's threads have dropped it.
     stream: Weak<TcpStream>,
-    used: Arc<AtomicU64>,
+    last_used: Arc<AtomicU64>,
     kind: ConnectionKind,
 }
 
@@ -29,7 +29,7 @@ pub(super) enum ConnectionKind {
     /// A client's connection, or a connection that has not finished its handshake yet.
     Client,
     Peer,
-    /// A closed connection whose threads have not ended yet.
+    /// A closed connection whose threads have not exited yet.
     Closed,
 }
 
@@ -38,21 +38,22 @@ pub(super) struct LastUse(Arc<AtomicU64>);
 
 impl Connections {
     pub(super) fn add(&self, stream: &Arc<TcpStream>) -> LastUse {
-        // What is used from now on is younger than this connection.
-        let used = Arc::new(AtomicU64::new(self.clock.fetch_add(2, Ordering::Relaxed) + 1));
-        let entry = Entry { stream: Arc::downgrade(stream), used: Arc::clone(&used), kind: ConnectionKind::Client };
+        // Advance the clock past this connection's timestamp, so that any later request counts as more recent.
+        let last_used = Arc::new(AtomicU64::new(self.clock.fetch_add(2, Ordering::Relaxed) + 1));
+        let entry =
+            Entry { stream: Arc::downgrade(stream), last_used: Arc::clone(&last_used), kind: ConnectionKind::Client };
         self.entries.lock().push(entry);
-        LastUse(used)
+        LastUse(last_used)
     }
 
     pub(super) fn touch(&self, last_use: &LastUse) {
         last_use.0.store(self.clock.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
-    pub(super) fn make_peer(&self, last_use: &LastUse) {
-        let is_meant =
-            |entry: &&mut Entry| entry.kind == ConnectionKind::Client && Arc::ptr_eq(&entry.used, &last_use.0);
-        self.entries.lock().iter_mut().filter(is_meant).for_each(|entry| entry.kind = ConnectionKind::Peer);
+    pub(super) fn mark_as_peer(&self, last_use: &LastUse) {
+        let is_target =
+            |entry: &&mut Entry| entry.kind == ConnectionKind::Client && Arc::ptr_eq(&entry.last_used, &last_use.0);
+        self.entries.lock().iter_mut().filter(is_target).for_each(|entry| entry.kind = ConnectionKind::Peer);
     }
 
     pub(super) fn count(&self, kind: ConnectionKind) -> usize {
@@ -64,7 +65,7 @@ impl Connections {
     pub(super) fn close_longest_idle(&self, kind: ConnectionKind) {
         let mut entries = self.entries.lock();
         let open = entries.iter_mut().filter(|entry| entry.kind == kind && entry.stream.strong_count() > 0);
-        if let Some(entry) = open.min_by_key(|entry| entry.used.load(Ordering::Relaxed)) {
+        if let Some(entry) = open.min_by_key(|entry| entry.last_used.load(Ordering::Relaxed)) {
             entry.close();
         }
     }
@@ -77,6 +78,7 @@ impl Connections {
 impl Entry {
     fn close(&mut self) {
         self.kind = ConnectionKind::Closed;
-        let _ = self.stream.upgrade().map(|stream| stream.shutdown(Shutdown::Both)); // It may have ended already.
+        // The socket may already be closed.
+        let _ = self.stream.upgrade().map(|stream| stream.shutdown(Shutdown::Both));
     }
 }

@@ -5,43 +5,45 @@
 //! frame  = kind:u8  call:u64  length of name:u32  length of body:u32  name  body
 //! ```
 //!
-//! Numbers are little-endian. Calls are numbered from 1. A connection opens like this:
+//! Integers are little-endian, and calls are numbered from 1. A connection starts with this handshake:
 //!
-//! | the caller sends | the server answers |
-//! |---|---|
-//! | `Hello`: the name of the server that is meant, and the caller's introduction | `Hello` with its own introduction, if both sides have one. Or `Refused` for call 0, with the reason as its name and the server's introduction as its body |
-//! | `Ping` | `Ping`, which is the first frame of a server that sends no `Hello` |
+//! 1. The caller sends `Hello` with the name of the intended server and its own handshake data (`Gate::introduction`).
+//!    If both sides have handshake data, the server responds with its own `Hello`. To reject the caller, the server
+//!    instead sends `Refused` for call 0, with the reason in `name` and its handshake data in `body`.
+//! 2. The caller sends `Ping`, and the server responds with `Ping`. If the server sent no `Hello`, this is its first
+//!    frame.
 //!
-//! The caller sends `Hello` again when its introduction has changed. The server answers it only to refuse.
+//! The caller sends another `Hello` whenever its handshake data changes. The server responds only if it rejects the new
+//! data.
 
 use std::io::{self, BufReader, ErrorKind, Read};
 
 use super::limits::SMALL_BYTES;
 use crate::connection_error::refusal;
 
-pub(super) const GREETING: &[u8; 9] = b"labrpc 1\n";
+pub(super) const VERSION_LINE: &[u8; 9] = b"labrpc 1\n";
 /// The first byte that a caller sends if it uses TLS.
 pub(super) const TLS_HANDSHAKE: u8 = 0x16;
 /// The size limit in bytes for a frame's `name` field, such as a request's method name. It also limits the body of a
 /// handshake (`Hello`) frame.
 const NAME_BYTES_MAX: usize = 64 << 10;
-/// The largest size of a frame's name and body together.
+/// The maximum combined size of a frame's name and body.
 pub(super) const BYTES_MAX: usize = 1 << 30;
-/// The largest capacity that a frame buffer keeps between uses.
+/// The maximum capacity that a frame buffer retains between uses.
 pub(super) const BUFFER_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
-    /// The frame that opens a connection. Its `name` field says which server the caller wants, and its body identifies
-    /// the sender.
+    /// The frame that opens a connection. Its `name` identifies the intended server, and its body identifies the
+    /// sender.
     Hello,
     /// A request. The frame's name is the method, and its body holds the arguments.
     Request,
     Reply,
-    /// The server has refused to execute a request, and the frame's body says why. With the call number 0 it refuses
-    /// the whole connection, and the reason is in the frame's `name` field.
+    /// The server rejected a request, and the body contains the reason. If the call number is 0, the server rejected
+    /// the whole connection, and the reason is in `name` instead.
     Refused,
-    /// The server has dropped the request without a reply, so the caller treats the call as lost.
+    /// The server dropped the request without replying, so the caller treats the call as lost.
     Abandoned,
     /// A ping, or the reply to a ping.
     Ping,
@@ -62,7 +64,7 @@ impl Frame<'_> {
         Self { kind, call, name: "", body: &[] }
     }
 
-    /// Appends the frame to `bytes`. Its name and body must not exceed [`BYTES_MAX`] together.
+    /// Appends the frame to `bytes`. The combined size of its name and body must not exceed [`BYTES_MAX`].
     pub(super) fn write(&self, bytes: &mut Vec<u8>) {
         bytes.push(self.kind as u8);
         bytes.extend(self.call.to_le_bytes());
@@ -73,16 +75,16 @@ impl Frame<'_> {
     }
 }
 
-/// Encodes the start of a connection's byte stream: the line with the protocol version, and then `frames`.
+/// Encodes the start of a connection's byte stream: the protocol version line followed by `frames`.
 pub(super) fn opening(frames: &[Frame<'_>]) -> Vec<u8> {
-    let mut bytes = GREETING.to_vec();
+    let mut bytes = VERSION_LINE.to_vec();
     frames.iter().for_each(|frame| frame.write(&mut bytes));
     bytes
 }
 
 /// The header of a frame, which is read before its body.
 #[derive(Clone, Copy)]
-pub(super) struct Head {
+pub(super) struct Header {
     pub(super) kind: Kind,
     pub(super) call: u64,
     pub(super) body_bytes: usize,
@@ -97,7 +99,7 @@ pub(super) struct Frames<R> {
 
 impl<R: Read> Frames<R> {
     pub(super) fn new(stream: R) -> Self {
-        // Each idle connection has this buffer in memory. A larger body is read past it.
+        // Keep the buffer small, because even idle connections hold one. Larger reads bypass it.
         Self { stream: BufReader::with_capacity(SMALL_BYTES, stream), name: String::new(), body: Vec::new() }
     }
 
@@ -105,11 +107,11 @@ impl<R: Read> Frames<R> {
         self.stream.get_mut()
     }
 
-    /// Reads the line with the protocol version that opens the stream, and checks it. The error has a message only if
-    /// the other side speaks another version of labrpc.
-    pub(super) fn greeting(&mut self) -> io::Result<()> {
+    /// Reads and checks the protocol version line at the start of the stream. The error includes a message only if the
+    /// other side uses a different version of labrpc.
+    pub(super) fn read_version(&mut self) -> io::Result<()> {
         match &self.bytes()? {
-            GREETING => Ok(()),
+            VERSION_LINE => Ok(()),
             [b'l', b'a', b'b', b'r', b'p', b'c', b' ', version @ ..] => {
                 let version = version.trim_ascii().escape_ascii();
                 Err(refusal(format!("the other side uses version {version} of labrpc, but this side uses version 1")))
@@ -119,12 +121,12 @@ impl<R: Read> Frames<R> {
     }
 
     pub(super) fn read(&mut self) -> io::Result<Frame<'_>> {
-        let head = self.head()?;
-        self.body(head)
+        let header = self.header()?;
+        self.body(header)
     }
 
     /// Reads the header and the name of the next frame. Call [`body`](Self::body) or [`skip`](Self::skip) next.
-    pub(super) fn head(&mut self) -> io::Result<Head> {
+    pub(super) fn header(&mut self) -> io::Result<Header> {
         self.body.clear();
         self.body.shrink_to(BUFFER_BYTES_MAX);
         self.name.clear();
@@ -133,12 +135,12 @@ impl<R: Read> Frames<R> {
         let call = u64::from_le_bytes(self.bytes()?);
         let name_bytes = u32::from_le_bytes(self.bytes()?) as usize;
         let body_bytes = u32::from_le_bytes(self.bytes()?) as usize;
-        let most = if kind == Kind::Hello { NAME_BYTES_MAX } else { BYTES_MAX };
-        if name_bytes > NAME_BYTES_MAX || body_bytes > most {
+        let limit = if kind == Kind::Hello { NAME_BYTES_MAX } else { BYTES_MAX };
+        if name_bytes > NAME_BYTES_MAX || body_bytes > limit {
             return Err(ErrorKind::InvalidData.into());
         }
-        whole(self.stream.by_ref().take(name_bytes as u64).read_to_string(&mut self.name)?, name_bytes)?;
-        Ok(Head { kind, call, body_bytes })
+        check_length(self.stream.by_ref().take(name_bytes as u64).read_to_string(&mut self.name)?, name_bytes)?;
+        Ok(Header { kind, call, body_bytes })
     }
 
     /// Returns the `name` field of the frame whose header was read last. For a request, that is the method's name.
@@ -146,19 +148,19 @@ impl<R: Read> Frames<R> {
         &self.name
     }
 
-    pub(super) fn body(&mut self, Head { kind, call, body_bytes }: Head) -> io::Result<Frame<'_>> {
-        // Memory is taken as the bytes come, not as they are announced.
-        whole(self.stream.by_ref().take(body_bytes as u64).read_to_end(&mut self.body)?, body_bytes)?;
+    pub(super) fn body(&mut self, Header { kind, call, body_bytes }: Header) -> io::Result<Frame<'_>> {
+        // Grow the buffer as data arrives instead of trusting the length in the header.
+        check_length(self.stream.by_ref().take(body_bytes as u64).read_to_end(&mut self.body)?, body_bytes)?;
         Ok(Frame { kind, call, name: &self.name, body: &self.body })
     }
 
-    /// Reads a frame's body, and discards it.
-    pub(super) fn skip(&mut self, head: Head) -> io::Result<()> {
-        let skipped = io::copy(&mut self.stream.by_ref().take(head.body_bytes as u64), &mut io::sink())?;
-        whole(skipped as usize, head.body_bytes)
+    /// Reads and discards a frame's body.
+    pub(super) fn skip(&mut self, header: Header) -> io::Result<()> {
+        let skipped = io::copy(&mut self.stream.by_ref().take(header.body_bytes as u64), &mut io::sink())?;
+        check_length(skipped as usize, header.body_bytes)
     }
 
-    /// Shrinks the body buffer, to free the memory of a large frame.
+    /// Shrinks the body buffer to free the memory used by a large frame.
     pub(super) fn release(&mut self) {
         self.body.clear();
         self.body.shrink_to(SMALL_BYTES);
@@ -170,8 +172,8 @@ impl<R: Read> Frames<R> {
     }
 }
 
-fn whole(read: usize, announced: usize) -> io::Result<()> {
-    if read == announced { Ok(()) } else { Err(ErrorKind::UnexpectedEof.into()) }
+fn check_length(read: usize, expected: usize) -> io::Result<()> {
+    if read == expected { Ok(()) } else { Err(ErrorKind::UnexpectedEof.into()) }
 }
 
 #[cfg(test)]
@@ -182,21 +184,27 @@ mod tests {
     use super::*;
 
     proptest! {
-        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+        #![proptest_config(ProptestConfig {
+            rng_seed: RngSeed::Fixed(1),
+            failure_persistence: None,
+            ..ProptestConfig::default()
+        })]
 
         #[test]
-        fn a_frame_is_read_whole_or_not_at_all(kind in 0..KINDS.len(), call: u64, name: String, body: Vec<u8>, cut in 1..18_usize) {
+        fn a_frame_is_read_whole_or_not_at_all(
+            kind in 0..KINDS.len(), call: u64, name: String, body: Vec<u8>, cut in 1..18_usize
+        ) {
             let frame = Frame { kind: KINDS[kind], call, name: &name, body: &body };
             let bytes = opening(&[frame, frame]);
             let mut frames = Frames::new(&bytes[..bytes.len() - cut]);
-            frames.greeting().unwrap();
+            frames.read_version().unwrap();
             prop_assert_eq!(frames.read().unwrap(), frame);
             prop_assert!(frames.read().is_err());
         }
 
         #[test]
-        fn a_false_length_takes_no_memory(bytes in prop::collection::vec(prop_oneof![Just(0), 0..6_u8], 0..60)) {
-            prop_assert!(Frames::new(&bytes[..]).greeting().is_err());
+        fn a_corrupt_length_allocates_little(bytes in prop::collection::vec(prop_oneof![Just(0), 0..6_u8], 0..60)) {
+            prop_assert!(Frames::new(&bytes[..]).read_version().is_err());
             let mut frames = Frames::new(&bytes[..]);
             while frames.read().is_ok() {}
             prop_assert!(frames.name.capacity() + frames.body.capacity() < 1 << 16);

@@ -11,34 +11,37 @@
 //! # Ok::<(), std::io::Error>(())
 //! ```
 //!
-//! An address is `host:port`, or `name@host:port`: then only a server of that [name](Server::named) answers, and not
-//! another one that has taken its port.
+//! An address has the form `host:port` or `name@host:port`. With the second form, only a server with that
+//! [name](Server::named) accepts the connection, which protects against a different server taking over the port.
 //!
-//! An end has one connection, which all its calls share. The first call opens the connection, and so does the first
-//! call after a break. A call is [lost](crate::CallError::Lost) if the connection cannot be made or breaks, or if the
-//! server has sent nothing for two seconds in spite of pings. A slow handler is waited for, as in a simulation.
+//! All calls on an endpoint share one connection, which is opened on the first call and reopened on the next call after
+//! a failure. A call is [lost](crate::CallError::Lost) if the connection cannot be established, if it breaks, or if the
+//! server sends nothing for two seconds despite being pinged. As in a simulation, a slow handler does not cause a call
+//! to fail.
 //!
-//! | limit | beyond it |
+//! | Limit | When exceeded |
 //! |---|---|
-//! | 1 GiB in a message | the call is lost |
-//! | 4,096 open calls of an end, 64 MiB that wait to be sent | further calls are lost at once |
-//! | 1,024 handlers of [`Service::method`](crate::Service::method) at a time | further calls are lost |
-//! | 4,096 connections to a server | the connection that is idle longest is closed |
-//! | 5 seconds for a caller's greeting | the connection is closed |
+//! | 1 GiB per message | the call is lost |
+//! | 4,096 pending calls or 64 MiB of unsent data per endpoint | further calls fail immediately |
+//! | 1,024 concurrent [`Service::method`](crate::Service::method) handlers | further calls are lost |
+//! | 4,096 connections per server | the least recently used connection is closed |
+//! | 5 seconds for a caller's handshake | the connection is closed |
 //!
-//! [`Limits`] changes the last two rows, and bounds the memory that clients hold in a server.
-//! [`ClientEnd::trouble`] says why a connection has failed.
+//! Use [`Limits`] to change the last two limits and to cap the server memory that clients can use.
+//! [`ClientEnd::last_error`] reports why a connection failed.
 //!
-//! # Who may call
+//! # Access control
 //!
-//! By default nothing is encrypted, and every caller is trusted. A [`Host`] changes both for its ends and its server:
+//! By default, traffic is unencrypted and every caller is trusted. Use a [`Host`] to secure a process's endpoints and
+//! server:
 //!
-//! - With a [`Gate`], both sides introduce themselves when a connection opens, and no call travels unless both agree.
-//!   The server's gate gives each caller a [`Pass`], which says what it may call, and whether it is a client or a peer.
-//! - With the cargo feature `tls`, a `Tls` gives mutual TLS, and an `Authority` makes the certificates. The gate then
-//!   learns the [`Role`] in a caller's certificate.
+//! - With a [`Gate`], both sides identify themselves when a connection opens, and no call is sent unless each accepts
+//!   the other. The server's gate gives each caller a [`Pass`], which determines the methods that it may call and
+//!   whether it is a client or a peer.
+//! - With the `tls` Cargo feature, `Tls` provides mutual TLS and `Authority` issues the certificates. The gate then
+//!   also receives the [`Role`] from the caller's certificate.
 //!
-//! Boundary: sockets, on threads outside of any simulation.
+//! Boundary: this module uses real sockets and OS threads, and never runs inside a simulation.
 
 mod admission_policy;
 mod caller;
@@ -68,11 +71,11 @@ pub use self::tls::{SERVER_NAME, Tls};
 use crate::client_end::ClientEnd;
 pub use crate::connection_error::Trouble;
 
-/// Returns a `ClientEnd` that calls the server at `address`. It connects at its first call.
+/// Returns a `ClientEnd` for the server at `address`. The connection is opened on the first call.
 ///
 /// # Panics
 ///
-/// Panics in a simulation, because the seed would no longer decide the run.
+/// Panics if called in a simulation, because real sockets would make the run nondeterministic.
 pub fn end(address: impl Into<String>) -> ClientEnd {
     Host::default().end(address)
 }

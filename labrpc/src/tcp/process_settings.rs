@@ -8,8 +8,8 @@ use super::log_dedup::Reports;
 #[cfg(feature = "tls")]
 use super::tls::Tls;
 
-/// The admission policy (`Gate`) and the TLS settings that a process uses to call and to serve. The default has
-/// neither.
+/// The admission policy (`Gate`) and TLS settings for a process's incoming and outgoing connections. By default,
+/// neither is enabled.
 #[derive(Clone, Default)]
 pub struct Host {
     pub(super) gate: Option<Arc<dyn Gate>>,
@@ -19,7 +19,7 @@ pub struct Host {
 }
 
 impl Host {
-    /// Makes `gate` decide which connections of this host are accepted.
+    /// Sets the gate that decides which connections this host accepts.
     #[must_use]
     pub fn with_gate(mut self, gate: Arc<dyn Gate>) -> Self {
         self.reports = Arc::new(Reports::to(Arc::clone(&gate)));
@@ -27,7 +27,7 @@ impl Host {
         self
     }
 
-    /// Makes all connections of this host use mutual TLS.
+    /// Enables mutual TLS for all of this host's connections.
     #[cfg(feature = "tls")]
     #[must_use]
     pub fn with_tls(self, tls: Tls) -> Self {

@@ -14,14 +14,14 @@ use super::server_connection;
 use super::thread_pool::Pool;
 use crate::service::Service;
 
-/// The server stops accepting connections while this many closed ones still hold their file descriptors, because their
-/// threads have not ended yet.
+/// The server pauses accepting when this many closed connections still hold file descriptors because their threads have
+/// not exited yet.
 const CLOSING_MAX: usize = 16;
 const CLOSING_POLL: Duration = Duration::from_millis(1);
-/// The listener's pause after it has failed to accept a connection, mostly for lack of file descriptors.
+/// How long the listener sleeps after failing to accept a connection, usually because it ran out of file descriptors.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 
-/// A TCP server that has bound its port, and does not serve yet.
+/// A TCP server that is bound to a port but is not serving requests yet.
 #[derive(Debug)]
 pub struct Server {
     listener: TcpListener,
@@ -38,16 +38,16 @@ pub struct Serving {
     acceptor: JoinHandle<()>,
 }
 
-/// The state that all sessions of a server share.
+/// The state shared by all of a server's connections.
 pub(super) struct Shared {
     pub(super) name: String,
     pub(super) host: Host,
     pub(super) limits: Limits,
     pub(super) service: Service,
     pub(super) connections: Connections,
-    pub(super) clients_pool: Arc<Pool>,
-    pub(super) peers_pool: Arc<Pool>,
-    /// How many requests are not answered yet.
+    pub(super) client_pool: Arc<Pool>,
+    pub(super) peer_pool: Arc<Pool>,
+    /// The number of requests that have not been answered yet.
     pub(super) open: Arc<AtomicUsize>,
     pub(super) open_bytes: Arc<Budget>,
     pub(super) unread: Arc<Budget>,
@@ -55,7 +55,7 @@ pub(super) struct Shared {
 }
 
 impl Server {
-    /// Binds a port. Port 0 stands for any free port.
+    /// Binds a server to `address`. Use port 0 to let the operating system choose a free port.
     ///
     /// # Errors
     ///
@@ -94,11 +94,11 @@ impl Server {
         self.address
     }
 
-    /// Starts to serve calls, on background threads.
+    /// Starts serving calls on background threads.
     ///
     /// # Panics
     ///
-    /// If the operating system refuses a thread.
+    /// Panics if the operating system fails to create a thread.
     pub fn serve(self, service: Service) -> Serving {
         let Self { listener, address, name, host, limits } = self;
         let shared = Arc::new(Shared {
@@ -107,35 +107,35 @@ impl Server {
             limits,
             service,
             connections: Connections::default(),
-            clients_pool: Arc::default(),
-            peers_pool: Arc::default(),
+            client_pool: Arc::default(),
+            peer_pool: Arc::default(),
             open: Arc::default(),
             open_bytes: Arc::default(),
             unread: Arc::default(),
             is_stopped: false.into(),
         });
-        let own = Arc::clone(&shared);
-        let acceptor = super::spawn("listener", move || own.accept(&listener));
+        let listener_shared = Arc::clone(&shared);
+        let acceptor = super::spawn("listener", move || listener_shared.accept(&listener));
         Serving { shared, address, acceptor: acceptor.expect("failed to spawn an OS thread") }
     }
 }
 
 impl Serving {
-    /// Returns the number of requests that have arrived and are not answered yet.
+    /// Returns the number of requests that have been received but not yet answered.
     pub fn open_requests(&self) -> usize {
         self.shared.open.load(Ordering::Relaxed)
     }
 
-    /// Closes the port and all connections, and waits for the handlers that run.
+    /// Closes the port and all connections, then waits for running handlers to finish.
     pub fn stop(self) {
         self.shared.is_stopped.store(true, Ordering::SeqCst);
-        // Only a connection ends the listener's wait.
+        // The listener is blocked in `accept`, so connect to it to wake it up.
         while !self.acceptor.is_finished() && TcpStream::connect(self.address).is_err() {
             std::thread::sleep(ACCEPT_PAUSE);
         }
-        let _ = self.acceptor.join(); // The panic hook has reported a panic.
-        self.shared.clients_pool.stop();
-        self.shared.peers_pool.stop();
+        let _ = self.acceptor.join(); // Any panic has already been reported by the panic hook.
+        self.shared.client_pool.stop();
+        self.shared.peer_pool.stop();
     }
 }
 
@@ -152,15 +152,16 @@ impl Shared {
             sessions.retain(|session| !session.is_finished());
             match stream.and_then(|stream| self.start_session(Arc::new(stream))) {
                 Ok(session) => sessions.push(session),
-                // The caller has left before it was taken.
+                // The caller disconnected before the connection was accepted.
                 Err(error) if error.kind() == io::ErrorKind::ConnectionAborted => {}
-                // Descriptors, threads or memory are used up, and an idle client holds some of each.
+                // The process is out of file descriptors, threads or memory. Closing an idle client frees all three.
                 Err(error) => {
                     self.host.reports.reached_limit(&format!("cannot accept a connection: {error}"));
                     self.connections.close_longest_idle(ConnectionKind::Client);
                     std::thread::sleep(ACCEPT_PAUSE);
                 }
             }
+            // Let closed connections release their file descriptors before accepting more.
             while self.connections.count(ConnectionKind::Closed) >= CLOSING_MAX {
                 std::thread::sleep(CLOSING_POLL);
             }
@@ -171,20 +172,21 @@ impl Shared {
 
     fn start_session(self: &Arc<Self>, stream: Arc<TcpStream>) -> io::Result<JoinHandle<()>> {
         self.make_room(ConnectionKind::Client, self.limits.clients.saturating_sub(1));
-        let (shared, last_use) = (Arc::clone(self), self.connections.add(&stream));
+        let shared = Arc::clone(self);
+        let last_use = self.connections.add(&stream);
         super::spawn("connection", move || server_connection::run(shared, &stream, last_use))
     }
 
-    /// Closes the longest-idle connection of `kind` (client or peer), if more than `most` of them are open.
-    pub(super) fn make_room(&self, kind: ConnectionKind, most: usize) {
-        if self.connections.count(kind) > most {
-            let (limit, whose) = if kind == ConnectionKind::Peer {
+    /// Closes the least recently used connection of the given `kind` if more than `max_open` are open.
+    pub(super) fn make_room(&self, kind: ConnectionKind, max_open: usize) {
+        if self.connections.count(kind) > max_open {
+            let (limit, callers) = if kind == ConnectionKind::Peer {
                 (self.limits.peers, "peers")
             } else {
                 (self.limits.clients, "clients")
             };
             let line = format!(
-                "{whose} have reached the limit of {limit} connections; each new connection closes the longest-idle \
+                "{callers} have reached the limit of {limit} connections; each new connection closes the longest-idle \
                  one"
             );
             self.host.reports.reached_limit(&line);

@@ -26,10 +26,10 @@ pub(super) struct Output {
     pub(super) tls: Option<tls::Encrypter>,
 }
 
-/// Splits a new connection into its reading and writing halves. Reads fail after `time`, the limit for the handshake.
-pub(super) fn halves(stream: &Arc<TcpStream>, time: Duration) -> (Input, Output) {
+/// Splits a new connection into read and write halves. Reads fail once the handshake `timeout` has elapsed.
+pub(super) fn halves(stream: &Arc<TcpStream>, timeout: Duration) -> (Input, Output) {
     let input = Input {
-        socket: Socket { stream: Arc::clone(stream), deadline: Instant::now().checked_add(time) },
+        socket: Socket { stream: Arc::clone(stream), deadline: Instant::now().checked_add(timeout) },
         #[cfg(feature = "tls")]
         tls: None,
     };
@@ -42,15 +42,15 @@ pub(super) fn halves(stream: &Arc<TcpStream>, time: Duration) -> (Input, Output)
 }
 
 impl Socket {
-    /// Sets one deadline, `time` from now, for all further reads together.
-    pub(super) fn set_deadline(&mut self, time: Duration) {
-        self.deadline = Instant::now().checked_add(time);
+    /// Sets a single deadline, `timeout` from now, that applies to all subsequent reads.
+    pub(super) fn set_deadline(&mut self, timeout: Duration) {
+        self.deadline = Instant::now().checked_add(timeout);
     }
 
-    /// Removes the deadline, and makes each further read time out after `silence`.
-    pub(super) fn set_idle_timeout(&mut self, silence: Duration) -> io::Result<()> {
+    /// Replaces the deadline with a `timeout` that applies to each read separately.
+    pub(super) fn set_idle_timeout(&mut self, timeout: Duration) -> io::Result<()> {
         self.deadline = None;
-        self.stream.set_read_timeout(Some(silence))
+        self.stream.set_read_timeout(Some(timeout))
     }
 
     pub(super) fn has_deadline(&self) -> bool {
@@ -66,8 +66,8 @@ impl Socket {
         }
     }
 
-    /// Discards input until the other side closes, for a second at most. Closing a socket with unread bytes resets the
-    /// connection, and the other side may then lose the refusal that was just sent.
+    /// Discards input until the other side closes the connection, for at most one second. Closing a socket with unread
+    /// data resets the connection, which could prevent the other side from receiving the rejection that we just sent.
     pub(super) fn linger(&mut self) {
         self.set_deadline(Duration::from_secs(1));
         let _ = io::copy(self, &mut io::sink());
@@ -76,12 +76,13 @@ impl Socket {
     fn wait(&self, mut read: impl FnMut(&TcpStream) -> io::Result<usize>) -> io::Result<usize> {
         loop {
             if let Some(deadline) = self.deadline {
-                let left = deadline.checked_duration_since(Instant::now()).filter(|left| !left.is_zero());
-                self.stream.set_read_timeout(Some(left.ok_or(ErrorKind::TimedOut)?))?;
+                let remaining =
+                    deadline.checked_duration_since(Instant::now()).filter(|remaining| !remaining.is_zero());
+                self.stream.set_read_timeout(Some(remaining.ok_or(ErrorKind::TimedOut)?))?;
             }
             match read(&self.stream) {
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                // Systems differ in which of the two a timeout is.
+                // A timeout is reported as either `WouldBlock` or `TimedOut`, depending on the platform.
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return Err(ErrorKind::TimedOut.into()),
                 read => return read,
             }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
 const JOBS_MAX: usize = 1024;
-/// A thread ends when it has had no work for this long.
+/// A worker thread exits after being idle for this long.
 const IDLE_MAX: Duration = Duration::from_secs(5);
 
 type Job = Box<dyn FnOnce() + Send>;
@@ -30,13 +30,18 @@ struct State {
 }
 
 impl Pool {
-    /// Runs `job` on an idle thread, or on a new one. Drops the job if the pool is at its size limit, or if the OS
-    /// refuses another thread.
+    /// Runs `job` on an idle thread, spawning one if necessary. Drops the job if the pool is full or the thread cannot
+    /// be spawned.
     pub(super) fn run(self: &Arc<Self>, job: Job) {
         let mut state = self.state.lock();
         if state.jobs == state.threads {
+            // Every thread is busy, so this job needs a new one.
+            if state.jobs == JOBS_MAX {
+                return;
+            }
             let pool = Arc::clone(self);
-            if state.jobs == JOBS_MAX || super::spawn("handler", move || pool.work()).is_err() {
+            let spawned = super::spawn("handler", move || pool.work());
+            if spawned.is_err() {
                 return;
             }
             state.threads += 1;
@@ -47,11 +52,12 @@ impl Pool {
     }
 
     fn work(&self) {
-        let (mut state, mut is_idle) = (self.state.lock(), false);
+        let mut state = self.state.lock();
+        let mut is_idle = false;
         loop {
             is_idle = match state.waiting.pop_front() {
                 Some(job) => {
-                    // The panic hook has reported a panic, and the caller learns that its call is lost.
+                    // If the job panics, the panic hook reports it and the caller gets `Lost`.
                     let _ = MutexGuard::unlocked(&mut state, || catch_unwind(AssertUnwindSafe(job)));
                     state.jobs -= 1;
                     false

@@ -1,10 +1,10 @@
-//! Mutual TLS 1.3 with rustls. Both sides show a certificate that the same certificate authority has signed.
+//! Mutual TLS 1.3 using rustls. Both sides present a certificate signed by the same certificate authority.
 //!
-//! A certificate says what its holder is, a server or a client, and not where it runs. A server's certificate has the
-//! name [`SERVER_NAME`], whatever the server's address is; which server answers is for a [`Gate`](super::Gate) to check.
+//! A certificate identifies its holder's role (server or client), not its address. Every server certificate uses the
+//! name [`SERVER_NAME`], so it is up to a [`Gate`](super::Gate) to verify which server answered.
 //!
-//! The reading and the writing thread share the state of rustls under a lock, which neither holds while it waits for
-//! the socket. After the handshake only the writing thread sends, so the records keep their order.
+//! The reader and writer threads share the rustls state behind a lock, which neither holds while blocked on the socket.
+//! After the handshake, only the writer thread sends data, so TLS records stay in order.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::ops::Range;
@@ -55,12 +55,12 @@ fn certificates(pem: &str, what: &str) -> io::Result<Vec<CertificateDer<'static>
 }
 
 impl Tls {
-    /// Reads the authority's certificate, this process's certificate and its key, all in PEM. The authority's text may
-    /// have several certificates, each of which is trusted.
+    /// Parses the authority's certificate and this process's certificate and key, all in PEM format. `authority` may
+    /// contain several certificates, all of which are trusted.
     ///
     /// # Errors
     ///
-    /// If a text cannot be read, or the key is not the key of the certificate.
+    /// Fails if an argument cannot be parsed or the key does not match the certificate.
     pub fn new(authority: &str, certificate: &str, key: &str) -> io::Result<Self> {
         let unusable = |error: Error| match error {
             Error::InconsistentKeys(_) => refusal("the key does not match the certificate"),
@@ -89,16 +89,16 @@ impl Tls {
             .with_client_cert_verifier(Arc::clone(&caller_verifier))
             .with_single_cert(chain.clone(), key)
             .map_err(unusable)?;
-        // A resumed session would outlive its certificate.
+        // Disable session resumption, because a resumed session could outlive its certificate.
         (calling.resumption, serving.send_tls13_tickets) = (Resumption::disabled(), 0);
         Ok(Self { calling: Arc::new(calling), serving: Arc::new(serving), verifier, caller_verifier, chain })
     }
 
-    /// Checks that other processes will accept this process's certificate, both when it serves and when it calls them.
+    /// Checks that other processes will accept this process's certificate on both incoming and outgoing connections.
     ///
     /// # Errors
     ///
-    /// Why they would refuse the certificate.
+    /// Returns the reason why the certificate would be rejected.
     pub fn check_for_server(&self) -> io::Result<()> {
         let (own, others) = (&self.chain[0], &self.chain[1..]);
         let checked = self.verifier.verify_server_cert(own, others, &server_name(), &[], UnixTime::now());
@@ -111,21 +111,20 @@ impl Tls {
         }
     }
 
-    /// Does the caller's side of the TLS handshake. If the server refuses the caller's certificate, the first read
-    /// fails.
+    /// Performs the client side of the TLS handshake. If the server rejects the certificate, the first read fails.
     pub(super) fn connect(&self, input: &mut Input, output: &mut Output) -> io::Result<()> {
         let session = ClientConnection::new(Arc::clone(&self.calling), server_name()).map_err(io::Error::other)?;
         shake_hands(session.into(), input, output).map(drop)
     }
 
-    /// Does the server's side of the TLS handshake, and returns the role in the caller's certificate.
+    /// Performs the server side of the TLS handshake and returns the role from the caller's certificate.
     pub(super) fn accept(&self, input: &mut Input, output: &mut Output) -> io::Result<Role> {
         let session = ServerConnection::new(Arc::clone(&self.serving)).map_err(io::Error::other)?;
         shake_hands(session.into(), input, output)
     }
 }
 
-/// Does the TLS handshake, switches `input` and `output` to TLS, and returns the role of the other side.
+/// Performs the TLS handshake, switches `input` and `output` to TLS, and returns the other side's role.
 fn shake_hands(mut session: Connection, input: &mut Input, output: &mut Output) -> io::Result<Role> {
     loop {
         send(&mut session, output)?;
@@ -136,7 +135,7 @@ fn shake_hands(mut session: Connection, input: &mut Input, output: &mut Output) 
             return Err(ErrorKind::UnexpectedEof.into());
         }
         if let Err(error) = process(&mut session) {
-            let _ = send(&mut session, output); // The alert tells the other side why.
+            let _ = send(&mut session, output); // Send the TLS alert that explains the failure.
             return Err(error);
         }
     }
@@ -211,7 +210,7 @@ impl Encrypter {
 pub(super) struct Decrypter {
     session: Arc<Mutex<Connection>>,
     records: Vec<u8>,
-    /// The range of the received TLS bytes in `records` that rustls has not taken yet.
+    /// The part of `records` that has been received but not yet passed to rustls.
     unread: Range<usize>,
 }
 
@@ -228,10 +227,10 @@ impl Decrypter {
                 process(&mut session)?;
                 continue;
             }
-            drop(session); // The other thread writes while this thread waits.
+            drop(session); // Let the writer thread use the session while we block on the socket.
             self.unread = 0..socket.read(&mut self.records)?;
             if self.unread.is_empty() {
-                // Frames have lengths, so a stream that is cut short cannot pass for a whole stream.
+                // Frames are length-prefixed, so a truncated frame cannot be mistaken for a complete one.
                 return Ok(0);
             }
         }
@@ -246,8 +245,8 @@ mod tests {
     use super::super::{Authority, socket_halves};
     use super::*;
 
-    /// A server refuses a caller that shows no certificate. The public API cannot build such a caller, so the test
-    /// does.
+    /// A server rejects a caller that presents no certificate. The public API cannot create such a caller, so the test
+    /// builds one directly.
     #[test]
     fn a_caller_without_a_certificate_is_refused_by_tls() {
         let authority = Authority::new().unwrap();
