@@ -24,8 +24,8 @@ use labsim::thread::{self, JoinHandle};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, Outcome, note, run_real, simulate};
 
-/// The most times that the client sends one request before the example panics. Message loss alone is very unlikely to
-/// reach this limit.
+/// The maximum number of attempts per request before the example panics. Message loss alone is very unlikely to use up
+/// this many attempts.
 const TRIES_MAX: u32 = 100;
 const USAGE: &str = "usage: echo [--seed N] [--real]    N: default 2; --real: OS threads, real time";
 
@@ -33,7 +33,7 @@ const USAGE: &str = "usage: echo [--seed N] [--real]    N: default 2; --real: OS
 type Tries = Vec<(String, bool)>;
 /// A shared list of every text that the echo server has received. The example reads it afterwards to count lost and
 /// duplicated requests.
-type Heard = Arc<Mutex<Vec<String>>>;
+type Received = Arc<Mutex<Vec<String>>>;
 
 /// The simulated world of this example: a client node, an echo server node, the network between them, and the texts
 /// that the server has received.
@@ -41,22 +41,22 @@ struct Setup {
     client: Node,
     server: Node,
     network: Network,
-    heard: Heard,
+    received: Received,
 }
 
 impl Setup {
-    fn set() -> Self {
+    fn new() -> Self {
         let (client, server) = (Node::new("client"), Node::new("server"));
         let network = Network::new();
-        let heard = Heard::default();
-        let hears = Arc::clone(&heard);
+        let received = Received::default();
+        let server_log = Arc::clone(&received);
         let echo = move |text: String| {
             note!("hears", "{text}");
-            hears.lock().push(text.clone());
+            server_log.lock().push(text.clone());
             text
         };
         network.serve(server, Service::new().method("echo", echo));
-        Self { client, server, network, heard }
+        Self { client, server, network, received }
     }
 
     fn lossy(&self) -> Counts {
@@ -66,60 +66,60 @@ impl Setup {
         self.set_links(&lossy);
         self.network.set_reliable(false);
         let tries = self.ask(&["one", "two", "three", "four", "five"]).join().expect("nobody crashes");
-        thread::sleep(Duration::from_millis(100)); // A second copy may be on its way.
+        thread::sleep(Duration::from_millis(100)); // A duplicate may still be in transit.
         self.set_links(&Link::PERFECT);
         self.network.set_reliable(true);
-        count(&tries, &self.heard.lock())
+        count(&tries, &self.received.lock())
     }
 
     fn cut_and_heal(&self) {
         note!("act", "2, cut and heal");
         self.network.set_long_delays(false); // A call over a cut link fails within 100 ms.
         links::change(self.client, self.server, |link| link.up = false);
-        let asker = self.ask(&["anybody there"]);
+        let caller = self.ask(&["anybody there"]);
         thread::sleep(Duration::from_millis(150));
         note!("link", "heals");
         links::change(self.client, self.server, |link| link.up = true);
-        asker.join().expect("nobody crashes");
+        caller.join().expect("nobody crashes");
     }
 
     fn hold_and_release(&self) {
         note!("act", "3, hold and release");
         links::change(self.client, self.server, |link| link.held = true);
-        let asker = self.ask(&["why so late"]);
+        let caller = self.ask(&["why so late"]);
         thread::sleep(Duration::from_millis(200));
         note!("link", "releases");
         links::change(self.client, self.server, |link| link.held = false);
-        asker.join().expect("nobody crashes");
+        caller.join().expect("nobody crashes");
     }
 
     fn set_links(&self, link: &Link) {
-        links::change(self.client, self.server, |there| *there = link.clone());
-        links::change(self.server, self.client, |back| *back = link.clone());
+        links::change(self.client, self.server, |to_server| *to_server = link.clone());
+        links::change(self.server, self.client, |to_client| *to_client = link.clone());
     }
 
     /// Spawns a client thread that sends each of `questions` in turn, retrying until it gets a reply.
     fn ask(&self, questions: &'static [&str]) -> JoinHandle<Tries> {
         let end = self.network.end(self.client, self.server);
-        self.client.spawn("asker", move || questions.iter().flat_map(|text| ask_until_answered(&end, text)).collect())
+        self.client.spawn("asker", move || questions.iter().flat_map(|text| call_with_retries(&end, text)).collect())
     }
 }
 
 /// Sends `question` until a reply arrives. Each attempt has a different text, since a failed one may still have been
 /// executed.
-fn ask_until_answered(end: &ClientEnd, question: &str) -> Tries {
+fn call_with_retries(end: &ClientEnd, question: &str) -> Tries {
     let mut tries = Tries::new();
     for number in 1..=TRIES_MAX {
         let text = format!("{question}? (try {number})");
-        let asked = Instant::now();
+        let start = Instant::now();
         note!("asks", "{text}");
         let reply = end.call::<String, String>("echo", &text);
-        let taken_ms = asked.elapsed().as_millis();
+        let elapsed_ms = start.elapsed().as_millis();
         tries.push((text, reply.is_ok()));
         match reply {
-            Err(error) => note!("no reply", "{error:?}, after {taken_ms} ms"),
+            Err(error) => note!("no reply", "{error:?}, after {elapsed_ms} ms"),
             Ok(echo) => {
-                note!("reply", "{echo}, after {taken_ms} ms");
+                note!("reply", "{echo}, after {elapsed_ms} ms");
                 return tries;
             }
         }
@@ -127,8 +127,8 @@ fn ask_until_answered(end: &ClientEnd, question: &str) -> Tries {
     panic!("`{question}` got no reply in {TRIES_MAX} attempts");
 }
 
-/// Statistics of the client's RPC attempts over lossy links: how many it made, how many lost their request or their
-/// reply, and how many the server executed twice.
+/// Statistics for the client's calls over lossy links: the number of attempts, lost requests, lost replies and requests
+/// that the server executed twice.
 struct Counts {
     tries: usize,
     requests_lost: usize,
@@ -136,10 +136,10 @@ struct Counts {
     ran_twice: usize,
 }
 
-fn count(tries: &[(String, bool)], heard: &[String]) -> Counts {
+fn count(tries: &[(String, bool)], received: &[String]) -> Counts {
     let mut counts = Counts { tries: tries.len(), requests_lost: 0, replies_lost: 0, ran_twice: 0 };
     for (text, is_answered) in tries {
-        let runs = heard.iter().filter(|heard| *heard == text).count();
+        let runs = received.iter().filter(|received| *received == text).count();
         counts.requests_lost += usize::from(runs == 0);
         counts.replies_lost += usize::from(runs > 0 && !is_answered);
         counts.ran_twice += usize::from(runs > 1);
@@ -149,7 +149,7 @@ fn count(tries: &[(String, bool)], heard: &[String]) -> Counts {
 
 fn run(seed: u64, real: bool) -> Outcome<Counts> {
     let acts = || {
-        let setup = Setup::set();
+        let setup = Setup::new();
         let counts = setup.lossy();
         setup.cut_and_heal();
         setup.hold_and_release();
@@ -160,7 +160,8 @@ fn run(seed: u64, real: bool) -> Outcome<Counts> {
 }
 
 fn main() -> ExitCode {
-    let (mut seed, mut real) = (2, false);
+    let mut seed = 2;
+    let mut real = false;
     let mut args = std::env::args().skip(1);
     while let Some(arg) = args.next() {
         match arg.as_str() {

@@ -1,4 +1,4 @@
-//! The five network exercises of `labrpc/docs/exercises.md`.
+//! The five network exercises from `labrpc/docs/exercises.md`.
 //!
 //! A client calls a counter service while a fault occurs, and the program prints a timeline of the run. To explore
 //! further, edit an exercise and run it again.
@@ -122,7 +122,7 @@ fn describe(event: &Event) -> Option<String> {
     }
 }
 
-/// Returns the number of the exercise and the seed.
+/// Parses the command-line arguments into an exercise number and a seed.
 fn parse(arguments: &[String]) -> Option<(usize, u64)> {
     let (number, seed) = match arguments {
         [number] => (number, 0),

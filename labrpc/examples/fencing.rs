@@ -29,7 +29,7 @@ use labsim::{Config, Outcome, note, simulate, thread};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
 const SEEDS: u64 = 200;
-const FAULTS: u32 = 12; // In a run.
+const FAULTS: u32 = 12; // The number of faults injected per run.
 const LEASE: Duration = Duration::from_millis(100);
 
 type Token = u64;
@@ -62,7 +62,7 @@ fn lock_service(disk: Disk) -> Service {
         let (token, until) = &mut *lease.lock();
         (Instant::now() >= *until).then(|| {
             (*token, *until) = (*token + 1, Instant::now() + LEASE);
-            save(&disk, "token", token); // Before the reply: no token is given twice.
+            save(&disk, "token", token); // Save before replying so that no token is issued twice.
             note!("grants", "lease {token} to {name}");
             *token
         })
@@ -70,15 +70,15 @@ fn lock_service(disk: Disk) -> Service {
     Service::new().method("acquire", acquire)
 }
 
-/// Returns the RPC service of the storage server, which holds the counter that clients increment. Its `read` and
-/// `write` methods refuse an outdated fencing token by replying `None`, unless `careless` turns that check off.
+/// Returns the storage service, which holds the counter that clients increment. Its `read` and `write` methods reject a
+/// stale fencing token by replying `None`, unless `careless` disables that check.
 fn store_service(disk: Disk, careless: bool) -> Service {
     let store = Arc::new(Mutex::new((load::<Store>(&disk, "store"), disk)));
-    let to_read = Arc::clone(&store);
-    let is_old = move |store: &Store, token| token < store.newest && !careless;
+    let reader_store = Arc::clone(&store);
+    let is_stale = move |store: &Store, token| token < store.newest && !careless;
     let read = move |token: Token| {
-        let (store, disk) = &mut *to_read.lock();
-        (!is_old(store, token)).then(|| {
+        let (store, disk) = &mut *reader_store.lock();
+        (!is_stale(store, token)).then(|| {
             store.newest = store.newest.max(token); // From now on, no older lease can write.
             save(disk, "store", store);
             store.number
@@ -86,7 +86,7 @@ fn store_service(disk: Disk, careless: bool) -> Service {
     };
     let write = move |(token, number): (Token, u64)| {
         let (store, disk) = &mut *store.lock();
-        if is_old(store, token) && !store.written.contains(&token) {
+        if is_stale(store, token) && !store.written.contains(&token) {
             note!("refuses", "{number} under lease {token}");
             return None;
         }
@@ -102,27 +102,31 @@ fn store_service(disk: Disk, careless: bool) -> Service {
     Service::new().method("read", read).method("write", write)
 }
 
-/// Runs a client that keeps adding 1 to the stored number, taking a lease each time. A crash may lose all its state.
+/// Runs a client that repeatedly acquires a lease and increments the stored number. It needs no persistent state.
 fn run_client(name: &str, lock: &ClientEnd, store: &ClientEnd) {
     loop {
-        let asked = Instant::now();
-        let Some(token) = ask::<_, Option<Token>>(lock, "acquire", &name.to_owned()) else {
+        let requested_at = Instant::now();
+        let Some(token) = call_with_retries::<_, Option<Token>>(lock, "acquire", &name.to_owned()) else {
             thread::sleep(between(Duration::ZERO..LEASE / 4));
             continue;
         };
-        let number = ask::<_, Option<u64>>(store, "read", &token);
+        let number = call_with_retries::<_, Option<u64>>(store, "read", &token);
         note!("reads", "{number:?} under lease {token}");
         if let Some(number) = number
-            && asked.elapsed() < LEASE
+            && requested_at.elapsed() < LEASE
         {
-            // The lease still runs, or did a line ago.
-            ask::<_, Option<()>>(store, "write", &(token, number + 1));
+            // The lease was valid when we checked, but it may expire before the write arrives.
+            call_with_retries::<_, Option<()>>(store, "write", &(token, number + 1));
         }
     }
 }
 
 /// Repeats a call until it gets a reply. The server may execute the request several times.
-fn ask<A: Serialize + Message, R: DeserializeOwned + Message>(end: &ClientEnd, method: &'static str, args: &A) -> R {
+fn call_with_retries<A: Serialize + Message, R: DeserializeOwned + Message>(
+    end: &ClientEnd,
+    method: &'static str,
+    args: &A,
+) -> R {
     std::iter::repeat_with(|| end.call(method, args)).find_map(Result::ok).expect("it asks for ever")
 }
 
@@ -166,27 +170,28 @@ fn run(seed: u64, careless: bool) -> Outcome<u64> {
 /// Runs the simulation under every seed, prints a summary, and returns the first run in which an increment of the
 /// counter was lost. If `careless` is set, the store ignores fencing tokens.
 fn sweep(careless: bool) -> Option<Outcome<u64>> {
-    let (red, green): (Vec<_>, Vec<_>) =
+    let (failed, passed): (Vec<_>, Vec<_>) =
         (0..SEEDS).map(|seed| run(seed, careless)).partition(|run| run.result.is_err());
-    let adds: u64 = green.iter().flat_map(|run| &run.result).sum();
-    let way = if careless { "careless" } else { "careful" };
+    let increments: u64 = passed.iter().flat_map(|run| &run.result).sum();
+    let variant = if careless { "careless" } else { "careful" };
     println!(
-        "The {way} store: {} of {SEEDS} seeds lost an increment. The others completed {adds} increments.",
-        red.len()
+        "The {variant} store: {} of {SEEDS} seeds lost an increment. The others completed {increments} increments.",
+        failed.len()
     );
-    red.into_iter().next()
+    failed.into_iter().next()
 }
 
-/// Prints the log messages that explain how a failed run lost an increment of the counter. They show the lease under
-/// which the last write ran, the crashes and pauses since it was granted, and the write before.
+/// Prints the log messages that explain how a failed run lost an increment: the lease used for the last write, the
+/// crashes and pauses since that lease was granted, and the preceding write.
 fn print_notes(outcome: &Outcome<u64>) {
     let lease = outcome.notes.last().and_then(|last| last.text.split_once("lease ")).map_or("", |(_, lease)| lease);
-    let is_its = |text: &str| text.split_once("lease ").is_some_and(|(_, rest)| rest.split(' ').next() == Some(lease));
-    let granted = outcome.notes.iter().position(|note| is_its(&note.text)).unwrap_or(0);
+    let mentions_lease =
+        |text: &str| text.split_once("lease ").is_some_and(|(_, rest)| rest.split(' ').next() == Some(lease));
+    let granted = outcome.notes.iter().position(|note| mentions_lease(&note.text)).unwrap_or(0);
     let before = outcome.notes.len().saturating_sub(3);
     println!("\nSeed {}, the story of lease {lease}", outcome.seed);
     for (at, note) in outcome.notes.iter().enumerate().skip(granted) {
-        if is_its(&note.text) || at >= before || ["pauses", "crashes"].contains(&&*note.topic) {
+        if mentions_lease(&note.text) || at >= before || ["pauses", "crashes"].contains(&&*note.topic) {
             println!("{note}");
         }
     }

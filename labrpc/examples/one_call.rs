@@ -36,7 +36,7 @@ fn print_call(seed: u64, label: &str, link: Link) {
         thread::sleep(10 * MS);
         links::change(client, server, |to_server| to_server.held = false);
         caller.join().expect("nobody crashes");
-        thread::sleep(20 * MS); // A second copy may be on its way.
+        thread::sleep(20 * MS); // A duplicate may still be in transit.
     });
     outcome.result.expect("nothing here fails a run");
 
@@ -46,7 +46,7 @@ fn print_call(seed: u64, label: &str, link: Link) {
         let side = match event.node {
             Some(node) if outcome.record.nodes[node.0 as usize] == "server" => 28,
             Some(_) => 0,
-            None => 14, // Between the two.
+            None => 14, // Print network events between the client and server columns.
         };
         println!("{label:<10}{:>8.3}  {:side$}{what}", event.at.as_secs_f64() * 1e3, "");
         label = "";

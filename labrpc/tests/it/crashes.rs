@@ -1,6 +1,6 @@
-//! Tests that a waiting call notices a crash or a cut link. The call checks every 100 ms, and when its handler ends.
+//! Tests that a pending call detects a crash or a cut link. It checks every 100 ms and when the handler finishes.
 //!
-//! Handlers take 1050 ms here, so that they do not end at one of the periodic checks.
+//! The handlers in these tests take 1050 ms, so that they finish between two periodic checks.
 
 use labrpc::{CallError, CallPhase, Diversion, Service};
 use labsim::{Config, simulate, thread};
@@ -8,7 +8,7 @@ use labsim::{Config, simulate, thread};
 use super::{Action, Pair, SLOW_MS, assert_took, ms, scenario};
 
 #[test]
-fn a_slow_handler_is_waited_for() {
+fn a_call_waits_for_a_slow_handler() {
     scenario(|pair| {
         let ended = pair.serve_slow();
         let (result, took) = pair.timed_echo();
@@ -21,16 +21,16 @@ fn a_slow_handler_is_waited_for() {
 #[test]
 fn a_fault_is_noticed_at_the_next_check_or_when_the_handler_ends() {
     let crash: Action = |pair| pair.server.crash();
-    let cut_there: Action = |pair| pair.change_there(|link| link.up = false);
-    // Each row has a fault, its time, the time at which the call is lost, and whether the handler takes effect.
+    let cut_request_link: Action = |pair| pair.change_request_link(|link| link.up = false);
+    // Columns: description, fault, time of the fault, time at which the call fails, and whether the handler finishes.
     let cases: [(&str, Action, u64, u64, bool); 9] = [
         ("a crash", crash, 250, 300, false),
         ("a crash just before the handler ends", crash, SLOW_MS - 1, 1100, false),
         ("a cut", Pair::cut, 720, 800, true),
         ("a cut just before the handler ends", Pair::cut, SLOW_MS - 20, SLOW_MS, true),
-        ("a cut of the way there", cut_there, 120, 200, true),
-        ("a cut of the way there just before the handler ends", cut_there, SLOW_MS - 20, SLOW_MS, true),
-        ("a cut of the way back", |pair| pair.change_back(|link| link.up = false), 120, 200, true),
+        ("a cut of the way there", cut_request_link, 120, 200, true),
+        ("a cut of the way there just before the handler ends", cut_request_link, SLOW_MS - 20, SLOW_MS, true),
+        ("a cut of the way back", |pair| pair.change_reply_link(|link| link.up = false), 120, 200, true),
         ("a new service on a node that stays up", |pair| _ = pair.serve_slow(), 250, 300, true),
         ("a withdrawn service", |pair| pair.network.withdraw(pair.server), 250, 300, true),
     ];
@@ -84,7 +84,7 @@ fn a_new_server_does_not_answer_requests_to_the_former_one() {
         thread::sleep(ms(2000));
         assert_eq!(ended.get(), 0);
 
-        // Its successor does.
+        // The restarted server answers new requests.
         assert_eq!(pair.echo(8), Ok(8));
     });
 }
@@ -100,7 +100,7 @@ fn a_crash_ends_all_calls_to_the_node_and_no_other() {
         };
         pair.network.serve(other, labrpc::Service::new().method("echo", echo));
 
-        let doomed: Vec<_> = (0..10).map(|_| pair.echo_aside()).collect();
+        let doomed: Vec<_> = (0..10).map(|_| pair.spawn_echo()).collect();
         pair.after(250, |pair| pair.server.crash());
 
         assert_eq!(pair.network.end(pair.client, other).call("echo", &1u64), Ok(1u64));
@@ -116,7 +116,7 @@ fn a_crash_ends_all_calls_to_the_node_and_no_other() {
 fn a_request_on_a_slow_link_survives_its_sender() {
     scenario(|pair| {
         let runs = pair.serve_echo();
-        pair.change_there(|link| link.delay = ms(1000)..ms(1001));
+        pair.change_request_link(|link| link.delay = ms(1000)..ms(1001));
         let end = pair.end.clone();
         let call = pair.client.spawn("caller", move || end.call::<u64, u64>("echo", &7));
         thread::sleep(ms(500));
@@ -164,14 +164,14 @@ fn a_running_handler_survives_its_caller() {
     });
 }
 
-// The receiver crashes while a request travels.
+// The receiver crashes while a request is in transit.
 
 #[test]
-fn a_travelling_request_lands_in_the_next_incarnation_of_its_receiver() {
+fn a_request_in_transit_reaches_the_restarted_server() {
     scenario(|pair| {
-        let former_runs = pair.serve_echo();
-        pair.change_there(|link| link.delay = ms(1000)..ms(1001));
-        let call = pair.echo_aside();
+        let old_runs = pair.serve_echo();
+        pair.change_request_link(|link| link.delay = ms(1000)..ms(1001));
+        let call = pair.spawn_echo();
         thread::sleep(ms(250));
 
         pair.restart_server();
@@ -181,13 +181,13 @@ fn a_travelling_request_lands_in_the_next_incarnation_of_its_receiver() {
         assert_eq!(result, Err(CallError::Lost));
         assert_took(took, 300);
         thread::sleep(ms(1000));
-        assert_eq!((former_runs.get(), runs.get()), (0, 1));
+        assert_eq!((old_runs.get(), runs.get()), (0, 1));
     });
 }
 
-/// A call fails, and does not hang, if its request arrives after the server or the method is gone.
+/// A call fails instead of hanging if the server or method is gone by the time the request arrives.
 #[test]
-fn a_travelling_request_is_lost_if_its_receiver_or_its_method_is_gone() {
+fn a_request_in_transit_is_lost_if_its_server_or_method_is_gone() {
     let faults: [Action; 3] = [
         |pair| pair.server.crash(),
         |pair| pair.network.withdraw(pair.server),
@@ -196,7 +196,7 @@ fn a_travelling_request_is_lost_if_its_receiver_or_its_method_is_gone() {
     for fault in faults {
         scenario(move |pair| {
             let runs = pair.serve_echo();
-            pair.change_there(|link| link.delay = ms(1000)..ms(1001));
+            pair.change_request_link(|link| link.delay = ms(1000)..ms(1001));
             pair.after(950, fault);
             pair.assert_lost_after(1000);
             thread::sleep(ms(1000));
@@ -226,7 +226,7 @@ fn a_request_never_reaches_the_service_of_an_earlier_incarnation() {
                     network.divert(message.call, message.moment, Diversion::Duplicate(ms(50)));
                 }
             });
-            let calls = [(); 4].map(|()| pair.echo_aside());
+            let calls = [(); 4].map(|()| pair.spawn_echo());
             pair.restart_server();
             for call in calls {
                 let _ = call.join().expect("the caller does not panic");

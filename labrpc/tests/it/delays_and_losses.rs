@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use labrpc::{CallError, Network, Service};
 use labsim::time::{Duration, Instant};
 
-use super::{Action, Pair, STEPS, ms, run, scenario, timed, whole_ms};
+use super::{Action, Pair, TOLERANCE, ms, run, scenario, timed, whole_ms};
 
 /// The result of one call.
 #[derive(Debug)]
@@ -18,7 +18,7 @@ struct CallResult {
     handled_after: Option<Duration>,
 }
 
-/// Makes `calls` calls, one after the other, in a network that `rules` has configured. Returns their results.
+/// Configures a network with `rules`, makes `calls` sequential calls and returns their results.
 fn observe(seed: u64, calls: u64, rules: fn(&Network)) -> Vec<CallResult> {
     run(seed, move || {
         let pair = Pair::new();
@@ -32,10 +32,10 @@ fn observe(seed: u64, calls: u64, rules: fn(&Network)) -> Vec<CallResult> {
         pair.network.serve(pair.server, Service::new().method("echo", echo));
 
         let observe_one = |_| {
-            let begun = Instant::now();
+            let started = Instant::now();
             let (result, took) = pair.timed_echo();
             let handled_at = handled_at.lock().unwrap().take();
-            CallResult { result, took, handled_after: handled_at.map(|at| at - begun) }
+            CallResult { result, took, handled_after: handled_at.map(|at| at - started) }
         };
         (0..calls).map(observe_one).collect()
     })
@@ -49,11 +49,11 @@ fn mean(values: &[u64]) -> f64 {
 fn a_reliable_network_takes_no_time_and_loses_nothing() {
     for call in observe(1, 1000, |_| {}) {
         assert_eq!(call.result, Ok(7));
-        assert!(call.took < STEPS, "a call took {:?}", call.took);
+        assert!(call.took < TOLERANCE, "a call took {:?}", call.took);
     }
 }
 
-// Unreliable.
+// Unreliable networks.
 
 const UNRELIABLE_CALLS: u64 = 5000;
 
@@ -77,7 +77,7 @@ fn an_unreliable_network_loses_one_request_in_ten() {
     let lost: Vec<&CallResult> = calls.iter().filter(|call| call.handled_after.is_none()).collect();
     assert!((400..600).contains(&lost.len()), "{} of {UNRELIABLE_CALLS} requests were lost", lost.len());
 
-    // The caller learns of it as late as the request would have arrived.
+    // The call fails at the time when the request would have arrived.
     for call in lost {
         assert_eq!(call.result, Err(CallError::Lost));
         assert!(whole_ms(call.took) < 27, "{call:?}");
@@ -91,21 +91,21 @@ fn an_unreliable_network_loses_one_reply_in_ten() {
     let lost = handled.iter().filter(|call| call.result.is_err()).count();
     assert!((350..550).contains(&lost), "{lost} replies of {} were lost", handled.len());
 
-    // Lost or not, the way back takes no time.
+    // A reply is never delayed, whether or not it is lost.
     for call in handled {
-        assert!(call.took - call.handled_after.unwrap() < STEPS, "{call:?}");
+        assert!(call.took - call.handled_after.unwrap() < TOLERANCE, "{call:?}");
     }
 }
 
 #[test]
 fn the_losses_each_way_are_independent() {
     let calls = observe_unreliable();
-    let came_through = calls.iter().filter(|call| call.result.is_ok()).count();
-    assert!((3900..4200).contains(&came_through), "{came_through} of {UNRELIABLE_CALLS}, expected are 81 %");
+    let succeeded = calls.iter().filter(|call| call.result.is_ok()).count();
+    assert!((3900..4200).contains(&succeeded), "{succeeded} of {UNRELIABLE_CALLS}, expected are 81 %");
 }
 
 #[test]
-fn a_network_becomes_reliable_again_at_once() {
+fn a_network_becomes_reliable_again_immediately() {
     scenario(|pair| {
         let runs = pair.serve_echo();
         pair.network.set_reliable(false);
@@ -119,7 +119,7 @@ fn a_network_becomes_reliable_again_at_once() {
         for _ in 0..50 {
             let (result, took) = pair.timed_echo();
             assert_eq!(result, Ok(7));
-            assert!(took < STEPS, "a call took {took:?}");
+            assert!(took < TOLERANCE, "a call took {took:?}");
         }
         assert_eq!(runs.get(), before + 50);
     });
@@ -130,21 +130,21 @@ fn a_network_becomes_reliable_again_at_once() {
 #[test]
 fn long_reordering_delays_two_replies_in_three() {
     let calls = observe(3, 3000, |network| network.set_long_reordering(true));
-    let late: Vec<&CallResult> = calls.iter().filter(|call| call.took >= STEPS).collect();
+    let late: Vec<&CallResult> = calls.iter().filter(|call| call.took >= TOLERANCE).collect();
     assert!((1850..2150).contains(&late.len()), "{} of 3000 replies were late", late.len());
 
-    // Only replies, and none of them is lost.
+    // Requests are not delayed, and no message is lost.
     for call in &calls {
         assert_eq!(call.result, Ok(7));
-        assert!(call.handled_after.unwrap() < STEPS, "{call:?}");
+        assert!(call.handled_after.unwrap() < TOLERANCE, "{call:?}");
     }
 }
 
 /// Long reordering delays a reply by 200 + rand(1 + rand(2000)) ms, so short delays are the most likely.
 #[test]
-fn late_replies_take_200_ms_and_mostly_little_more() {
+fn reordering_delays_start_at_200_ms_and_tend_to_be_short() {
     let calls = observe(4, 3000, |network| network.set_long_reordering(true));
-    let late = calls.iter().filter(|call| call.took >= STEPS);
+    let late = calls.iter().filter(|call| call.took >= TOLERANCE);
     let mut extra_ms: Vec<u64> = late
         .map(|call| {
             let late_ms = whole_ms(call.took);
@@ -154,7 +154,7 @@ fn late_replies_take_200_ms_and_mostly_little_more() {
         .collect();
     extra_ms.sort_unstable();
 
-    // One draw alone would have its median at its mean, and both at 1000 ms.
+    // With a uniform distribution, both the median and the mean would be 1000 ms.
     let median = extra_ms[extra_ms.len() / 2];
     assert!((320..430).contains(&median), "the median is {median} ms, expected are 373");
     assert!((450.0..550.0).contains(&mean(&extra_ms)), "the mean is {} ms, expected are 500", mean(&extra_ms));
@@ -162,24 +162,24 @@ fn late_replies_take_200_ms_and_mostly_little_more() {
 }
 
 #[test]
-fn both_kinds_of_chance_add_up() {
+fn losses_and_long_reordering_combine() {
     let calls = observe(5, 3000, |network| {
         network.set_reliable(false);
         network.set_long_reordering(true);
     });
-    let came_through: Vec<&CallResult> = calls.iter().filter(|call| call.result.is_ok()).collect();
-    assert!((2300..2560).contains(&came_through.len()), "{} of 3000, expected are 81 %", came_through.len());
+    let succeeded: Vec<&CallResult> = calls.iter().filter(|call| call.result.is_ok()).collect();
+    assert!((2300..2560).contains(&succeeded.len()), "{} of 3000, expected are 81 %", succeeded.len());
 
     let back = |call: &&&CallResult| call.took - call.handled_after.unwrap();
-    let late = came_through.iter().filter(|call| back(call) >= ms(200)).count();
-    let share = late as f64 / came_through.len() as f64;
+    let late = succeeded.iter().filter(|call| back(call) >= ms(200)).count();
+    let share = late as f64 / succeeded.len() as f64;
     assert!((0.63..0.70).contains(&share), "a share of {share} was late");
 }
 
 // Unreachable servers.
 
-/// Returns the milliseconds that calls to an unreachable server take to fail, for ten calls under each of forty seeds.
-fn times_to_the_error(long_delays: bool, unreachable: Action) -> Vec<u64> {
+/// Returns how long calls to an unreachable server take to fail, in milliseconds. Makes 10 calls for each of 40 seeds.
+fn times_to_fail(long_delays: bool, unreachable: Action) -> Vec<u64> {
     let times_of_seed = |seed| {
         run(seed, move || {
             let pair = Pair::new();
@@ -207,7 +207,7 @@ fn assert_uniform(times_ms: &[u64], bound_ms: u64) {
     let mean = mean(times_ms);
     assert!((0.9 * middle..1.1 * middle).contains(&mean), "the mean is {mean} ms, expected are {middle}");
 
-    // 100 of the 400 in each quarter, or somewhere near.
+    // Each quarter of the range should contain roughly 100 of the 400 samples.
     for quarter in 0..4 {
         let range = quarter * bound_ms / 4..(quarter + 1) * bound_ms / 4;
         let share = times_ms.iter().filter(|time| range.contains(time)).count();
@@ -215,11 +215,11 @@ fn assert_uniform(times_ms: &[u64], bound_ms: u64) {
     }
 }
 
-/// All ways to make the server unreachable, each with its name. The caller cannot distinguish them.
+/// The ways to make a server unreachable, each with a description. The caller cannot distinguish between them.
 const UNREACHABLE: [(&str, Action); 6] = [
     ("cut", Pair::cut),
-    ("the way there cut", |pair| pair.change_there(|link| link.up = false)),
-    ("the way back cut", |pair| pair.change_back(|link| link.up = false)),
+    ("the way there cut", |pair| pair.change_request_link(|link| link.up = false)),
+    ("the way back cut", |pair| pair.change_reply_link(|link| link.up = false)),
     ("no server", |pair| pair.network.withdraw(pair.server)),
     ("crashed", |pair| pair.server.crash()),
     ("restarted, not yet serving", Pair::restart_server),
@@ -229,27 +229,26 @@ const UNREACHABLE: [(&str, Action); 6] = [
 fn an_unreachable_server_takes_up_to_7_s_with_long_delays_and_100_ms_without() {
     for (why, unreachable) in UNREACHABLE {
         println!("{why}");
-        assert_uniform(&times_to_the_error(true, unreachable), 7000);
-        assert_uniform(&times_to_the_error(false, unreachable), 100);
+        assert_uniform(&times_to_fail(true, unreachable), 7000);
+        assert_uniform(&times_to_fail(false, unreachable), 100);
     }
 }
 
-/// Calls over a cut link fail at different times. Each draws its own delay of up to 7 s, rather than one delay for the
-/// run.
+/// Calls over a cut link fail at different times, because each call gets its own random delay of up to 7 s.
 #[test]
-fn overlapping_calls_over_a_cut_link_fail_apart() {
+fn overlapping_calls_over_a_cut_link_fail_at_different_times() {
     scenario(|pair| {
         pair.serve_echo();
         pair.cut();
 
-        let calls: Vec<_> = (0..20).map(|_| pair.echo_aside()).collect();
+        let calls: Vec<_> = (0..20).map(|_| pair.spawn_echo()).collect();
         let times: BTreeSet<u64> = calls.into_iter().map(|call| call.join().unwrap().1.as_millis() as u64).collect();
         assert!(times.len() >= 18, "only {} different times: {times:?}", times.len());
     });
 }
 
 #[test]
-fn a_healed_link_carries_at_once() {
+fn a_healed_link_works_immediately() {
     scenario(|pair| {
         let runs = pair.serve_echo();
         pair.cut();
@@ -259,7 +258,7 @@ fn a_healed_link_carries_at_once() {
         pair.heal();
         let (result, took) = timed(|| pair.echo(2));
         assert_eq!(result, Ok(2));
-        assert!(took < STEPS, "it took {took:?}");
+        assert!(took < TOLERANCE, "it took {took:?}");
     });
 }
 

@@ -5,11 +5,11 @@ use labsim::node::Node;
 use labsim::time::Duration;
 use labsim::{Config, links, simulate, thread};
 
-use super::{Count, STEPS, ms, run, timed};
+use super::{Counter, TOLERANCE, ms, run, timed};
 
 type Called = (Result<u64, CallError>, Duration);
 
-/// Makes four nodes call each other over a faulty network while one crashes. Returns the results and the byte count.
+/// Runs four nodes that call each other over a faulty network, and crashes one. Returns the results and the byte count.
 fn busy() -> (Vec<Called>, u64) {
     let network = labrpc::Network::new();
     network.set_reliable(false);
@@ -39,7 +39,7 @@ fn busy() -> (Vec<Called>, u64) {
 }
 
 #[test]
-fn the_same_seed_is_the_same_run() {
+fn the_same_seed_produces_the_same_run() {
     let mut hashes = std::collections::BTreeSet::new();
     for seed in 0..10 {
         let first = simulate(Config::seed(seed), busy);
@@ -53,14 +53,14 @@ fn the_same_seed_is_the_same_run() {
 }
 
 /// Makes 200 calls from node c to node d, while node a makes `others` unrelated calls to node b. Returns the results of
-/// c's calls, and how often d's handler ran.
-fn calls_beside(seed: u64, others: u64) -> (Vec<Called>, u64) {
+/// c's calls and the number of times that d's handler ran.
+fn calls_with_other_traffic(seed: u64, others: u64) -> (Vec<Called>, u64) {
     run(seed, move || {
         let network = labrpc::Network::new();
         network.set_reliable(false);
         network.set_long_reordering(true);
         let [a, b, c, d] = ["a", "b", "c", "d"].map(Node::new);
-        let runs = Count::default();
+        let runs = Counter::default();
         let counted = runs.clone();
         network.serve(b, Service::new().method("echo", |n: u64| n));
         let echo = move |n: u64| {
@@ -92,24 +92,24 @@ fn calls_beside(seed: u64, others: u64) -> (Vec<Called>, u64) {
 #[test]
 fn a_call_between_two_nodes_changes_no_other_call() {
     for seed in 0..10 {
-        let (alone, runs_alone) = calls_beside(seed, 0);
+        let (alone, runs_alone) = calls_with_other_traffic(seed, 0);
         let lost = alone.iter().filter(|(result, _)| result.is_err()).count();
         assert!((20..100).contains(&lost), "seed {seed}: {lost} of 200 were lost, so nothing was at stake");
 
         for others in [1, 2, 50] {
-            let (beside, runs_beside) = calls_beside(seed, others);
+            let (beside, runs_beside) = calls_with_other_traffic(seed, others);
             assert_eq!(runs_alone, runs_beside, "seed {seed}, {others} others: another number of requests arrived");
             for (n, (one, other)) in alone.iter().zip(&beside).enumerate() {
                 assert_eq!(one.0, other.0, "seed {seed}, {others} others: call {n} ended otherwise");
                 let apart = one.1.abs_diff(other.1);
-                assert!(apart < STEPS, "seed {seed}, {others} others: call {n} took {:?} and {:?}", one.1, other.1);
+                assert!(apart < TOLERANCE, "seed {seed}, {others} others: call {n} took {:?} and {:?}", one.1, other.1);
             }
         }
     }
 }
 
-/// Makes one failing call for each pair of nodes in `calls`, and returns the milliseconds that each took. No node
-/// offers a service, and each call uses a new `ClientEnd`.
+/// Makes one failing call for each pair of nodes in `calls` and returns each call's duration in milliseconds. No node
+/// runs a service, and each call uses a new `ClientEnd`.
 fn times_to_fail(calls: Vec<(usize, usize)>) -> Vec<u128> {
     run(3, move || {
         let (network, nodes) = (labrpc::Network::new(), ["a", "b", "c", "d"].map(Node::new));

@@ -8,8 +8,7 @@ use super::{Pair, ms};
 
 type Change = fn(&mut Link);
 
-/// The faults that a `Link` can have, one for each of its fields in declaration order. A row has the field's name, and
-/// a function that turns the fault on.
+/// The fields of `Link` in declaration order, each paired with a function that enables the corresponding fault.
 const PROPERTIES: &[(&str, Change)] = &[
     ("up", |link| link.up = false),
     ("loss", |link| link.loss = 0.5),
@@ -20,16 +19,16 @@ const PROPERTIES: &[(&str, Change)] = &[
     ("held", |link| link.held = true),
 ];
 
-/// Each call's result and duration in milliseconds, and how often the handler ran.
+/// Each call's result and duration in milliseconds, and the number of times that the handler ran.
 type Calls = (Vec<(Result<u64, CallError>, u128)>, u64);
 
-/// Makes 20 concurrent calls over a network that `prepare` has made faulty. The link to the server heals after 50 ms.
+/// Injects faults with `prepare`, then makes 20 concurrent calls. The link to the server is restored after 50 ms.
 fn calls(prepare: impl FnOnce(&Pair) + Send + 'static) -> Outcome<Calls> {
     simulate(Config::seed(1).record(true), || {
         let pair = Pair::new();
         pair.serve_echo();
         prepare(&pair);
-        let calls: Vec<_> = (0..20).map(|_| pair.echo_aside()).collect();
+        let calls: Vec<_> = (0..20).map(|_| pair.spawn_echo()).collect();
         thread::sleep(ms(50));
         links::change(pair.client, pair.server, |link| *link = Link::PERFECT);
         let ended = calls.into_iter().map(|call| call.join().unwrap()).map(|(result, took)| (result, took.as_millis()));
@@ -63,10 +62,10 @@ fn each_property_changes_calls_and_is_recorded() {
 #[test]
 fn a_message_that_is_dropped_or_garbled_on_arrival_is_lost_within_100_ms() {
     let faults: [fn(&mut Arrival); 2] = [Arrival::lose, |arrival| arrival.bytes_mut().clear()];
-    for (fault, of_replies) in faults.into_iter().flat_map(|fault| [(fault, false), (fault, true)]) {
+    for (fault, targets_replies) in faults.into_iter().flat_map(|fault| [(fault, false), (fault, true)]) {
         let outcome = calls(move |pair| {
             pair.network.add_fault(move |arrival| {
-                if arrival.is_reply == of_replies {
+                if arrival.is_reply == targets_replies {
                     fault(arrival)
                 }
             })
@@ -78,9 +77,9 @@ fn a_message_that_is_dropped_or_garbled_on_arrival_is_lost_within_100_ms() {
 }
 
 #[test]
-fn changed_bytes_are_delivered_and_each_message_has_draws_of_its_own() {
+fn changed_bytes_are_delivered_and_each_message_has_its_own_random_stream() {
     let add_one = |arrival: &mut Arrival| {
-        if arrival.draws("add").chance(0.5) {
+        if arrival.random_stream("add").chance(0.5) {
             arrival.bytes_mut()[0] += 1
         }
     };

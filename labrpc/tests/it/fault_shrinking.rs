@@ -1,4 +1,4 @@
-//! Tests that a replay can keep or remove each single loss, delay or duplicate, as shrinking a failed run requires.
+//! Tests that a replay can keep or remove each individual loss, delay or duplicate. Shrinking depends on this.
 
 use labsim::decision::{Decider, Kept, Kind, Taken};
 use labsim::links::Link;
@@ -6,24 +6,24 @@ use labsim::{Config, simulate, thread};
 
 use super::{Pair, ms};
 
-/// Makes 100 calls over a faulty network, allowing only the faults listed in `kept`. With `is_back_rough`, the link for
-/// the replies is faulty too. Returns each call's duration in milliseconds (None if it is lost), how often the handler
-/// ran, and the faults that happened.
-fn calls(kept: Kept, is_back_rough: bool) -> ((Vec<Option<u128>>, u64), Taken) {
+/// Makes 100 calls over a faulty network, allowing only the faults in `kept`. If `has_reply_faults` is set, the return
+/// link is faulty too. Returns each call's duration in milliseconds (`None` if it was lost), the number of times that
+/// the handler ran, and the faults that occurred.
+fn calls(kept: Kept, has_reply_faults: bool) -> ((Vec<Option<u128>>, u64), Taken) {
     let decider = Decider::new(kept);
     let theirs = decider.clone();
     let outcome = simulate(Config::seed(1).record(true), move || {
         theirs.install();
         let pair = Pair::new();
         let handled = pair.serve_echo();
-        let rough = |link: &mut Link| (link.loss, link.duplicate, link.delay) = (0.1, 0.2, ms(0)..ms(9));
-        pair.change_there(rough);
-        if is_back_rough {
-            pair.change_back(rough);
+        let add_faults = |link: &mut Link| (link.loss, link.duplicate, link.delay) = (0.1, 0.2, ms(0)..ms(9));
+        pair.change_request_link(add_faults);
+        if has_reply_faults {
+            pair.change_reply_link(add_faults);
         }
         pair.network.set_reliable(false);
         pair.network.set_long_reordering(true);
-        pair.network.add_fault(|arrival| _ = arrival.draws("drop").chance(0.1).then(|| arrival.lose()));
+        pair.network.add_fault(|arrival| _ = arrival.random_stream("drop").chance(0.1).then(|| arrival.lose()));
         let took =
             (0..100).map(|_| pair.timed_echo()).map(|(result, took)| result.ok().map(|_| took.as_millis())).collect();
         thread::sleep(ms(100));
@@ -33,7 +33,7 @@ fn calls(kept: Kept, is_back_rough: bool) -> ((Vec<Option<u128>>, u64), Taken) {
 }
 
 #[test]
-fn a_calm_message_arrives_at_once_and_once() {
+fn a_message_with_its_faults_removed_arrives_once_without_delay() {
     assert_eq!(calls(Kept::default(), true).0, (vec![Some(0); 100], 100));
     let all = calls(Kept::all(), true).1;
     assert!(

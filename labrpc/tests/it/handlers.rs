@@ -5,7 +5,7 @@ use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::{channel, thread};
 
-use super::{STEPS, assert_took, ms, scenario, timed};
+use super::{TOLERANCE, assert_took, ms, scenario, timed};
 
 #[test]
 fn a_handler_runs_on_the_serving_node_and_is_named_after_its_method() {
@@ -22,7 +22,7 @@ fn a_handler_runs_on_the_serving_node_and_is_named_after_its_method() {
 fn handlers_overlap() {
     scenario(|pair| {
         pair.serve_slow();
-        let calls: Vec<_> = (0..20).map(|_| pair.echo_aside()).collect();
+        let calls: Vec<_> = (0..20).map(|_| pair.spawn_echo()).collect();
         for call in calls {
             let (result, took) = call.join().unwrap();
             assert_eq!(result, Ok(7));
@@ -31,7 +31,7 @@ fn handlers_overlap() {
     });
 }
 
-/// A handler can wait for a later request. With one thread for all requests, it would wait for ever.
+/// A handler can wait for a later request. This would deadlock if all requests shared one thread.
 #[test]
 fn a_handler_may_wait_for_another() {
     scenario(|pair| {
@@ -69,7 +69,7 @@ fn a_handler_may_call_another_server() {
         let client_end = pair.network.end(pair.client, front);
         let (result, took) = timed(|| client_end.call("forward", &7u64));
         assert_eq!(result, Ok(8u64));
-        assert!(took < STEPS, "it took {took:?}");
+        assert!(took < TOLERANCE, "it took {took:?}");
     });
 }
 
@@ -88,7 +88,7 @@ fn a_node_may_call_itself() {
 
 /// A node can call itself even when all links are cut, because such a call uses no link.
 #[test]
-fn a_node_reaches_itself_whatever_is_cut() {
+fn a_node_reaches_itself_even_if_all_links_are_cut() {
     scenario(|pair| {
         pair.serve_echo();
         for from in [pair.client, pair.server] {
@@ -102,7 +102,7 @@ fn a_node_reaches_itself_whatever_is_cut() {
 }
 
 #[test]
-fn a_handler_that_never_ends_is_waited_for_until_its_server_goes() {
+fn a_call_waits_for_a_blocked_handler_until_the_server_crashes() {
     scenario(|pair| {
         let (tx, rx) = channel::unbounded::<()>();
         let wait = move |(): ()| {

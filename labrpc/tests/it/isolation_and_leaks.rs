@@ -1,4 +1,4 @@
-//! Tests that nodes share no memory through calls, and that a finished simulation leaks no service.
+//! Tests that calls do not share memory between nodes, and that a finished simulation does not leak services.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,10 +8,9 @@ use labsim::node::Node;
 use labsim::{Config, simulate, thread};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::{Count, Pair, ms, scenario};
+use super::{Counter, Pair, ms, scenario};
 
-/// A number in shared memory that the tests pass in calls. A change that shows on the other node would reveal that the
-/// call has not copied it.
+/// A shared integer that the tests pass in calls. If a change is visible on the other node, the call failed to copy it.
 #[derive(Clone, Default, Debug)]
 struct Cell(Arc<AtomicU64>);
 
@@ -72,13 +71,13 @@ fn replies_are_not_shared() {
     });
 }
 
-/// The server gets the value as it was when the call was made, however long the request travels.
+/// The server receives the value as it was when the call was made, no matter how long the request is delayed.
 #[test]
-fn arguments_are_taken_when_the_call_is_made() {
+fn arguments_are_copied_when_the_call_is_made() {
     scenario(|pair| {
         let read = |cell: Cell| cell.get();
         pair.network.serve(pair.server, Service::new().method("read", read));
-        pair.change_there(|link| link.delay = ms(100)..ms(101));
+        pair.change_request_link(|link| link.delay = ms(100)..ms(101));
 
         let mine = Cell::default();
         mine.set(7);
@@ -90,17 +89,18 @@ fn arguments_are_taken_when_the_call_is_made() {
     });
 }
 
-// After a run.
+// Cleanup after a run.
 
-/// Starts three servers that call each other in a ring. Each service holds a clone of `witness`, which reveals a leak.
-fn serve_in_a_ring(witness: &Count) -> (labrpc::Network, Vec<Node>) {
+/// Starts three servers that call each other in a ring. Each service holds a clone of `witness`, so that its reference
+/// count reveals any leak.
+fn serve_in_a_ring(witness: &Counter) -> (labrpc::Network, Vec<Node>) {
     let network = labrpc::Network::new();
     let nodes: Vec<Node> = ["a", "b", "c"].map(Node::new).into();
     for (i, node) in nodes.iter().enumerate() {
         let ends: Vec<ClientEnd> = nodes.iter().map(|to| network.end(*node, *to)).collect();
         let next = ends[(i + 1) % 3].clone();
         let captured = witness.clone();
-        // Passes the number on, less by one, until it is used up.
+        // Decrement the number and forward it to the next server until it reaches zero.
         let pass = move |n: u64| -> u64 {
             captured.add();
             let _all = &ends;
@@ -115,10 +115,10 @@ fn serve_in_a_ring(witness: &Count) -> (labrpc::Network, Vec<Node>) {
 /// Asserts, under many seeds, that all RPC services are dropped when a run ends. Each run starts three servers that
 /// call each other, and then runs `body`. Returns how many of the runs failed.
 #[track_caller]
-fn leaves_nothing(body: fn(&labrpc::Network, &[Node], &ClientEnd)) -> u64 {
+fn assert_no_leaks(body: fn(&labrpc::Network, &[Node], &ClientEnd)) -> u64 {
     let mut failures = 0;
     for seed in 0..super::SCENARIO_SEEDS {
-        let witness = Count::default();
+        let witness = Counter::default();
         let captured = witness.clone();
         let outcome = simulate(Config::seed(seed), move || {
             let (network, nodes) = serve_in_a_ring(&captured);
@@ -129,25 +129,25 @@ fn leaves_nothing(body: fn(&labrpc::Network, &[Node], &ClientEnd)) -> u64 {
         });
         failures += u64::from(outcome.result.is_err());
         assert!(witness.get() > 0, "seed {seed}: no handler ran");
-        assert_eq!(witness.holders(), 1, "seed {seed}: a service outlived its run: {:?}", outcome.result);
+        assert_eq!(witness.ref_count(), 1, "seed {seed}: a service outlived its run: {:?}", outcome.result);
     }
     failures
 }
 
-fn pass_aside(end: &ClientEnd, n: u64) {
+fn spawn_pass(end: &ClientEnd, n: u64) {
     let end = end.clone();
     thread::spawn("aside", move || end.call::<u64, u64>("pass", &n));
 }
 
 #[test]
 fn a_run_leaves_no_service_behind() {
-    let failures = leaves_nothing(|_, _, end| assert_eq!(end.call("pass", &5u64), Ok(5u64)));
+    let failures = assert_no_leaks(|_, _, end| assert_eq!(end.call("pass", &5u64), Ok(5u64)));
     assert_eq!(failures, 0);
 }
 
 #[test]
-fn a_run_that_ends_with_calls_under_way_leaves_nothing() {
-    let failures = leaves_nothing(|network, nodes, end| {
+fn a_run_that_ends_with_pending_calls_leaks_nothing() {
+    let failures = assert_no_leaks(|network, nodes, end| {
         labsim::links::change(nodes[1], nodes[2], |link| {
             link.delay = ms(10)..ms(1000);
             link.duplicate = 0.5;
@@ -155,7 +155,7 @@ fn a_run_that_ends_with_calls_under_way_leaves_nothing() {
         labsim::links::change(nodes[2], nodes[0], |link| link.held = true);
         network.set_long_reordering(true);
         for n in 0..10 {
-            pass_aside(end, n);
+            spawn_pass(end, n);
         }
         thread::sleep(ms(500));
     });
@@ -163,16 +163,16 @@ fn a_run_that_ends_with_calls_under_way_leaves_nothing() {
 }
 
 #[test]
-fn a_run_with_crashes_leaves_nothing() {
-    let failures = leaves_nothing(|network, nodes, end| {
+fn a_run_with_crashes_leaks_nothing() {
+    let failures = assert_no_leaks(|network, nodes, end| {
         for n in 0..10 {
-            pass_aside(end, n);
+            spawn_pass(end, n);
         }
         thread::sleep(ms(250));
         nodes[1].crash();
         thread::sleep(ms(250));
 
-        // One serves again, one stays down.
+        // Restart one server, then crash another and leave it down.
         nodes[1].restart();
         network.serve(nodes[1], Service::new().method("pass", |n: u64| n));
         nodes[2].crash();
@@ -182,10 +182,10 @@ fn a_run_with_crashes_leaves_nothing() {
 }
 
 #[test]
-fn a_run_that_fails_leaves_nothing() {
-    let failures = leaves_nothing(|_, nodes, end| {
+fn a_failed_run_leaks_nothing() {
+    let failures = assert_no_leaks(|_, nodes, end| {
         for n in 0..10 {
-            pass_aside(end, n);
+            spawn_pass(end, n);
         }
         thread::sleep(ms(250));
         nodes[1].spawn("faulty", || panic!("on purpose"));
@@ -195,9 +195,9 @@ fn a_run_that_fails_leaves_nothing() {
 }
 
 #[test]
-fn a_run_that_a_handler_fails_leaves_nothing() {
-    let failures = leaves_nothing(|_, _, end| {
-        pass_aside(end, 5);
+fn a_run_that_fails_in_a_handler_leaks_nothing() {
+    let failures = assert_no_leaks(|_, _, end| {
+        spawn_pass(end, 5);
         thread::sleep(ms(250));
         let _ = end.call::<String, u64>("pass", &"not a number".to_owned());
     });
@@ -208,25 +208,25 @@ fn a_run_that_a_handler_fails_leaves_nothing() {
 fn a_replaced_service_is_dropped_when_its_last_request_is_done() {
     scenario(|pair| {
         let ended = pair.serve_slow();
-        assert_eq!(ended.holders(), 2);
-        let call = pair.echo_aside();
+        assert_eq!(ended.ref_count(), 2);
+        let call = pair.spawn_echo();
         thread::sleep(ms(100));
 
         pair.serve_echo();
-        assert_eq!(ended.holders(), 2, "it still handles a request");
+        assert_eq!(ended.ref_count(), 2, "it still handles a request");
         let _ = call.join().unwrap();
         thread::sleep(ms(2000));
-        assert_eq!(ended.holders(), 1);
+        assert_eq!(ended.ref_count(), 1);
     });
 }
 
 #[test]
-fn a_withdrawn_service_is_dropped_at_once() {
+fn a_withdrawn_service_is_dropped_immediately() {
     scenario(|pair: &Pair| {
         let runs = pair.serve_echo();
         pair.echo(1).unwrap();
         pair.network.withdraw(pair.server);
         thread::sleep(ms(1));
-        assert_eq!(runs.holders(), 1);
+        assert_eq!(runs.ref_count(), 1);
     });
 }

@@ -1,5 +1,4 @@
-//! Tests of link faults that the 6.824 labs' network lacks: one-way cuts, delays, duplicates, reordering, held
-//! messages.
+//! Tests the link faults that MIT's network lacks: one-way cuts, delays, duplicates, reordering and held messages.
 
 use std::sync::{Arc, Mutex};
 
@@ -9,17 +8,17 @@ use labsim::thread;
 use labsim::node::Node;
 use labsim::{Config, simulate};
 
-use super::{Action, Pair, STEPS, assert_took, ms, run, scenario};
+use super::{Action, Pair, TOLERANCE, assert_took, ms, run, scenario};
 
-// Cut in one direction.
+// One-way cuts.
 
 #[test]
-fn the_handler_runs_if_only_the_way_back_is_cut_or_lossy() {
+fn the_handler_runs_if_only_the_return_link_is_cut_or_lossy() {
     let cases: [(Action, u64); 4] = [
-        (|pair| pair.change_there(|link| link.up = false), 0),
-        (|pair| pair.change_there(|link| link.loss = 1.0), 0),
-        (|pair| pair.change_back(|link| link.up = false), 1),
-        (|pair| pair.change_back(|link| link.loss = 1.0), 1),
+        (|pair| pair.change_request_link(|link| link.up = false), 0),
+        (|pair| pair.change_request_link(|link| link.loss = 1.0), 0),
+        (|pair| pair.change_reply_link(|link| link.up = false), 1),
+        (|pair| pair.change_reply_link(|link| link.loss = 1.0), 1),
     ];
     for (fault, expected_runs) in cases {
         scenario(move |pair| {
@@ -35,7 +34,7 @@ fn the_handler_runs_if_only_the_way_back_is_cut_or_lossy() {
 }
 
 #[test]
-fn a_cut_between_two_nodes_is_no_cut_for_a_third() {
+fn a_cut_between_two_nodes_does_not_affect_a_third() {
     scenario(|pair| {
         pair.serve_echo();
         let third = labsim::node::Node::new("third");
@@ -52,7 +51,7 @@ fn a_cut_between_two_nodes_is_no_cut_for_a_third() {
 fn a_duplicated_request_runs_twice_and_is_answered_once() {
     scenario(|pair| {
         let runs = pair.serve_echo();
-        pair.change_there(|link| {
+        pair.change_request_link(|link| {
             link.duplicate = 1.0;
             link.delay = ms(10)..ms(50);
         });
@@ -68,21 +67,21 @@ fn a_duplicated_request_runs_twice_and_is_answered_once() {
     });
 }
 
-/// If a request is duplicated, both handlers run, and the caller gets the reply that comes first.
+/// If a request is duplicated, the handler runs twice and the caller gets whichever reply is sent first.
 #[test]
-fn the_first_reply_of_a_duplicate_is_the_reply() {
+fn the_first_reply_to_a_duplicated_request_wins() {
     scenario(|pair| {
-        let turn = super::Count::default();
+        let turn = super::Counter::default();
         let counted = turn.clone();
         let which = move |(): ()| {
             counted.add();
             let mine = counted.get();
-            // The first to start is the last to end.
+            // The handler that starts first finishes last.
             thread::sleep(if mine == 1 { ms(1000) } else { ms(1) });
             mine
         };
         pair.network.serve(pair.server, Service::new().method("which", which));
-        pair.change_there(|link| {
+        pair.change_request_link(|link| {
             link.duplicate = 1.0;
             link.delay = ms(10)..ms(11);
         });
@@ -94,18 +93,18 @@ fn the_first_reply_of_a_duplicate_is_the_reply() {
     });
 }
 
-// Time.
+// Delays.
 
 #[test]
-fn each_way_takes_what_its_link_takes() {
+fn each_direction_uses_its_own_link_delay() {
     scenario(|pair| {
         pair.serve_echo();
-        pair.change_there(|link| link.delay = ms(300)..ms(301));
-        pair.change_back(|link| link.delay = ms(50)..ms(51));
+        pair.change_request_link(|link| link.delay = ms(300)..ms(301));
+        pair.change_reply_link(|link| link.delay = ms(50)..ms(51));
 
         let (result, took) = pair.timed_echo();
         assert_eq!(result, Ok(7));
-        assert!((ms(350)..ms(352) + STEPS).contains(&took), "it took {took:?}");
+        assert!((ms(350)..ms(352) + TOLERANCE).contains(&took), "it took {took:?}");
     });
 }
 
@@ -114,11 +113,11 @@ fn the_delays_of_link_and_rules_add_up() {
     scenario(|pair| {
         pair.serve_echo();
         pair.network.set_reliable(false);
-        pair.change_there(|link| link.delay = ms(1000)..ms(1001));
+        pair.change_request_link(|link| link.delay = ms(1000)..ms(1001));
 
         let times: Vec<_> = (0..30).map(|_| pair.timed_echo()).collect();
         for (_, took) in times.iter().filter(|(result, _)| result.is_ok()) {
-            assert!((ms(1000)..ms(1027) + STEPS).contains(took), "it took {took:?}");
+            assert!((ms(1000)..ms(1027) + TOLERANCE).contains(took), "it took {took:?}");
         }
         assert!(times.iter().any(|(_, took)| *took > ms(1005)), "no call was delayed by the rules");
     });
@@ -134,7 +133,7 @@ fn requests_overtake_each_other() {
             let noted = Arc::clone(&arrived);
             let note = move |n: u64| noted.lock().unwrap().push(n);
             pair.network.serve(pair.server, Service::new().method("note", note));
-            pair.change_there(|link| {
+            pair.change_request_link(|link| {
                 link.delay = ms(10)..ms(11);
                 link.reorder = reorder;
                 link.reorder_delay = ms(100)..ms(500);
@@ -168,17 +167,17 @@ fn requests_overtake_each_other() {
 fn replies_overtake_each_other() {
     scenario(|pair| {
         pair.serve_echo();
-        pair.change_back(|link| link.delay = ms(500)..ms(501));
-        let slow = pair.echo_aside();
+        pair.change_reply_link(|link| link.delay = ms(500)..ms(501));
+        let slow = pair.spawn_echo();
         thread::sleep(ms(10));
 
-        pair.change_back(|link| link.delay = ms(0)..ms(0));
+        pair.change_reply_link(|link| link.delay = ms(0)..ms(0));
         assert_eq!(pair.echo(2), Ok(2));
         assert!(!slow.is_finished());
 
         let (result, took) = slow.join().unwrap();
         assert_eq!(result, Ok(7));
-        assert!((ms(500)..ms(501) + STEPS).contains(&took), "it took {took:?}");
+        assert!((ms(500)..ms(501) + TOLERANCE).contains(&took), "it took {took:?}");
     });
 }
 
@@ -188,12 +187,12 @@ fn replies_overtake_each_other() {
 fn a_held_request_waits_for_its_release() {
     scenario(|pair| {
         let runs = pair.serve_echo();
-        pair.change_there(|link| link.held = true);
-        let call = pair.echo_aside();
+        pair.change_request_link(|link| link.held = true);
+        let call = pair.spawn_echo();
         thread::sleep(ms(60_000));
         assert_eq!(runs.get(), 0);
 
-        pair.change_there(|link| link.held = false);
+        pair.change_request_link(|link| link.held = false);
         let (result, took) = call.join().unwrap();
         assert_eq!(result, Ok(7));
         assert_took(took, 60_000);
@@ -205,8 +204,8 @@ fn a_held_request_waits_for_its_release() {
 fn a_held_request_survives_a_cut() {
     scenario(|pair| {
         let runs = pair.serve_echo();
-        pair.change_there(|link| link.held = true);
-        let call = pair.echo_aside();
+        pair.change_request_link(|link| link.held = true);
+        let call = pair.spawn_echo();
         thread::sleep(ms(250));
 
         // The caller notices the cut and gives up, but the request still arrives.
@@ -215,8 +214,8 @@ fn a_held_request_survives_a_cut() {
         assert_eq!(result, Err(CallError::Lost));
         assert_took(took, 300);
 
-        // It arrives even while the link is cut, since it has travelled already.
-        pair.change_there(|link| link.held = false);
+        // The request arrives even though the link is now cut, because it was sent before the cut.
+        pair.change_request_link(|link| link.held = false);
         thread::sleep(ms(1));
         assert_eq!(runs.get(), 1);
     });
@@ -225,9 +224,9 @@ fn a_held_request_survives_a_cut() {
 #[test]
 fn a_held_request_lands_in_the_next_incarnation_of_its_receiver() {
     scenario(|pair| {
-        let former_runs = pair.serve_echo();
-        pair.change_there(|link| link.held = true);
-        let call = pair.echo_aside();
+        let old_runs = pair.serve_echo();
+        pair.change_request_link(|link| link.held = true);
+        let call = pair.spawn_echo();
         thread::sleep(ms(250));
 
         pair.restart_server();
@@ -236,28 +235,28 @@ fn a_held_request_lands_in_the_next_incarnation_of_its_receiver() {
         assert_eq!(result, Err(CallError::Lost), "the server it was asked of is gone");
         assert_took(took, 300);
 
-        pair.change_there(|link| link.held = false);
+        pair.change_request_link(|link| link.held = false);
         thread::sleep(ms(1));
-        assert_eq!((former_runs.get(), runs.get()), (0, 1));
+        assert_eq!((old_runs.get(), runs.get()), (0, 1));
     });
 }
 
 #[test]
 fn a_held_request_is_lost_without_a_server_at_its_release() {
     scenario(|pair| {
-        let former_runs = pair.serve_echo();
-        pair.change_there(|link| link.held = true);
-        let call = pair.echo_aside();
+        let old_runs = pair.serve_echo();
+        pair.change_request_link(|link| link.held = true);
+        let call = pair.spawn_echo();
         thread::sleep(ms(250));
         pair.restart_server();
 
-        pair.change_there(|link| link.held = false);
+        pair.change_request_link(|link| link.held = false);
         thread::sleep(ms(1));
         let runs = pair.serve_echo();
 
         assert_eq!(call.join().unwrap().0, Err(CallError::Lost));
         thread::sleep(ms(1000));
-        assert_eq!((former_runs.get(), runs.get()), (0, 0));
+        assert_eq!((old_runs.get(), runs.get()), (0, 0));
     });
 }
 
@@ -265,17 +264,17 @@ fn a_held_request_is_lost_without_a_server_at_its_release() {
 fn held_requests_arrive_before_later_ones() {
     scenario(|pair| {
         let runs = pair.serve_echo();
-        pair.change_there(|link| link.held = true);
-        let calls: Vec<_> = (0..5).map(|_| pair.echo_aside()).collect();
+        pair.change_request_link(|link| link.held = true);
+        let calls: Vec<_> = (0..5).map(|_| pair.spawn_echo()).collect();
         thread::sleep(ms(10));
-        pair.change_there(|link| link.held = false);
+        pair.change_request_link(|link| link.held = false);
         for call in calls {
             assert_eq!(call.join().unwrap().0, Ok(7));
         }
 
         let (result, took) = pair.timed_echo();
         assert_eq!(result, Ok(7));
-        assert!(took < STEPS, "a released link holds still: {took:?}");
+        assert!(took < TOLERANCE, "a released link holds still: {took:?}");
         assert_eq!(runs.get(), 6);
     });
 }
@@ -284,33 +283,33 @@ fn held_requests_arrive_before_later_ones() {
 fn a_held_reply_waits_for_its_release() {
     scenario(|pair| {
         let runs = pair.serve_echo();
-        pair.change_back(|link| link.held = true);
-        let call = pair.echo_aside();
+        pair.change_reply_link(|link| link.held = true);
+        let call = pair.spawn_echo();
         thread::sleep(ms(60_000));
         assert!(!call.is_finished());
         assert_eq!(runs.get(), 1, "only the reply is held");
 
-        pair.change_back(|link| link.held = false);
+        pair.change_reply_link(|link| link.held = false);
         let (result, took) = call.join().unwrap();
         assert_eq!(result, Ok(7));
         assert_took(took, 60_000);
     });
 }
 
-/// A reply that a link is holding back still arrives on its release, even if the server has crashed and the link was
-/// cut meanwhile.
+/// A held reply still arrives when the link is released, even if the server crashed and the link was cut in the
+/// meantime.
 #[test]
 fn a_held_reply_survives_a_cut_and_the_crash_of_its_sender() {
     scenario(|pair| {
         pair.serve_echo();
-        pair.change_back(|link| link.held = true);
-        let call = pair.echo_aside();
+        pair.change_reply_link(|link| link.held = true);
+        let call = pair.spawn_echo();
         thread::sleep(ms(250));
         pair.server.crash();
         pair.cut();
         thread::sleep(ms(1000));
 
-        pair.change_back(|link| link.held = false);
+        pair.change_reply_link(|link| link.held = false);
         let (result, took) = call.join().unwrap();
         assert_eq!(result, Ok(7));
         assert_took(took, 1250);

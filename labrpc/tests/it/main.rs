@@ -1,20 +1,20 @@
 //! Tests labrpc's calls between nodes: what arrives, when it arrives, and how it is counted.
 //!
-//! A test is a scenario with two nodes and the network between them. Time is virtual and the seeds are fixed, so even a
-//! bound on a mean holds always or never.
+//! Most tests use two nodes connected by a network. Time is virtual and the seeds are fixed, so even statistical
+//! assertions are deterministic.
 //!
-//! | file | is about |
+//! | File | Topic |
 //! |---|---|
-//! | `delays_and_losses.rs` | the numbers of the course's network |
-//! | `links.rs` | wires: one-way cuts, delays, duplicates, holding |
-//! | `crashes.rs` | what a call notices of a crash or a cut while it waits |
+//! | `delays_and_losses.rs` | the delays and loss rates of MIT's network |
+//! | `links.rs` | one-way cuts, delays, duplicates and held messages |
+//! | `crashes.rs` | how a pending call detects a crash or a cut link |
 //! | `traffic_counters.rs` | calls, requests and bytes |
-//! | `handlers.rs` | where handlers run, and that they overlap |
-//! | `misuse_messages.rs` | a lock held, unknown methods, wrong types |
-//! | `isolation_and_leaks.rs` | nothing is shared, and nothing is left when a run is over |
-//! | `recorded_events.rs` | the events of calls in the record of a run |
-//! | `determinism.rs` | one seed is one run, and streams are independent |
-//! | `fault_shrinking.rs`, `fault_effects.rs` | shrinking leaves faults out; faults of your own |
+//! | `handlers.rs` | handler threads and concurrency |
+//! | `misuse_messages.rs` | calling with a lock held, unknown methods and wrong types |
+//! | `isolation_and_leaks.rs` | memory isolation between nodes, and cleanup after a run |
+//! | `recorded_events.rs` | the events recorded for each call |
+//! | `determinism.rs` | reproducible runs and independent random streams |
+//! | `fault_shrinking.rs`, `fault_effects.rs` | removing faults by shrinking, and user-defined faults |
 //! | `nonblocking_calls.rs` | `call_then` and `method_later` |
 //! | `timeouts.rs` | `call_timeout` |
 //! | `os_threads.rs` | the same calls on OS threads |
@@ -45,18 +45,18 @@ use labrpc::{CallError, ClientEnd, Network, Service};
 use labsim::links::Link;
 use labsim::node::Node;
 use labsim::time::{Duration, Instant};
-use labsim::{Config, links as wires, simulate, thread};
+use labsim::{Config, links as sim_links, simulate, thread};
 
 /// The number of seeds under which `scenario` repeats each test. Each seed schedules the threads differently.
 const SCENARIO_SEEDS: u64 = 20;
 
-/// The tolerance of time assertions. Each step of a simulated thread adds a little virtual time to a delay.
-const STEPS: Duration = Duration::from_micros(500);
+/// The tolerance for timing assertions. It is needed because each simulated operation takes a little virtual time.
+const TOLERANCE: Duration = Duration::from_micros(500);
 
 /// How long the handlers of [`Pair::serve_slow`] take.
 const SLOW_MS: u64 = 1050;
 
-/// The test fixture: a client node, a server node, and the network between them. Nothing is served at first.
+/// The test fixture: a client node, a server node and the network between them. Initially, no service is registered.
 struct Pair {
     client: Node,
     server: Node,
@@ -72,18 +72,18 @@ impl Pair {
         Self { client, server, network, end }
     }
 
-    /// Serves `echo`, which returns its argument. Returns the count of the handler's runs.
-    fn serve_echo(&self) -> Count {
+    /// Registers an `echo` method that returns its argument. Returns a counter of handler invocations.
+    fn serve_echo(&self) -> Counter {
         self.serve_echo_after(|| ())
     }
 
-    /// Serves `echo` with handlers that take [`SLOW_MS`]. Returns the count of the handlers that have finished.
-    fn serve_slow(&self) -> Count {
+    /// Registers an `echo` method that takes [`SLOW_MS`] to reply. Returns a counter of completed handler invocations.
+    fn serve_slow(&self) -> Counter {
         self.serve_echo_after(|| thread::sleep(ms(SLOW_MS)))
     }
 
-    fn serve_echo_after(&self, work: fn()) -> Count {
-        let ended = Count::default();
+    fn serve_echo_after(&self, work: fn()) -> Counter {
+        let ended = Counter::default();
         let counted = ended.clone();
         let echo = move |n: u64| {
             work();
@@ -112,29 +112,29 @@ impl Pair {
     }
 
     /// Calls `echo` once on a new thread, which returns the result and how long the call took.
-    fn echo_aside(&self) -> thread::JoinHandle<(Result<u64, CallError>, Duration)> {
+    fn spawn_echo(&self) -> thread::JoinHandle<(Result<u64, CallError>, Duration)> {
         let end = self.end.clone();
         thread::spawn("aside", move || timed(|| end.call("echo", &7u64)))
     }
 
     /// Changes the link from the client to the server.
-    fn change_there(&self, change: impl FnOnce(&mut Link)) {
-        wires::change(self.client, self.server, change);
+    fn change_request_link(&self, change: impl FnOnce(&mut Link)) {
+        sim_links::change(self.client, self.server, change);
     }
 
     /// Changes the link from the server to the client.
-    fn change_back(&self, change: impl FnOnce(&mut Link)) {
-        wires::change(self.server, self.client, change);
+    fn change_reply_link(&self, change: impl FnOnce(&mut Link)) {
+        sim_links::change(self.server, self.client, change);
     }
 
     fn cut(&self) {
-        self.change_there(|link| link.up = false);
-        self.change_back(|link| link.up = false);
+        self.change_request_link(|link| link.up = false);
+        self.change_reply_link(|link| link.up = false);
     }
 
     fn heal(&self) {
-        self.change_there(|link| link.up = true);
-        self.change_back(|link| link.up = true);
+        self.change_request_link(|link| link.up = true);
+        self.change_reply_link(|link| link.up = true);
     }
 
     fn restart_server(&self) {
@@ -152,14 +152,14 @@ impl Pair {
     }
 }
 
-/// Something that a test does to the two nodes or to their network.
+/// An action that a test performs on the two nodes or their network.
 type Action = fn(&Pair);
 
-/// A count that a handler and its test share.
+/// A counter shared between a handler and its test.
 #[derive(Clone, Default, Debug)]
-struct Count(Arc<AtomicU64>);
+struct Counter(Arc<AtomicU64>);
 
-impl Count {
+impl Counter {
     fn add(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
     }
@@ -169,12 +169,12 @@ impl Count {
     }
 
     /// Returns the number of clones of this counter, this one included.
-    fn holders(&self) -> usize {
+    fn ref_count(&self) -> usize {
         Arc::strong_count(&self.0)
     }
 }
 
-/// Runs `body` in a simulation that must not fail.
+/// Runs `body` in a simulation and panics if the run fails.
 fn run<T: Send + 'static>(seed: u64, body: impl FnOnce() -> T + Send + 'static) -> T {
     simulate(Config::seed(seed), body).result.unwrap_or_else(|failure| panic!("seed {seed}: {failure}"))
 }
@@ -191,21 +191,21 @@ fn ms(millis: u64) -> Duration {
 }
 
 fn timed<T>(act: impl FnOnce() -> T) -> (T, Duration) {
-    let begun = Instant::now();
+    let started = Instant::now();
     let value = act();
-    (value, begun.elapsed())
+    (value, started.elapsed())
 }
 
-/// Returns a time in whole milliseconds, and asserts that the remainder is below the tolerance `STEPS`.
+/// Converts a duration to whole milliseconds, asserting that the remainder is less than `TOLERANCE`.
 #[track_caller]
 fn whole_ms(took: Duration) -> u64 {
     let millis = took.as_millis() as u64;
-    assert!(took - ms(millis) < STEPS, "{took:?} is not a whole number of milliseconds");
+    assert!(took - ms(millis) < TOLERANCE, "{took:?} is not a whole number of milliseconds");
     millis
 }
 
-/// Asserts that a time is `millis` milliseconds, or more by less than the tolerance `STEPS`.
+/// Asserts that `took` is at least `millis` milliseconds and exceeds that by less than `TOLERANCE`.
 #[track_caller]
 fn assert_took(took: Duration, millis: u64) {
-    assert!(took >= ms(millis) && took < ms(millis) + STEPS, "it took {took:?} and not {millis} ms");
+    assert!(took >= ms(millis) && took < ms(millis) + TOLERANCE, "it took {took:?} and not {millis} ms");
 }

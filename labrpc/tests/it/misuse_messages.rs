@@ -1,4 +1,4 @@
-//! Tests that a misuse of labrpc, such as a call with a lock held or with a wrong type, gives a clear message.
+//! Tests that misusing labrpc, such as calling with a lock held or passing the wrong type, produces a clear message.
 
 use std::panic::catch_unwind;
 
@@ -7,7 +7,7 @@ use labsim::node::Node;
 use labsim::sync::Mutex;
 use labsim::{Config, Failure, FailureKind, simulate};
 
-use super::{Pair, STEPS, scenario, timed};
+use super::{Pair, TOLERANCE, scenario, timed};
 
 /// Runs `body` on the client node of a simulation, and returns the run's failure. Panics if the run does not fail.
 fn fails(body: fn(&ClientEnd)) -> Failure {
@@ -40,8 +40,7 @@ fn a_call_with_a_lock_held_names_both_places() {
     assert_eq!(failure.node.as_deref(), Some("client"));
 }
 
-/// A call with a lock held fails the run, whatever the call's result. Otherwise only one run in many would show the
-/// bug.
+/// Calling with a lock held fails the run regardless of the call's result. Otherwise, few runs would expose the bug.
 #[test]
 fn a_call_with_a_lock_held_fails_even_if_it_is_refused() {
     let failure = fails(|end| {
@@ -53,7 +52,7 @@ fn a_call_with_a_lock_held_fails_even_if_it_is_refused() {
 }
 
 #[test]
-fn a_lock_that_was_released_in_time_is_no_error() {
+fn a_call_after_releasing_a_lock_succeeds() {
     scenario(|pair| {
         pair.serve_echo();
         let lock = Mutex::new(7);
@@ -68,14 +67,14 @@ fn an_unknown_method_is_refused() {
         let runs = pair.serve_echo();
         let (result, took) = timed(|| pair.end.call::<u64, u64>("ohce", &7));
         assert_eq!(result, Err(CallError::Refused));
-        assert!(took < STEPS, "it took {took:?}");
+        assert!(took < TOLERANCE, "it took {took:?}");
         assert_eq!(runs.get(), 0);
 
         assert_eq!(pair.echo(7), Ok(7));
     });
 }
 
-/// A call of an unknown method over a cut link is lost and not refused, because it never reaches the server.
+/// Calling an unknown method over a cut link returns `Lost`, not `Refused`, because the server never sees the request.
 #[test]
 fn an_unknown_method_behind_a_cut_is_lost() {
     scenario(|pair| {
@@ -86,7 +85,7 @@ fn an_unknown_method_behind_a_cut_is_lost() {
 }
 
 #[test]
-fn arguments_of_another_type_are_named() {
+fn a_wrong_argument_type_is_reported() {
     let failure = fails(|end| {
         let _ = end.call::<u64, String>("greet", &300);
     });
@@ -97,10 +96,10 @@ fn arguments_of_another_type_are_named() {
     assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("server"), "greet"));
 }
 
-/// If a call's arguments have one field more than the handler expects, the run fails. The failure message names the
-/// method, and says how many bytes are left over.
+/// The run fails if the arguments contain one more field than the handler expects. The failure message includes the
+/// method name and the number of leftover bytes.
 #[test]
-fn arguments_with_a_field_more_are_named() {
+fn an_extra_argument_field_is_reported() {
     let failure = fails(|end| {
         let _ = end.call::<(&str, u8), String>("greet", &("you", 1));
     });
@@ -110,7 +109,7 @@ fn arguments_with_a_field_more_are_named() {
 }
 
 #[test]
-fn a_reply_of_another_type_is_named() {
+fn a_wrong_reply_type_is_reported() {
     let failure = fails(|end| {
         let _ = end.call::<String, (String, u64)>("greet", &"you".to_owned());
     });
@@ -135,14 +134,14 @@ fn a_handler_that_panics_fails_the_run() {
 }
 
 #[test]
-fn a_method_given_twice_is_an_error() {
+fn registering_a_method_twice_panics() {
     let thrown = catch_unwind(|| Service::new().method("echo", |n: u64| n).method("echo", |n: u64| n)).unwrap_err();
     let message = thrown.downcast_ref::<String>().unwrap();
     assert!(message.contains("the method echo is registered twice"), "{message}");
 }
 
 #[test]
-fn the_ends_of_a_dropped_network_get_no_reply() {
+fn calls_on_a_dropped_network_get_no_reply() {
     scenario(|pair| {
         let runs = pair.serve_echo();
         let network = labrpc::Network::new();

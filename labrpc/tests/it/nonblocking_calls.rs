@@ -5,7 +5,8 @@ use labsim::node::Node;
 use labsim::time::Duration;
 use labsim::{Config, channel, links, simulate, thread};
 
-/// Makes one call, and returns its result. The server waits a second, and then lets `then` answer or drop the call.
+/// Makes one call and returns its result. After one second, the server passes the responder to `then`, which can reply
+/// or drop it.
 fn result_if(then: fn(Responder<u64>, Node, Node)) -> Result<u64, CallError> {
     let outcome = simulate(Config::seed(1).time_limit(Duration::from_secs(60)), move || {
         let (client, server, network) = (Node::new("client"), Node::new("server"), Network::new());
@@ -25,7 +26,7 @@ fn result_if(then: fn(Responder<u64>, Node, Node)) -> Result<u64, CallError> {
 }
 
 #[test]
-fn a_later_reply_goes_the_way_of_any_other() {
+fn a_deferred_reply_behaves_like_any_other() {
     assert_eq!(result_if(|responder, _, _| responder.send(7)), Ok(7));
     assert_eq!(result_if(|responder, _, _| drop(responder)), Err(CallError::Lost));
     assert_eq!(result_if(|_responder, _, server| server.crash()), Err(CallError::Lost));

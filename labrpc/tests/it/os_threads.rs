@@ -1,19 +1,19 @@
 //! Tests of calls without the simulator, on OS threads and in real time.
 //!
-//! Nothing here asserts how long something took: the machine may be busy.
+//! These tests make no timing assertions, because the machine may be busy.
 
 use labrpc::{CallError, Service};
 use labsim::node::Node;
 use labsim::time::Duration;
 use labsim::{Config, FailureKind, Outcome, channel, run_real, thread};
 
-use super::{Count, Pair, ms};
+use super::{Counter, Pair, ms};
 
-/// The time after which a hanging test fails. A passing test needs a second on a busy machine.
-const GIVE_UP: Duration = Duration::from_secs(60);
+/// The time limit for a test that hangs. A passing test takes about a second on a busy machine.
+const TIME_LIMIT: Duration = Duration::from_secs(60);
 
 fn run_in_real_time<T: Send + 'static>(body: impl FnOnce(&Pair) -> T + Send + 'static) -> Outcome<T> {
-    run_real(Config::seed(1).time_limit(GIVE_UP), || {
+    run_real(Config::seed(1).time_limit(TIME_LIMIT), || {
         let pair = Pair::new();
         pair.network.set_long_delays(false);
         body(&pair)
@@ -81,11 +81,11 @@ fn a_real_cut_loses_calls_until_it_heals() {
 }
 
 #[test]
-fn a_real_crash_ends_the_call_and_a_restart_serves_anew() {
+fn a_real_crash_ends_the_call_and_the_restarted_server_answers() {
     in_real_time(|pair| {
         let (tx, rx) = channel::unbounded::<()>();
-        let begun = Count::default();
-        let counted = begun.clone();
+        let started = Counter::default();
+        let counted = started.clone();
         let wait = move |(): ()| {
             counted.add();
             let _ = rx.recv();
@@ -93,7 +93,7 @@ fn a_real_crash_ends_the_call_and_a_restart_serves_anew() {
         pair.network.serve(pair.server, Service::new().method("wait", wait));
         let end = pair.end.clone();
         let call = thread::spawn("caller", move || end.call::<(), ()>("wait", &()));
-        while begun.get() == 0 {
+        while started.get() == 0 {
             thread::yield_now();
         }
 
@@ -113,13 +113,13 @@ fn a_bad_real_network_loses_some_and_answers_some() {
     in_real_time(|pair| {
         let runs = pair.serve_echo();
         pair.network.set_reliable(false);
-        pair.change_there(|link| link.duplicate = 1.0);
-        let calls: Vec<_> = (0..100).map(|_| pair.echo_aside()).collect();
+        pair.change_request_link(|link| link.duplicate = 1.0);
+        let calls: Vec<_> = (0..100).map(|_| pair.spawn_echo()).collect();
         let results: Vec<_> = calls.into_iter().map(|call| call.join().unwrap().0).collect();
 
         let answered = results.iter().filter(|result| **result == Ok(7)).count();
         assert!((50..100).contains(&answered), "{answered} of 100 were answered");
-        // Each of some 90 requests runs twice. The copies may still be on their way.
+        // About 90 requests get through, and each runs twice. The duplicates may still be in transit.
         while runs.get() <= 100 {
             thread::sleep(ms(1));
         }
@@ -130,14 +130,14 @@ fn a_bad_real_network_loses_some_and_answers_some() {
 fn a_held_request_waits_in_real_time_too() {
     in_real_time(|pair| {
         let runs = pair.serve_echo();
-        pair.change_there(|link| link.held = true);
-        let call = pair.echo_aside();
+        pair.change_request_link(|link| link.held = true);
+        let call = pair.spawn_echo();
         while pair.network.traffic().calls() == 0 {
             thread::yield_now();
         }
         assert_eq!(runs.get(), 0);
 
-        pair.change_there(|link| link.held = false);
+        pair.change_request_link(|link| link.held = false);
         assert_eq!(call.join().unwrap().0, Ok(7));
         assert_eq!(runs.get(), 1);
     });
@@ -160,12 +160,12 @@ fn a_wrong_type_fails_a_real_run() {
 fn a_real_run_leaves_no_service_behind() {
     let runs = in_real_time(|pair| {
         let runs = pair.serve_echo();
-        // A handler that calls keeps an end, which must not keep the network.
+        // A handler that makes calls holds a `ClientEnd`, which must not keep the network alive.
         let end = pair.network.end(pair.server, pair.client);
         pair.network
             .serve(pair.client, Service::new().method("ask", move |n: u64| end.address().len() as u32 + n as u32));
         assert_eq!(pair.echo(1), Ok(1));
         runs
     });
-    assert_eq!(runs.holders(), 1);
+    assert_eq!(runs.ref_count(), 1);
 }

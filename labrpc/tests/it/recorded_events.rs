@@ -1,4 +1,4 @@
-//! Tests the event log that calls leave in a run: each message names its causes, and each call ends exactly once.
+//! Tests the events recorded for calls: each event lists its causes, and each call ends exactly once.
 
 use std::collections::BTreeMap;
 
@@ -9,8 +9,7 @@ use labsim::{Config, links, simulate, thread};
 
 use super::{Action, Pair, SCENARIO_SEEDS, SLOW_MS, ms};
 
-/// Makes four nodes call each other over bad links, while two of them crash. Waits until all calls
-/// have ended.
+/// Runs four nodes that call each other over faulty links, and crashes two of them. Waits until all calls have ended.
 fn lossy() -> Network {
     let network = Network::new();
     network.set_reliable(false);
@@ -55,7 +54,7 @@ fn lossy() -> Network {
     network
 }
 
-fn of<'a>(record: &'a Record, kind: &'a str, leg: &'a str) -> impl Iterator<Item = &'a Event> {
+fn events_of<'a>(record: &'a Record, kind: &'a str, leg: &'a str) -> impl Iterator<Item = &'a Event> {
     record.events.iter().filter(move |event| event.kind == kind && event.text_of("leg") == Some(leg))
 }
 
@@ -65,7 +64,7 @@ fn number(event: &Event, name: &str) -> u64 {
 
 #[test]
 fn every_call_ends_once() {
-    let mut whys: BTreeMap<(String, String), u64> = BTreeMap::new();
+    let mut loss_counts: BTreeMap<(String, String), u64> = BTreeMap::new();
     let mut duplicates = 0;
     for seed in 0..SCENARIO_SEEDS {
         let outcome = simulate(Config::seed(seed).record(true), || lossy().traffic().calls());
@@ -73,19 +72,19 @@ fn every_call_ends_once() {
         assert_eq!(record.dropped, 0);
 
         let mut left: BTreeMap<u64, i64> = BTreeMap::new();
-        for event in of(&record, "send", "request").chain(of(&record, "duplicate", "request")) {
+        for event in events_of(&record, "send", "request").chain(events_of(&record, "duplicate", "request")) {
             *left.entry(number(event, "call")).or_default() += 1;
         }
         let losses = || record.events.iter().filter(|event| event.kind == "loss");
-        for event in of(&record, "deliver", "reply").chain(losses()) {
+        for event in events_of(&record, "deliver", "reply").chain(losses()) {
             *left.entry(number(event, "call")).or_default() -= 1;
         }
         assert_eq!(left.len() as u64, calls, "seed {seed}");
         let odd: Vec<_> = left.into_iter().filter(|(_, left)| *left != 0).collect();
         assert!(odd.is_empty(), "seed {seed}: calls with another number of ends: {odd:?}");
 
-        // The same for each leg alone.
-        let count = |kind: &str, leg: &str| of(&record, kind, leg).count();
+        // The counts must also balance for requests and replies separately.
+        let count = |kind: &str, leg: &str| events_of(&record, kind, leg).count();
         assert_eq!(
             count("send", "request") + count("duplicate", "request"),
             count("deliver", "request") + count("loss", "request")
@@ -95,14 +94,17 @@ fn every_call_ends_once() {
         duplicates += count("duplicate", "request");
         for event in losses() {
             let text = |name| event.text_of(name).unwrap().to_owned();
-            *whys.entry((text("leg"), text("why"))).or_default() += 1;
+            *loss_counts.entry((text("leg"), text("why"))).or_default() += 1;
         }
     }
     let all = ["lost", "cut", "crashed"].map(|why| ("request", why)).into_iter();
     let all = all.chain(["lost", "cut", "crashed", "late"].map(|why| ("reply", why)));
     let expected: Vec<_> = all.map(|(leg, why)| (leg.to_owned(), why.to_owned())).collect();
-    assert!(expected.iter().all(|loss| whys.contains_key(loss)), "never seen: some of {expected:?}, only {whys:?}");
-    assert!(whys.len() == expected.len() && duplicates > 100, "{whys:?}, {duplicates} duplicates");
+    assert!(
+        expected.iter().all(|loss| loss_counts.contains_key(loss)),
+        "never seen: some of {expected:?}, only {loss_counts:?}"
+    );
+    assert!(loss_counts.len() == expected.len() && duplicates > 100, "{loss_counts:?}, {duplicates} duplicates");
 }
 
 #[test]
@@ -113,7 +115,7 @@ fn every_delivery_was_sent() {
         let record = outcome.record;
         let mut replies: BTreeMap<u64, u64> = BTreeMap::new();
         for leg in ["request", "reply"] {
-            for event in of(&record, "deliver", leg) {
+            for event in events_of(&record, "deliver", leg) {
                 let [cause] = event.causes[..] else { panic!("seed {seed}: {event:?}") };
                 let send = record.event(cause).unwrap();
                 assert_eq!((send.kind, send.text_of("leg")), ("send", Some(leg)));
@@ -124,11 +126,11 @@ fn every_delivery_was_sent() {
                 assert_eq!(send.node, Some(NodeId(number(event, "from") as u32)));
                 assert_eq!(event.node, Some(NodeId(number(event, "to") as u32)));
             }
-            for event in of(&record, "loss", leg) {
+            for event in events_of(&record, "loss", leg) {
                 assert!(!event.causes.is_empty(), "{event:?}");
             }
         }
-        for event in of(&record, "send", "reply") {
+        for event in events_of(&record, "send", "reply") {
             let request = record.event(number(event, "delivery")).unwrap();
             assert_eq!((request.kind, request.text_of("leg")), ("deliver", Some("request")));
             assert_eq!(number(request, "call"), number(event, "call"));
@@ -157,8 +159,8 @@ fn record_of(scenario: impl FnOnce(&Pair) + Send + 'static) -> Record {
     outcome.record
 }
 
-/// Runs `scenario`, and describes each lost message: request or reply, why it was lost, and the kinds of its causing
-/// events.
+/// Runs `scenario` and returns a tuple for each lost message: its leg (request or reply), the reason for the loss, and
+/// the kinds of events that caused it.
 fn losses(scenario: impl FnOnce(&Pair) + Send + 'static) -> Vec<(String, String, Vec<&'static str>)> {
     let record = record_of(scenario);
     let losses = record.events.iter().filter(|event| event.kind == "loss");
@@ -181,16 +183,16 @@ fn a_loss_has_its_reason_and_its_causes() {
     }
     assert_eq!(losses(fails), one("request", "crashed", &["send"]), "there is no server");
     let crash_in_flight: Action = |pair| {
-        pair.change_there(|link| link.delay = ms(10)..ms(11));
+        pair.change_request_link(|link| link.delay = ms(10)..ms(11));
         pair.after(5, |pair| pair.server.crash());
     };
-    let cut_back: Action = |pair| pair.after(SLOW_MS - 20, |pair| pair.change_back(|link| link.up = false));
+    let cut_reply_link: Action = |pair| pair.after(SLOW_MS - 20, |pair| pair.change_reply_link(|link| link.up = false));
     let cases: [(Action, &str, &str, &[&str]); 8] = [
         (Pair::cut, "request", "cut", &["send"]),
-        (|pair| pair.change_there(|link| link.loss = 1.0), "request", "lost", &["send"]),
+        (|pair| pair.change_request_link(|link| link.loss = 1.0), "request", "lost", &["send"]),
         (crash_in_flight, "request", "crashed", &["send"]),
-        (|pair| pair.change_back(|link| link.loss = 1.0), "reply", "lost", &["send"]),
-        (cut_back, "reply", "cut", &["send"]),
+        (|pair| pair.change_reply_link(|link| link.loss = 1.0), "reply", "lost", &["send"]),
+        (cut_reply_link, "reply", "cut", &["send"]),
         (|pair| pair.after(50, |pair| pair.server.crash()), "reply", "crashed", &["deliver", "crash"]),
         (|pair| pair.after(SLOW_MS - 20, |pair| _ = pair.serve_echo()), "reply", "crashed", &["send"]),
         (|pair| pair.after(50, Pair::cut), "reply", "late", &["send"]),
@@ -206,7 +208,7 @@ fn a_loss_has_its_reason_and_its_causes() {
     }
     let dead_caller = losses(|pair| {
         pair.serve_echo();
-        pair.change_back(|link| link.delay = ms(50)..ms(51));
+        pair.change_reply_link(|link| link.delay = ms(50)..ms(51));
         let end = pair.end.clone();
         pair.client.spawn("caller", move || end.call::<u64, u64>("echo", &7));
         thread::sleep(ms(20));
@@ -215,7 +217,7 @@ fn a_loss_has_its_reason_and_its_causes() {
     assert_eq!(dead_caller, one("reply", "crashed", &["send", "crash"]));
     let twice = losses(|pair| {
         pair.serve_echo();
-        pair.change_there(|link| link.duplicate = 1.0);
+        pair.change_request_link(|link| link.duplicate = 1.0);
         assert_eq!(pair.echo(7), Ok(7));
         thread::sleep(ms(10));
     });
@@ -223,31 +225,31 @@ fn a_loss_has_its_reason_and_its_causes() {
 }
 
 #[test]
-fn a_run_that_is_over_loses_nothing() {
-    let under_way = losses(|pair| {
+fn ending_a_run_records_no_losses() {
+    let in_flight = losses(|pair| {
         pair.serve_slow();
         let end = pair.end.clone();
         pair.client.spawn("caller", move || end.call::<u64, u64>("echo", &7));
-        pair.change_there(|link| link.delay = ms(50)..ms(51));
+        pair.change_request_link(|link| link.delay = ms(50)..ms(51));
         thread::sleep(ms(10));
     });
-    assert_eq!(under_way, []);
+    assert_eq!(in_flight, []);
 }
 
 #[test]
 fn a_duplicated_request_is_delivered_and_answered_twice() {
     let record = record_of(|pair| {
         pair.serve_echo();
-        pair.change_there(|link| link.duplicate = 1.0);
+        pair.change_request_link(|link| link.duplicate = 1.0);
         assert_eq!(pair.echo(7), Ok(7));
         thread::sleep(ms(10));
     });
-    let deliveries: Vec<u64> = of(&record, "deliver", "request").map(|event| event.number).collect();
-    let mut answered: Vec<u64> = of(&record, "send", "reply").map(|event| number(event, "delivery")).collect();
+    let deliveries: Vec<u64> = events_of(&record, "deliver", "request").map(|event| event.number).collect();
+    let mut answered: Vec<u64> = events_of(&record, "send", "reply").map(|event| number(event, "delivery")).collect();
     answered.sort_unstable();
     assert_eq!((deliveries.len(), &answered), (2, &deliveries));
-    let send = of(&record, "send", "request").next().unwrap();
-    assert_eq!(of(&record, "duplicate", "request").next().unwrap().causes, [send.number]);
+    let send = events_of(&record, "send", "request").next().unwrap();
+    assert_eq!(events_of(&record, "duplicate", "request").next().unwrap().causes, [send.number]);
 }
 
 #[test]
@@ -256,7 +258,7 @@ fn a_refusal_is_a_reply_too() {
         pair.serve_echo();
         assert_eq!(pair.end.call::<u64, u64>("ohce", &7), Err(CallError::Refused));
     });
-    let [send, deliver] = ["send", "deliver"].map(|kind| of(&record, kind, "reply").next().unwrap());
+    let [send, deliver] = ["send", "deliver"].map(|kind| events_of(&record, kind, "reply").next().unwrap());
     assert_eq!(send.field("refused"), Some(&true.into()));
     assert_eq!((number(deliver, "call"), number(deliver, "bytes")), (1, 0));
 }
@@ -278,17 +280,17 @@ fn events_after_a_message_are_caused_by_its_delivery() {
         caller.join().unwrap();
     });
     let find = |kind: &str| record.events.iter().find(|event| event.kind == kind).unwrap();
-    let first = |kind, leg| of(&record, kind, leg).next().unwrap();
+    let first = |kind, leg| events_of(&record, kind, leg).next().unwrap();
     assert_eq!(first("send", "request").causes, [find("asks").number]);
     assert_eq!(find("handles").causes, [first("deliver", "request").number]);
     assert_eq!(first("send", "reply").causes, [find("handles").number]);
     assert_eq!(find("knows").causes, [first("deliver", "reply").number]);
 }
 
-/// A waiting call wakes up every 100 ms to look for a crash or a cut link. These wake-ups must not appear as `timer`
-/// events in the run's event log, because the network makes them, not the caller.
+/// A pending call wakes up every 100 ms to check for a crash or a cut link. These wakeups are internal to the network,
+/// so they must not be recorded as `timer` events.
 #[test]
-fn the_checks_of_a_waiting_call_are_no_timers() {
+fn periodic_checks_are_not_recorded_as_timers() {
     let record = record_of(|pair| {
         pair.serve_slow();
         let end = pair.end.clone();
@@ -308,11 +310,11 @@ fn observers_are_called_in_order_and_may_amend() {
     let record = record_of(|pair| {
         pair.serve_echo();
         for observer in [1_u64, 2] {
-            pair.network.observe(move |passing| {
-                assert_eq!(passing.event, record::last(), "it is the last event");
-                let value: u64 = *passing.value.downcast_ref().unwrap();
-                record::amend(passing.event, || vec![("said", (observer * value).into())]);
-                if observer == 2 && passing.moment == CallPhase::RequestArrives {
+            pair.network.observe(move |message| {
+                assert_eq!(message.event, record::last(), "it is the last event");
+                let value: u64 = *message.value.downcast_ref().unwrap();
+                record::amend(message.event, || vec![("said", (observer * value).into())]);
+                if observer == 2 && message.moment == CallPhase::RequestArrives {
                     record::emit("seen", Vec::new);
                 }
             });
@@ -320,7 +322,7 @@ fn observers_are_called_in_order_and_may_amend() {
         assert_eq!(pair.echo(7), Ok(7));
     });
     let messages =
-        ["request", "reply"].map(|leg| ["send", "deliver"].map(|kind| of(&record, kind, leg).next().unwrap()));
+        ["request", "reply"].map(|leg| ["send", "deliver"].map(|kind| events_of(&record, kind, leg).next().unwrap()));
     for event in messages.as_flattened() {
         assert_eq!(number(event, "said"), 14, "the second one comes second: {event:?}");
     }

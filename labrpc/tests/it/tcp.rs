@@ -21,7 +21,7 @@ fn double(end: &ClientEnd) -> Result<u64, CallError> {
 }
 
 #[test]
-fn wrong_requests_are_refused_and_the_server_goes_on() {
+fn invalid_requests_are_rejected_and_the_server_keeps_running() {
     let (end, _serving) = serve(doubler().method("panic", |()| -> u64 { panic!("on purpose") }));
     assert_eq!(end.call::<u64, u64>("triple", &1), Err(CallError::Refused));
     assert_eq!(end.call::<String, u64>("double", &"text".to_owned()), Err(CallError::Refused));
@@ -40,7 +40,7 @@ fn only_the_server_that_is_named_answers() {
 }
 
 #[test]
-fn an_end_connects_again() {
+fn an_endpoint_reconnects() {
     let (end, serving) = serve(doubler());
     assert_eq!(double(&end), Ok(42));
     serving.stop();
@@ -50,38 +50,38 @@ fn an_end_connects_again() {
 }
 
 #[test]
-fn handlers_that_wait_run_side_by_side() {
+fn blocking_handlers_run_concurrently() {
     let barrier = Barrier::new(20);
     let (end, _serving) = serve(Service::new().method("meet", move |()| barrier.wait().is_leader()));
     let (done_tx, done_rx) = mpsc::channel();
     for done in vec![done_tx; 20] {
         end.call_then("", "meet", (), move |(), reply| done.send(reply).unwrap());
     }
-    drop(end); // Its calls go on.
+    drop(end); // Dropping the endpoint does not cancel its pending calls.
     assert_eq!(done_rx.iter().filter(|reply| *reply == Ok(false)).count(), 19);
 }
 
 #[test]
-fn calls_that_wait_keep_their_order_and_are_bounded() {
-    let (came_tx, came_rx) = mpsc::channel();
-    let keep = move |n: u64, responder: Responder<u64>| came_tx.send((n, responder)).unwrap();
+fn pending_calls_are_ordered_and_bounded() {
+    let (received_tx, received_rx) = mpsc::channel();
+    let keep = move |n: u64, responder: Responder<u64>| received_tx.send((n, responder)).unwrap();
     let (end, serving) = serve(Service::new().method_later("keep", keep));
     let (done_tx, done_rx) = mpsc::channel();
     for (n, done) in (0_u64..).zip(vec![done_tx; 4097]) {
         end.call_then("", "keep", n, move |n, reply: Result<u64, _>| done.send((*n, reply)).unwrap());
     }
     assert_eq!(done_rx.try_recv(), Ok((4096, Err(CallError::Lost))));
-    let came: Vec<_> = came_rx.iter().take(4096).collect();
-    assert!(came.is_sorted_by_key(|(n, _)| *n));
+    let received: Vec<_> = received_rx.iter().take(4096).collect();
+    assert!(received.is_sorted_by_key(|(n, _)| *n));
     assert_eq!(serving.open_requests(), 4096);
-    came.into_iter().rev().filter(|(n, _)| n % 2 == 0).for_each(|(n, responder)| responder.send(n));
+    received.into_iter().rev().filter(|(n, _)| n % 2 == 0).for_each(|(n, responder)| responder.send(n));
     let is_right = |(n, reply): &(u64, _)| *reply == if n % 2 == 0 { Ok(*n) } else { Err(CallError::Lost) };
     assert_eq!(done_rx.iter().filter(is_right).count(), 4096);
     assert_eq!(serving.open_requests(), 0);
 }
 
 #[test]
-fn a_silent_server_is_given_up_and_a_slow_handler_is_not() {
+fn a_silent_server_times_out_but_a_slow_handler_does_not() {
     let (end, _serving) = serve(Service::new().method("sleep", |()| std::thread::sleep(Duration::from_secs(3))));
     let slow = std::thread::spawn(move || end.call::<(), ()>("sleep", &()));
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -90,7 +90,7 @@ fn a_silent_server_is_given_up_and_a_slow_handler_is_not() {
 }
 
 #[test]
-fn a_call_is_given_up_after_its_timeout_and_the_connection_goes_on() {
+fn a_call_times_out_and_the_connection_remains_usable() {
     let (responder_tx, responder_rx) = mpsc::channel();
     let keep = move |(), responder: Responder<u64>| responder_tx.send(responder).unwrap();
     let (end, _serving) = serve(doubler().method_later("later", keep));

@@ -9,8 +9,8 @@ use labrpc::tcp::{self, Gate, Host, Pass, Trouble, Visitor};
 use labrpc::{CallError, ClientEnd, Service};
 use parking_lot::Mutex;
 
-/// A test admission policy in which each process has a team number, and the team `shunned` is refused. A caller from
-/// the server's own team is a peer, and may call the method `inner`.
+/// An admission policy for tests. Each process has a team number and rejects members of the `shunned` team. A caller on
+/// the server's own team is a peer and may call the `inner` method.
 #[derive(Default)]
 pub(crate) struct Team {
     number: AtomicU64,
@@ -50,7 +50,7 @@ impl Gate for Team {
 }
 
 /// Starts a server with the methods `inner` and `outer`, and returns its address. Each method replies with the number
-/// of calls that the server has executed before.
+/// of previously executed calls.
 fn serve(host: Host) -> String {
     let server = tcp::Server::bind("127.0.0.1:0").expect("a port is free").named("one").on(host);
     let (address, calls) = (server.address().to_string(), Arc::new(AtomicU64::new(0)));
@@ -64,42 +64,42 @@ fn call(end: &ClientEnd, method: &'static str) -> Result<u64, CallError> {
 }
 
 #[track_caller]
-fn assert_turned_away(end: &ClientEnd, method: &'static str, why: &str) {
+fn assert_rejected(end: &ClientEnd, method: &'static str, why: &str) {
     for _ in 0..3 {
         assert_eq!(call(end, method), Err(CallError::Lost));
-        assert_eq!(end.trouble(), Some(Trouble::Refused(why.to_owned())));
+        assert_eq!(end.last_error(), Some(Trouble::Refused(why.to_owned())));
     }
 }
 
 #[test]
-fn no_call_travels_unless_both_gates_agree() {
+fn no_call_is_sent_unless_both_gates_agree() {
     let (server, host) = team(1, 2);
     let address = serve(host);
     let (shunned, host) = team(2, 0);
-    assert_turned_away(&host.end(&address), "outer", "team 2 is shunned");
+    assert_rejected(&host.end(&address), "outer", "team 2 is shunned");
     assert_eq!(*server.log.lock(), ["refused a caller at 127.0.0.1: team 2 is shunned"]);
     assert_eq!(*shunned.log.lock(), [format!("cannot call {address}: team 2 is shunned")]);
-    assert_turned_away(&team(3, 1).1.end(&address), "outer", "team 1 is shunned");
+    assert_rejected(&team(3, 1).1.end(&address), "outer", "team 1 is shunned");
     assert_eq!(call(&team(3, 0).1.end(&address), "outer"), Ok(0));
 }
 
 #[test]
-fn a_pass_decides_each_method_and_a_derived_end_keeps_its_host() {
+fn a_pass_restricts_methods_and_a_derived_endpoint_keeps_its_host() {
     let address = serve(team(1, 0).1);
-    assert_turned_away(&tcp::end(&address), "inner", "inner is for the team");
+    assert_rejected(&tcp::end(&address), "inner", "inner is for the team");
     assert_eq!(call(&tcp::end(&address), "outer"), Ok(0));
     assert_eq!(call(&team(1, 0).1.end("127.0.0.1:1").to(&address), "inner"), Ok(1));
 }
 
 #[test]
-fn a_changed_introduction_is_judged_before_the_next_call() {
+fn changed_handshake_data_is_checked_before_the_next_call() {
     let (caller, host) = team(3, 0);
     let end = host.end(serve(team(1, 2).1));
     assert_eq!(call(&end, "outer"), Ok(0));
     caller.number.store(2, Ordering::SeqCst);
-    assert_turned_away(&end, "outer", "team 2 is shunned");
+    assert_rejected(&end, "outer", "team 2 is shunned");
     caller.number.store(4, Ordering::SeqCst);
-    assert_eq!((call(&end, "outer"), end.trouble()), (Ok(1), None));
+    assert_eq!((call(&end, "outer"), end.last_error()), (Ok(1), None));
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn a_wrong_name_version_or_protocol_is_reported_once() {
     let (server, host) = team(1, 0);
     let address = serve(host);
     let why = "the caller asked for `two?`, but the server is `one`";
-    assert_turned_away(&tcp::end(format!("two\n@{address}")), "outer", why);
+    assert_rejected(&tcp::end(format!("two\n@{address}")), "outer", why);
     for greeting in [&b"labrpc 2\n"[..], b"GET / HTTP/1.1\r\n\r\n", b"\x16\x03\x01", b""].repeat(2) {
         let mut stream = TcpStream::connect(&address).unwrap();
         stream.write_all(greeting).and_then(|()| stream.shutdown(std::net::Shutdown::Write)).unwrap();
@@ -131,7 +131,7 @@ fn a_wrong_name_version_or_protocol_is_reported_once() {
     let end = tcp::end(later.local_addr().unwrap().to_string());
     let answer = |mut stream: TcpStream| stream.write_all(b"labrpc 2\n").and_then(|()| stream.read_to_end(&mut vec![]));
     std::thread::spawn(move || later.incoming().take(3).for_each(|stream| _ = stream.and_then(answer)));
-    assert_turned_away(&end, "outer", version);
+    assert_rejected(&end, "outer", version);
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn each_outage_of_a_server_is_reported_once() {
         (host.end(&address), || caller.log.lock().iter().filter(|line| line.contains("refused")).count());
     for outage in 1..=2 {
         (0..3).for_each(|_| assert_eq!(call(&end, "outer"), Err(CallError::Lost)));
-        assert!(matches!(end.trouble(), Some(Trouble::Unreachable(_))));
+        assert!(matches!(end.last_error(), Some(Trouble::Unreachable(_))));
         assert_eq!(dials(), outage);
         let serving = tcp::Server::bind(&address).unwrap().serve(Service::new().method("outer", |()| 7_u64));
         assert_eq!(call(&end, "outer"), Ok(7));

@@ -1,4 +1,4 @@
-//! Tests `call_timeout` in a simulation: each wait of a call ends in time, and a late reply never arrives.
+//! Tests `call_timeout` in a simulation: the timeout applies at every stage, and a late reply is never delivered.
 
 use labrpc::CallPhase;
 
@@ -6,8 +6,8 @@ use super::*;
 
 const TIMEOUT_MS: u64 = 230;
 
-/// Calls `echo` with a time-out after `prepare`, and lets all messages end. Returns the result, the time that the call
-/// took, the number of replies that an observer saw arrive, and the reasons of the recorded losses.
+/// Runs `prepare`, calls `echo` with a timeout, and waits until no messages are in transit. Returns the result, the
+/// call's duration, the number of replies that an observer saw arrive, and the reason for each recorded loss.
 fn call_after(prepare: fn(&Pair)) -> (Result<u64, CallError>, Duration, u64, Vec<String>) {
     let outcome = simulate(Config::seed(1).record(true), move || {
         let (pair, arrived) = (Pair::new(), Arc::new(AtomicU64::new(0)));
@@ -17,8 +17,8 @@ fn call_after(prepare: fn(&Pair)) -> (Result<u64, CallError>, Duration, u64, Vec
         });
         prepare(&pair);
         let (result, took) = timed(|| pair.end.call_timeout("echo", &7_u64, ms(TIMEOUT_MS)));
-        pair.change_there(|link| *link = Link::PERFECT);
-        pair.change_back(|link| *link = Link::PERFECT);
+        pair.change_request_link(|link| *link = Link::PERFECT);
+        pair.change_reply_link(|link| *link = Link::PERFECT);
         thread::sleep(ms(3000));
         (result, took, arrived.load(Ordering::Relaxed))
     });
@@ -32,7 +32,7 @@ fn call_after(prepare: fn(&Pair)) -> (Result<u64, CallError>, Duration, u64, Vec
 fn a_reply_in_time_arrives() {
     let (result, took, arrived, losses) = call_after(|pair| {
         pair.serve_echo_after(|| thread::sleep(ms(110)));
-        pair.change_back(|link| link.delay = ms(110)..ms(110) + Duration::from_micros(1));
+        pair.change_reply_link(|link| link.delay = ms(110)..ms(110) + Duration::from_micros(1));
     });
     assert_eq!((result, arrived, losses), (Ok(7), 1, Vec::new()));
     assert_took(took, 220);
@@ -42,10 +42,10 @@ fn a_reply_in_time_arrives() {
 fn a_late_reply_is_dropped_wherever_it_was_held_up() {
     let delays: [fn(&Pair); 5] = [
         |pair| _ = pair.serve_slow(),
-        |pair| served(pair).change_there(|link| link.delay = ms(500)..ms(600)),
-        |pair| served(pair).change_there(|link| link.held = true),
-        |pair| served(pair).change_back(|link| link.delay = ms(500)..ms(600)),
-        |pair| served(pair).change_back(|link| link.held = true),
+        |pair| served(pair).change_request_link(|link| link.delay = ms(500)..ms(600)),
+        |pair| served(pair).change_request_link(|link| link.held = true),
+        |pair| served(pair).change_reply_link(|link| link.delay = ms(500)..ms(600)),
+        |pair| served(pair).change_reply_link(|link| link.held = true),
     ];
     for (number, delay) in delays.into_iter().enumerate() {
         let (result, took, arrived, losses) = call_after(delay);
@@ -71,7 +71,7 @@ fn a_call_over_a_cut_link_ends_in_time() {
 }
 
 #[test]
-fn any_duration_is_a_timeout() {
+fn zero_and_maximum_timeouts_work() {
     let outcome = simulate(Config::seed(1), || {
         let pair = Pair::new();
         pair.serve_slow();

@@ -1,11 +1,11 @@
-//! Tests which calls, requests and bytes the network's traffic counters count.
+//! Tests how the network counts calls, requests and bytes.
 
 use labrpc::{CallError, Service, encode};
 use labsim::thread;
 
 use super::{Action, Pair, ms, run, scenario};
 
-/// Serves the method `shout`. Its replies are longer than its arguments, so the byte counts tell the two apart.
+/// Registers a `shout` method whose reply is longer than its argument, so that byte counts can distinguish the two.
 fn serve_shout(pair: &Pair) {
     let shout = |word: String| format!("{}!!", word.to_uppercase());
     pair.network.serve(pair.server, Service::new().method("shout", shout));
@@ -28,13 +28,13 @@ const ARGS_BYTES: u64 = 4;
 const REPLY_BYTES: u64 = 6;
 
 #[test]
-fn the_bytes_are_those_of_the_encoding() {
+fn the_expected_sizes_match_the_encoding() {
     assert_eq!(encode("hey").len() as u64, ARGS_BYTES);
     assert_eq!(encode("HEY!!").len() as u64, REPLY_BYTES);
 }
 
 #[test]
-fn a_call_counts_with_both_its_messages() {
+fn both_request_and_reply_bytes_are_counted() {
     scenario(|pair| {
         serve_shout(pair);
         assert_eq!(counts(pair), (0, 0, 0));
@@ -46,16 +46,16 @@ fn a_call_counts_with_both_its_messages() {
 }
 
 #[test]
-fn a_failed_call_counts_with_the_bytes_of_its_request() {
-    // Each row has a fault, the error of the call, and the number of requests that the server handles.
+fn a_failed_call_counts_only_its_request_bytes() {
+    // Columns: description, fault, expected error, and the number of requests that the server handles.
     let cases: [(&str, Action, CallError, u64); 7] = [
         ("no server", |pair| pair.network.withdraw(pair.server), CallError::Lost, 0),
         ("cut", Pair::cut, CallError::Lost, 0),
         ("crashed", |pair| pair.server.crash(), CallError::Lost, 0),
         ("restarted", Pair::restart_server, CallError::Lost, 0),
         ("no such method", |pair| _ = pair.serve_echo(), CallError::Refused, 0),
-        ("lost request", |pair| pair.change_there(|link| link.loss = 1.0), CallError::Lost, 0),
-        ("lost reply", |pair| pair.change_back(|link| link.loss = 1.0), CallError::Lost, 1),
+        ("lost request", |pair| pair.change_request_link(|link| link.loss = 1.0), CallError::Lost, 0),
+        ("lost reply", |pair| pair.change_reply_link(|link| link.loss = 1.0), CallError::Lost, 1),
     ];
     for (name, fault, error, requests) in cases {
         scenario(move |pair| {
@@ -85,9 +85,9 @@ fn the_counts_of_an_unreliable_network_are_exact() {
 fn a_message_counts_when_it_arrives() {
     scenario(|pair| {
         pair.serve_echo();
-        pair.change_there(|link| link.delay = ms(500)..ms(501));
-        pair.change_back(|link| link.delay = ms(500)..ms(501));
-        let call = pair.echo_aside();
+        pair.change_request_link(|link| link.delay = ms(500)..ms(501));
+        pair.change_reply_link(|link| link.delay = ms(500)..ms(501));
+        let call = pair.spawn_echo();
         thread::sleep(ms(400));
         assert_eq!(counts(pair), (1, 1, 0), "the request is on its way");
         thread::sleep(ms(500));
@@ -96,12 +96,12 @@ fn a_message_counts_when_it_arrives() {
     });
 }
 
-/// A server's count of requests goes up when the handler starts, so it includes a request that is never answered.
+/// A server's request count increases when the handler starts, so it includes requests that are never answered.
 #[test]
 fn a_request_counts_when_its_handler_begins() {
     scenario(|pair| {
         pair.serve_slow();
-        let call = pair.echo_aside();
+        let call = pair.spawn_echo();
         thread::sleep(ms(10));
         assert_eq!(pair.network.requests_to(pair.server), 1);
 
@@ -112,7 +112,7 @@ fn a_request_counts_when_its_handler_begins() {
 }
 
 #[test]
-fn requests_are_counted_from_0_by_each_server() {
+fn registering_a_service_resets_the_request_count() {
     scenario(|pair| {
         serve_shout(pair);
         for _ in 0..3 {
@@ -126,7 +126,7 @@ fn requests_are_counted_from_0_by_each_server() {
         shout(pair).unwrap();
         assert_eq!(pair.network.requests_to(pair.server), 1);
 
-        // Serving anew is enough.
+        // Registering the service again resets the count, even without a restart.
         serve_shout(pair);
         assert_eq!(pair.network.requests_to(pair.server), 0);
         assert_eq!(pair.network.traffic().calls(), 4, "the network's own counts go on");
