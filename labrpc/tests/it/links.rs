@@ -261,7 +261,7 @@ fn a_held_request_is_lost_without_a_server_at_its_release() {
 }
 
 #[test]
-fn held_requests_arrive_before_later_ones() {
+fn releasing_a_link_delivers_its_held_requests_and_holds_no_more() {
     scenario(|pair| {
         let runs = pair.serve_echo();
         pair.change_request_link(|link| link.held = true);

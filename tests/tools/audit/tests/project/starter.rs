@@ -186,7 +186,8 @@ fn the_sharded_store_and_the_pieces_of_solutions_are_there_only_on_request() {
     let manifests = ["Cargo.toml", "Cargo.lock", "tests/Cargo.toml", "kvraft/Cargo.toml", "README.md"];
     for usual in ["", "1a", "3a,3b"].map(starter) {
         assert_eq!(of_lab_4(usual.files()), [""; 0]);
-        let named = manifests.map(|file| text(&usual, file)).concat();
+        // The code of `tests` refers to this feature, so it remains declared.
+        let named = manifests.map(|file| text(&usual, file)).concat().replace("\nshard-tests = []\n", "\n");
         for word in ["replica", "versioned", "shard-", "kvraft/shards"] {
             assert!(!named.contains(word), "{word} is named");
         }
