@@ -1,5 +1,8 @@
-//! The build script of the framework's crates. Like `main.rs` it lists a crate's source files. It also lists the crates
-//! below that have no list, and passes on the lists of its dependencies. The crate `tests` compiles all lists in.
+//! The build script for the framework's crates.
+//!
+//! Like `main.rs`, this script lists a crate's source files. It also lists the sources of any workspace dependencies
+//! that no other list covers, and forwards the lists that it receives from dependencies. The `tests` crate embeds all
+//! of these lists.
 
 include!("source_list.rs");
 

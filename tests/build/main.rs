@@ -1,10 +1,13 @@
-//! A build script that lists a crate's source files with their digests. The `lab` command compares the list with the
-//! files in the workspace, to detect a stale build. `tests/tools/runner/src/run/sources.rs` says how a build gets stale.
+//! A build script that lists a crate's source files and their digests. The `lab` command detects a stale build by
+//! comparing this list with the files in the workspace. See `tests/tools/runner/src/run/sources.rs` for how a build can
+//! become stale.
 //!
-//! The crates that students write share this script, and each passes its list on through its `links` key. It runs when
-//! cargo finds its crate changed, as the compiler does. So a list says what was compiled, also where cargo misses a
-//! change and reuses an old build of one crate for a new one of another.
+//! All student crates share this script, and each crate passes its list to its dependents through the `links` key.
+//! Cargo reruns the script, along with the compiler, when it detects that the crate has changed. The list therefore
+//! describes the code that was actually compiled, even if cargo misses a change and links an old build of one crate
+//! into a new build of another.
 //!
-//! Cargo optimises a build script like its crate, so this script is kept small. `framework.rs` joins the lists.
+//! Cargo compiles a build script with the same optimizations as its crate, so this script is kept small. The lists are
+//! combined in `framework.rs`.
 
 include!("own_list.rs");

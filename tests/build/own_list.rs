@@ -1,4 +1,4 @@
-// The code of `main.rs`, which `labsim/build.rs` includes too.
+// The implementation of `main.rs`. `labsim/build.rs` also includes this file.
 
 include!("source_list.rs");
 

@@ -1,4 +1,4 @@
-// What the build scripts share. `main.rs` describes them.
+// Code shared by the build scripts. See `main.rs` for an overview.
 
 use std::fs;
 use std::hash::{DefaultHasher, Hasher};

@@ -1,7 +1,7 @@
-//! Tells `tests/labs.rs` which lab tests a plain `cargo test` leaves out.
+//! Sets the `cfg` options in `tests/labs.rs` that determine which lab tests a plain `cargo test` skips.
 //!
-//! A running test cannot declare itself ignored, and would count as passed if it returned early. So the decision is made
-//! here, after each change of a file that it depends on.
+//! A test cannot mark itself as ignored at run time, and returning early would count as a pass. The decision is
+//! therefore made in this script, which cargo reruns whenever one of its input files changes.
 
 #[path = "bridge/src/left_out.rs"]
 mod left_out;
@@ -20,10 +20,10 @@ fn main() {
     for part in &left_out.parts {
         println!("cargo::rustc-cfg=has_part={part:?}");
     }
-    for part in &left_out.unwritten {
+    for part in &left_out.unimplemented {
         println!("cargo::rustc-cfg=unwritten={part:?}");
     }
-    for part in &left_out.written {
+    for part in &left_out.implemented {
         println!("cargo::rustc-cfg=written={part:?}");
     }
     for file in &left_out.inputs {

@@ -1,8 +1,8 @@
-//! Re-exports the names of earlier releases, so that programs which use them still compile. New tests do not need them.
-//! They are hidden from the docs, and the lists do not grow.
+//! Re-exports names from earlier releases so that existing code still compiles. These names are hidden from the
+//! documentation, and new tests do not need them. Do not add to these lists.
 //!
-//! A renamed struct has a deprecated alias. A renamed enum is exported under both names instead, since `use` cannot
-//! import variants through an alias.
+//! Each renamed struct has a deprecated alias. Renamed enums are exported under both names instead, because `use`
+//! cannot import variants through an alias.
 
 /// Declares a deprecated alias with the former name of a renamed struct.
 macro_rules! renamed {

@@ -1,12 +1,15 @@
-//! Links the tests of the labs with the Raft and the key-value service of this workspace.
+//! Links the lab tests with the student's code in this workspace. This crate is the entry point for both `cargo lab`
+//! and `cargo test 2a`.
 //!
-//! Each lab has its tests in a crate of its own, which `linked_labs.rs` links. The registry is in [`grading`], the code that runs them in [`runner`], and the check of histories
-//! in [`linear`]. Here they meet the student's programs (`student_adapter.rs`). `cargo lab` and `cargo test 2a` start here.
+//! Each lab's tests are in a separate crate, which `linked_labs.rs` links in. [`grading`] provides the test registry,
+//! [`runner`] runs the tests, and [`linear`] checks client histories. Adapter modules such as `student_adapter.rs`
+//! connect the tests to the student's code.
 //!
-//! This file lists what a test of your own needs; `tests/README.md` has examples. `compat.rs` keeps the names that
-//! earlier releases exported besides.
+//! This file exports everything that you need to write your own tests; see `tests/README.md` for examples. `compat.rs`
+//! preserves the additional names that earlier releases exported.
 //!
-//! Boundary: joins the crates. Everything that it exports is theirs, except for the events with a student's own types.
+//! Boundary: this crate only connects other crates and re-exports their items. The exception is the event types, which
+//! are defined here because they contain the student's own message types.
 
 mod compat;
 mod linked_labs;
@@ -20,7 +23,7 @@ mod single_adapter;
 mod student_adapter;
 
 pub mod linear {
-    //! Checks whether a history of clients is linearizable, and reads histories from files.
+    //! Checks whether a client history is linearizable, and reads histories from files.
     pub use ::linear::{
         Breach, BreachKind, Call, Clock, Judgement, Limits, Model, Operation, Outcome, Verdict, check, missing_initial,
         quoted,
@@ -29,7 +32,7 @@ pub mod linear {
 }
 
 pub mod adversary {
-    //! Randomized tests that search for bugs by injecting faults, which are drawn from the seed.
+    //! Randomized tests that search for bugs by injecting faults chosen by the seed.
     pub use crate::compat::adversary::*;
     pub use grading::adversary::{
         Allowed, FaultAction, FaultProfile, Moment, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A,
@@ -38,19 +41,19 @@ pub mod adversary {
 }
 
 pub mod check {
-    //! The findings of tests and invariant checks, and the rules that they break.
+    //! The problems that tests and invariant checks report, and the rules that those problems violate.
     pub use crate::compat::check::*;
     pub use grading::check::{Class, Code, CodeDefinition, Finding, Kind, ResourceUsage, Rule, RuleId, Violation};
 }
 
 pub mod cli {
-    //! The `lab` command, for the labs or for a registry of your own.
+    //! Entry points for the `lab` command, using either the lab tests or your own test registry.
     pub use crate::compat::cli::*;
     pub use runner::cli::{main, main_with};
 }
 
 pub mod harness {
-    //! The servers under test: a Raft group, and a testbed for further groups.
+    //! Harnesses that run the servers under test, either as one Raft group or as several groups in a testbed.
     pub use crate::compat::harness::*;
     pub use crate::observed_events::ServerEvent;
     pub use grading::harness::{
@@ -61,13 +64,13 @@ pub mod harness {
 }
 
 pub mod run {
-    //! Runs a lab test under seeds from a `#[test]` function.
+    //! Lets a `#[test]` function run a lab test with one or more seeds.
     pub use crate::compat::run::*;
     pub use runner::cargo_test::{CARGO_TEST_SEEDS, cargo_test, cargo_test_of};
 }
 
 pub mod suites {
-    //! The lab parts of the course, such as 2A, and their tests.
+    //! The course's lab parts, such as 2A, and their tests.
     pub use crate::compat::suites::*;
     pub use crate::parts::PARTS;
     pub use grading::suites::{

@@ -1,4 +1,5 @@
-//! Defines the events that [`Lab::observe`] passes to a custom test, with the message types of this workspace's Raft.
+//! Defines the events that [`Lab::observe`] passes to a custom test. The events use the message types of this
+//! workspace's Raft implementation.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
-//! Converts the settings of a student's Raft and the result of its `start`.
+//! Converts Raft's settings and the result of `start` between the student's types and the tests' types.
 //!
-//! Instructors' labs may include this file by its path, so it must not move.
+//! Instructors' labs may include this file by path, so it must not be moved.
 
 use grading::raft_interface as known;
 

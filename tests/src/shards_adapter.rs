@@ -1,7 +1,7 @@
-//! Adapts the student's crate `shards` to the traits through which the tests of lab 4 call it. It is all that an edit of
-//! that crate compiles again.
+//! Adapts the student's `shards` crate to the traits that the lab 4 tests use, so that editing that crate does not
+//! recompile those tests.
 //!
-//! A student may have added fields and variants to the messages, so each is read by the fields that the tests know.
+//! Students may add fields and variants to the messages, so this module reads only the ones that the tests know about.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
-//! Adapts the Raft and the key-value service of this workspace to the traits through which the tests call them.
+//! Adapts this workspace's Raft implementation and key-value service to the traits that the tests use.
 //!
-//! Only this file, beside the programs themselves, is compiled anew when one of them has changed. A student may have
-//! added fields to the types here, so each is translated by the fields that the tests know.
+//! Because the tests depend only on those traits, editing the student's code recompiles this adapter but not the tests.
+//! Students may add fields to their types, so the conversions use only the fields that the tests know about.
 
 use std::ops::Range;
 use std::sync::Arc;

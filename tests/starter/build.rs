@@ -1,6 +1,8 @@
-//! Packs the sources of starters and packages into an archive, which is embedded in the installed `lab` program.
+//! Packs the files needed to generate starters and packages into an archive, which is embedded in the installed `lab`
+//! command.
 //!
-//! A package has that archive already. In a clone of the repository, the files are read from there.
+//! A package created by `lab package` already contains this archive. When building from a clone of the repository, the
+//! script reads the files from the clone.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,7 +13,7 @@ const PACKED: &str = Package::SOURCES_FILE;
 
 fn main() {
     let archive = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it")).join(PACKED);
-    // The package's own archive comes first: a course package that lies in a clone must not take up the solution.
+    // Prefer the package's own archive, so that a course package located inside a clone does not embed the solution.
     let bytes = if Path::new(PACKED).exists() {
         println!("cargo::rerun-if-changed={PACKED}");
         fs::read(PACKED).unwrap_or_else(|error| panic!("{PACKED}: {error}"))

@@ -1,7 +1,7 @@
-//! Runs the lab tests that cargo would miss, as with `cargo test 2A`; see `../bridge/src/lib.rs`. The manifests of
-//! students' crates also use this file as a test program.
+//! Runs the lab tests that a command such as `cargo test 2A` would otherwise miss (see `../bridge/src/lib.rs`). Each
+//! student crate also declares this file as a test target.
 //!
-//! Cargo runs test programs in the order of their names and stops at the first that fails, so this name is an early one.
+//! Cargo runs test binaries in alphabetical order and stops when one fails, so this file needs a name that sorts early.
 
 fn main() -> std::process::ExitCode {
     labs_bridge::forward(env!("CARGO_PKG_NAME"))

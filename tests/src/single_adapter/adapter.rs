@@ -1,5 +1,5 @@
-//! Adapts a server, a clerk and a lock to the traits through which the tests call them. The parent module says whose
-//! programs these are.
+//! Adapts the lab 1 server, clerk and lock to the traits that the tests use. The parent module selects the
+//! implementation by importing it as `programs`.
 
 use std::fmt::Debug;
 use std::sync::Arc;

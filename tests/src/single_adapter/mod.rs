@@ -1,4 +1,5 @@
-//! Links the tests of lab 1 with the student's crate `single`. It is all that an edit of that crate compiles again.
+//! Registers the student's `single` crate with the lab 1 tests. The tests call that crate only through an adapter, so
+//! they are not recompiled when the student edits it.
 
 mod adapter;
 

@@ -1,7 +1,8 @@
 //! Shows the first task before a new workspace has been built.
 //!
-//! The screen of `lab watch` belongs to the workspace's guide, which has to be compiled first. Until then, this module
-//! prints the task. The guide then shows the same task while it builds the tests.
+//! The `lab watch` screen is drawn by the workspace's `guide` crate, which must be compiled first. This module prints
+//! the task so that the student can read it in the meantime. The guide then shows the same task while it builds the
+//! tests.
 
 use std::ffi::OsString;
 use std::path::Path;

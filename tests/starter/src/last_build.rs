@@ -1,4 +1,5 @@
-//! Answers questions from a workspace's last successful build, so that they work while its code does not compile.
+//! Runs informational commands, such as `help`, using the workspace's last successful build, so that they work even
+//! when the student's code does not compile.
 //!
 //! Commands that run the student's code never use an old build, because their results would be misleading.
 

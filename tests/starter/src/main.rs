@@ -1,10 +1,10 @@
 //! Implements the installed `lab` command, which works without a clone of the repository.
 //!
-//! `lab starter my-raft` makes a workspace. With the feature `grader`, which students leave out, `lab package` makes
-//! packages and `lab grade` grades a class. All other commands are those of the workspace in which it is called: cargo
-//! builds that workspace's own program, and runs it.
+//! `lab starter my-raft` creates a workspace. The `grader` feature, which is disabled for students, adds `lab package`
+//! for creating packages and `lab grade` for grading a class. All other commands are forwarded to the current
+//! workspace's own binary, which is built and run through cargo.
 //!
-//! Boundary: chooses who carries out a command. Contains no test and no code of a student.
+//! Boundary: this crate only dispatches commands. It contains neither lab tests nor student code.
 
 mod first_build;
 mod last_build;

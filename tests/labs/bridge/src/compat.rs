@@ -1,4 +1,4 @@
-//! Knows the crates of students whose manifests turn on a feature of this library.
+//! Supports the student crates whose manifests enable a feature of this library to signal that they are being tested.
 
 /// Returns the packages among them that cargo is testing. The crate of a later lab has no such feature. If it is tested
 /// together with another crate of a student, a lab test may therefore run twice.

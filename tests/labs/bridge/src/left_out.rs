@@ -1,8 +1,10 @@
-//! Finds the parts that a workspace has, and those among them whose tests run only when they are named.
+//! Determines which parts a workspace contains, and which of those parts are tested only on request.
 //!
-//! `tests/framework/grading/src/suites/parts_and_points.rs` decides the same for `cargo lab run`. This file is also a module of the
-//! build script of `labs`. Cargo would compile each dependency of that script a second time, so the file uses only std,
-//! and picks its few keys out of the TOML files itself. The tests report a mistake in those files when they run.
+//! `tests/framework/grading/src/suites/parts_and_points.rs` makes the same decision for `cargo lab run`.
+//!
+//! The build script of the `labs` package also includes this file. Cargo would compile any dependency of that script a
+//! second time, so this file uses only std and extracts the few TOML keys that it needs by hand. Errors in the TOML
+//! files are reported later, when the tests run.
 
 #[path = "../../../tools/course-config/src/progress.rs"]
 #[allow(unreachable_pub, reason = "the file is a public module of course-config")]
@@ -19,10 +21,10 @@ const DEFAULT_COURSE: &str = include_str!("../../../tools/course-config/src/defa
 pub(crate) struct LeftOut {
     /// The names of the workspace's parts.
     pub(crate) parts: Vec<String>,
-    /// The optional parts that still have a stub, and the bonuses that are not begun.
-    pub(crate) unwritten: Vec<String>,
+    /// The optional parts that still contain a stub, and the bonus parts that have not been started.
+    pub(crate) unimplemented: Vec<String>,
     /// The parts that have no stub left.
-    pub(crate) written: Vec<String>,
+    pub(crate) implemented: Vec<String>,
     /// The files on which the other fields depend.
     pub(crate) inputs: Vec<PathBuf>,
 }
@@ -55,10 +57,10 @@ impl LeftOut {
             let mut needed = course.iter().filter(|other| other.name == part.name || part.needs.contains(&other.name));
             if part.bonus && !progress::uses(&sources(part), &part.begun_with) || part.optional && needed.any(has_stub)
             {
-                found.unwritten.push(part.name.clone());
+                found.unimplemented.push(part.name.clone());
             }
             if !has_stub(part) {
-                found.written.push(part.name.clone());
+                found.implemented.push(part.name.clone());
             }
         }
         found.inputs.sort();
@@ -321,15 +323,18 @@ mod tests {
         workspace.write("two/src/lib.rs", "// Joint voters");
         let new = workspace.write("three/src/lib.rs", &stub("3A"));
         assert_eq!(new.parts, ["1a", "1b", "2e", "3a"]);
-        assert_eq!(new.unwritten, ["1a", "1b", "2e"]);
+        assert_eq!(new.unimplemented, ["1a", "1b", "2e"]);
         assert!(
-            !new.written.contains(&"3a".into()) && new.inputs.contains(&workspace.0.join("one/src/deep/server.rs"))
+            !new.implemented.contains(&"3a".into()) && new.inputs.contains(&workspace.0.join("one/src/deep/server.rs"))
         );
 
-        assert_eq!(workspace.write("one/src/deep/server.rs", &stub("1B")).unwritten, ["1b", "2e"]);
-        assert_eq!(workspace.write("two/src/lib.rs", "Joint { voters }").unwritten, ["1b"]);
-        assert!(workspace.write("three/src/lib.rs", "").written.contains(&"3a".into()));
+        assert_eq!(workspace.write("one/src/deep/server.rs", &stub("1B")).unimplemented, ["1b", "2e"]);
+        assert_eq!(workspace.write("two/src/lib.rs", "Joint { voters }").unimplemented, ["1b"]);
+        assert!(workspace.write("three/src/lib.rs", "").implemented.contains(&"3a".into()));
         let chosen = workspace.write("Cargo.toml", "[workspace.metadata.raftlab]\n# parts = []\nparts = [\"2E\"]");
-        assert!(chosen.parts == ["2e"] && chosen.unwritten.is_empty() && chosen.written == ["2e"], "{chosen:?}");
+        assert!(
+            chosen.parts == ["2e"] && chosen.unimplemented.is_empty() && chosen.implemented == ["2e"],
+            "{chosen:?}"
+        );
     }
 }

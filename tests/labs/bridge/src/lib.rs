@@ -1,14 +1,17 @@
-//! Forwards a `cargo test` to the lab tests that it would otherwise miss, as with `cargo test 2A`.
+//! Runs the lab tests that a command such as `cargo test 2A` would otherwise miss.
 //!
-//! The lab tests are the `#[test]`s of `tests/labs/tests/labs.rs`. Cargo finds them only if it tests the package `labs`,
-//! and only by their names in lower case. So `cargo test 2A`, or `cargo test 2a` in the folder `raft`, would run no
-//! test and print `ok`. Therefore `labs` and each crate that students write have the test program `bridge`, which calls this
-//! library. It reads the filters, and has cargo run the lab tests that are asked for and that no other program runs.
+//! The lab tests are the `#[test]` functions in `tests/labs/tests/labs.rs`. Cargo finds them only when it tests the
+//! `labs` package, and only if the filter is lowercase. Without this library, `cargo test 2A`, or `cargo test 2a` in
+//! the `raft` folder, would run no tests and print `ok`.
 //!
-//! The tests of an optional part or a bonus are `#[ignore]`d until the part is written. If a filter finds only such tests,
-//! this library runs them, so that a command that names the part is red and not empty.
+//! To prevent this, `labs` and every student crate include a test binary named `bridge`, which calls this library. The
+//! library parses the filters, and invokes cargo to run any requested lab tests that no other test binary will run.
 //!
-//! Boundary: arguments, and one call of cargo. It runs no test itself, and does not link the tests.
+//! The tests for an optional or bonus part are marked `#[ignore]` until that part is implemented. If a filter matches
+//! only ignored tests, this library runs them anyway, so that testing an unimplemented part fails instead of silently
+//! running nothing.
+//!
+//! Boundary: this crate only interprets arguments and invokes cargo once. It neither links nor runs the tests itself.
 
 mod compat;
 mod left_out;
@@ -55,12 +58,13 @@ fn try_forward(package: &str) -> Result<ExitCode, String> {
     Ok(code)
 }
 
-/// Reads the course, and refuses a mistake in the manifest's `parts`, which could leave no lab test to report it.
+/// Reads the course configuration and validates the manifest's `parts`. If that list is invalid, there may be no lab
+/// tests left to report the error.
 fn checked_course(root: &Path) -> Result<Course, String> {
     let course = Course::read(root)?;
     if let Some(parts) = Metadata::read(root)?.parts {
         let manifest = root.join("Cargo.toml");
-        course.select(&parts).map_err(|mistake| format!("{}: correct `parts`: {mistake}", manifest.display()))?;
+        course.select(&parts).map_err(|error| format!("{}: correct `parts`: {error}", manifest.display()))?;
     }
     Ok(course)
 }
@@ -71,9 +75,9 @@ fn lab_tests<'a>(root: &Path, course: &'a Course) -> Vec<LabTest<'a>> {
     let mut tests = Vec::new();
     for part in course.parts.iter().filter(|part| left_out.parts.contains(&part.name)) {
         for name in course.tests_and_steps(part) {
-            let wanted = if part.test_needs.get(name).is_some_and(|needed| !left_out.written.contains(needed)) {
+            let wanted = if part.test_needs.get(name).is_some_and(|needed| !left_out.implemented.contains(needed)) {
                 Wanted::ByItself
-            } else if left_out.unwritten.contains(&part.name) {
+            } else if left_out.unimplemented.contains(&part.name) {
                 Wanted::WithItsPart
             } else {
                 Wanted::Always

@@ -20,9 +20,9 @@ pub(crate) struct LabTest<'a> {
 pub(crate) enum Wanted {
     /// The test is not ignored.
     Always,
-    /// The test is ignored, because its part is optional or a bonus, and is not written.
+    /// The test is ignored because it belongs to an optional or bonus part that is not implemented.
     WithItsPart,
-    /// The test is ignored, because it needs another part that is not written.
+    /// The test is ignored because it needs another part that is not implemented.
     ByItself,
 }
 

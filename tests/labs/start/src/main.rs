@@ -1,8 +1,9 @@
-//! The program of a plain `cargo run`. It says where to begin, and with arguments it is the `lab` command.
+//! The binary that a plain `cargo run` starts. Without arguments, it explains how to get started. With arguments, it
+//! behaves like the `lab` command.
 //!
-//! This package is a default member of the workspace, and depends on all crates that students write. So a plain
-//! `cargo check`, `build` or `clippy` compiles those crates. If they were default members themselves, `cargo test 2a`
-//! would also build and start their unit tests.
+//! This package is a default workspace member and depends on all the student crates, so a plain `cargo check`,
+//! `cargo build` or `cargo clippy` compiles those crates. If they were default members themselves, `cargo test 2a`
+//! would also build and launch their unit tests.
 
 use std::process::ExitCode;
 

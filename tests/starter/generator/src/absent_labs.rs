@@ -1,7 +1,7 @@
-//! Takes the labs out of a starter that its student does not write, so that the student builds none of their tests.
+//! Removes unassigned labs from a starter, so that students do not have to build those labs' tests.
 //!
-//! Such a lab keeps only its manifest, in `tests/suites`. The course's file may name its parts, and `lab` then says how to
-//! add them.
+//! Only the manifest of a removed lab is kept, under `tests/suites`. This allows `course.toml` to keep referring to the
+//! lab's parts, and lets `lab` explain how to add them.
 
 use std::path::{Path, PathBuf};
 

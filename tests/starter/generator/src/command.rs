@@ -1,4 +1,5 @@
-//! Implements `lab starter`, which creates or updates a student's workspace, from a clone or from embedded files.
+//! Implements `lab starter`, which creates or updates a student's workspace. The files come either from a clone of the
+//! repository or from the archive embedded in the executable.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -37,7 +38,7 @@ pub struct StarterArguments {
 
 impl StarterArguments {
     /// Creates or updates a student's workspace from `sources`. `clone` is the repository that the sources were read
-    /// from, if any. The workspace must lie outside it.
+    /// from, if any. The workspace must be outside that repository.
     pub fn execute(&self, sources: &Sources, clone: Option<&Path>) -> Result<(), String> {
         let names = if self.parts.is_empty() { sources.default_part_names()? } else { self.parts.clone() };
         let starter = (!self.update).then(|| Starter::new(sources, &names));
@@ -69,7 +70,7 @@ impl StarterArguments {
         ))
     }
 
-    /// Returns the absolute path of the workspace's folder, or an error if it lies inside the repository `clone`.
+    /// Returns the absolute path of the workspace's folder, or an error if it is inside the repository `clone`.
     fn folder_outside_of(&self, clone: Option<&Path>) -> Result<PathBuf, String> {
         let here = std::env::current_dir().map_err(|error| format!("could not read the current folder: {error}"))?;
         let folder = resolved(&here.join(&self.folder));

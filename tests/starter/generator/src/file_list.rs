@@ -1,10 +1,12 @@
-//! Reads and writes the list of files that a student's workspace was given. An update removes a file only if it is on
-//! this list and the new release lacks it.
+//! Reads and writes the list of files that were handed out in a student's workspace. An update deletes a file only if
+//! it is on this list and is not part of the new release.
 //!
-//! The first line has the version of the format. Each other line is the path of a file. After the path of a manifest
-//! come its keys, each after a tab: `labsim/Cargo.toml`, `dependencies.serde`. After the path of a file that
-//! is [a student's to edit](is_editable) comes its digest, and so it does after the path of a Rust file, by which
-//! `lab submit` finds edits that the grader would not have.
+//! The first line contains the format version. Every other line starts with a file path, which may be followed by
+//! tab-separated fields:
+//!
+//! - For a manifest such as `labsim/Cargo.toml`, the fields are its keys, such as `dependencies.serde`.
+//! - For a file that [students may edit](is_editable), the only field is its digest.
+//! - Rust files also have a digest, which `lab submit` uses to detect edits that the grader would not see.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

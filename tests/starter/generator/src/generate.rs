@@ -1,7 +1,7 @@
-//! Assembles the files of a starter, which is the workspace that a student begins with.
+//! Assembles a starter, which is the initial workspace that a student receives.
 //!
-//! A student's crates begin with the files of their `skeleton` folders. These are crates of the repository too, so
-//! the given code is known to compile. Most other files are copied.
+//! Each student crate is initialized from its `skeleton` folder. The skeletons are also built as crates in the
+//! repository, which ensures that the provided code compiles. Most other files are copied unchanged.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -42,10 +42,10 @@ impl Starter {
     pub fn new(sources: &Sources, names: &[impl AsRef<str>]) -> Result<Self, String> {
         let mut files = sources.files.clone();
         files.retain(|path, _| !is_program(path));
-        refuse_marks(&files)?;
+        reject_obsolete_markers(&files)?;
         let course = sources.course()?;
         let parts = course.select(names)?;
-        refuse_other_parts(sources, &parts)?;
+        reject_other_parts(sources, &parts)?;
         let solved = solved_crates(sources, &course, &parts)?;
         let mut starter = Self {
             files,
@@ -198,7 +198,7 @@ impl Starter {
 
 /// Fails if a file has an obsolete marker such as `// BEGIN 2A`. The solution that it marks would reach students,
 /// against its author's intent.
-fn refuse_marks(files: &Files) -> Result<(), String> {
+fn reject_obsolete_markers(files: &Files) -> Result<(), String> {
     let is_mark = |line: &str| {
         let comment = ["// BEGIN ", "# BEGIN ", "<!-- BEGIN "].iter().find_map(|mark| line.trim().strip_prefix(mark));
         let name = comment.map(|comment| comment.strip_suffix(" -->").unwrap_or(comment)).unwrap_or_default();
@@ -218,7 +218,7 @@ fn refuse_marks(files: &Files) -> Result<(), String> {
 }
 
 /// Fails if the sources are those of a course package, and that course lacks one of the `parts`.
-fn refuse_other_parts(sources: &Sources, parts: &[&Part]) -> Result<(), String> {
+fn reject_other_parts(sources: &Sources, parts: &[&Part]) -> Result<(), String> {
     let offered = sources.part_names()?;
     let Some(part) = parts.iter().find(|part| !offered.contains(&part.name)) else { return Ok(()) };
     Err(format!(

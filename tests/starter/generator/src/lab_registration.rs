@@ -1,4 +1,4 @@
-//! Adds a new lab to the repository, together with every change that the lab needs outside its own folder.
+//! Adds a new lab to the repository, and makes all the required changes outside the lab's own folder.
 
 use std::fs;
 use std::path::Path;

@@ -1,10 +1,11 @@
-//! Makes and updates a starter: a student's workspace, which has everything except the solution.
+//! Creates and updates starters. A *starter* is a student workspace that contains everything except the solution.
 //!
-//! `cargo lab starter` reads the [`Sources`] from the repository. The installed `lab` (`tests/starter`) carries them,
-//! for machines without a clone. `tests/course.toml` says which files they are. A [`Package`] is that program with its
-//! sources, ready for `cargo install`.
+//! Starters are generated from the [`Sources`], which are the files selected by `tests/course.toml`.
+//! `cargo lab starter` reads these files from the repository. The installed `lab` command (`tests/starter`) embeds
+//! them, so it also works without a clone. A [`Package`] bundles that command with its sources, ready for
+//! `cargo install`.
 //!
-//! Boundary: files in, files out. Builds nothing, and neither parses nor edits Rust.
+//! Boundary: this crate only transforms files. It does not build anything, and it neither parses nor edits Rust code.
 
 mod absent_labs;
 mod archive;

@@ -1,4 +1,4 @@
-//! Merges a new release's `Cargo.toml` or `Cargo.lock` with what a student has added to the old one.
+//! Merges a student's additions to `Cargo.toml` or `Cargo.lock` into the new release's version of the file.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -56,7 +56,7 @@ pub(crate) fn merged(
         sorted.sort_by_key(name_of);
         *packages = listed(sorted);
     }
-    // The student keeps the demands of the handout that was given.
+    // Keep the original handout version, so that an update does not change the student's requirements.
     let path = ["workspace", "metadata", "raftlab"];
     if path.iter().try_fold(merged.as_item(), |item, key| item.get(key)).is_some() {
         let raftlab = &mut merged["workspace"]["metadata"]["raftlab"];

@@ -1,6 +1,8 @@
-//! Checks the crates, tests and steps that a course names against the sources, without compiling them.
+//! Checks that the crates, tests and steps listed in the course configuration exist, by searching the sources without
+//! compiling them.
 //!
-//! `lab run` repeats the check exactly, with the tests that are linked. By then, students may already have the starter.
+//! `lab run` performs an exact check against the linked tests, but by then the starter may already have been
+//! distributed to students.
 
 use std::collections::HashSet;
 use std::path::Path;

@@ -1,4 +1,5 @@
-//! Trims the `Cargo.toml` files and the `Cargo.lock` to what a student's workspace or a package contains.
+//! Trims the `Cargo.toml` files and `Cargo.lock` so that they refer only to the crates and targets included in a
+//! starter or package.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
@@ -88,7 +89,8 @@ pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), Str
     let root = table(&mut workspace, "workspace")?;
     root.remove("exclude");
     if let Some(members) = root.get_mut("members").and_then(Item::as_array_mut) {
-        // The patterns are spelled out. Cargo refuses a pattern without a match, and a folder that an update has left.
+        // Expand the globs, because cargo rejects a glob that matches nothing or that matches a folder left behind by
+        // an update.
         let folders = members.iter().filter_map(Value::as_str).flat_map(|pattern| members_named(files, pattern));
         *members = Array::from_iter(folders.map(|folder| Value::from(folder).decorated("\n    ", "")));
         members.set_trailing("\n");

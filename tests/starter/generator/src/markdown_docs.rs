@@ -1,6 +1,6 @@
-//! Adapts the Markdown documents of a student's workspace to the lab parts that the student writes.
+//! Tailors the Markdown documentation in a student's workspace to the assigned parts.
 //!
-//! A part has a page of its own (`raft/docs/2c.md`), and a row in the table of its crate's first page.
+//! Each part has its own page, such as `raft/docs/2c.md`, and a table row in its crate's README.
 
 use std::path::{Path, PathBuf};
 

@@ -1,8 +1,7 @@
-//! Finds the crates that a starter has only if something in it uses them.
+//! Identifies the crates that are included in a starter only if another crate needs them.
 //!
-//! These are the optional dependencies of the tests, and the pieces of solutions. The manifest of a piece names the part
-//! whose solution it was cut from. The mark is not in `tests/course.toml`, since a course's own file may be older than
-//! the piece, and would then hand it out.
+//! There are two kinds: optional dependencies of the `tests` crate, and *solution pieces*, which are crates extracted
+//! from the solution to a part. A solution piece declares that part in its manifest:
 //!
 //! ```toml
 //! [package.metadata.raftlab]
@@ -10,7 +9,9 @@
 //! also-solves = ["2d"]
 //! ```
 //!
-//! `also-solves` is a separate key because an earlier `lab` that reads this clone recognizes only a string as the mark.
+//! This marker is not stored in `tests/course.toml`, because an instructor's copy of that file may predate the crate,
+//! which would then be handed out to students. `also-solves` is a separate key because older versions of `lab` may read
+//! this clone, and they recognize `solution-of` only if it is a string.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -80,7 +81,7 @@ pub(crate) fn setting(manifest: &DocumentMut, key: &str) -> Option<String> {
     metadata(manifest, key)?.as_str().map(str::to_owned)
 }
 
-/// Returns the parts in the list `also-solves`.
+/// Returns the value of `key` in `[package.metadata.raftlab]`.
 fn metadata<'a>(manifest: &'a DocumentMut, key: &str) -> Option<&'a Item> {
     ["package", "metadata", "raftlab", key].iter().try_fold(manifest.as_item(), |item, key| item.get(key))
 }

@@ -1,7 +1,8 @@
-//! Assembles a package of the installed `lab`: a folder that `cargo install --locked --path` installs.
+//! Packages the `lab` command as a folder that can be installed with `cargo install --locked --path`.
 //!
-//! The files of `tests/starter` are at the root of a package. The crates that they depend on lie where they do in the
-//! repository, so their manifests need no change. `course.tar.gz` has the [`Sources`] that the program carries.
+//! The contents of `tests/starter` are placed at the package root. Its dependencies keep the paths that they have in
+//! the repository, so their manifests need no changes. `course.tar.gz` contains the [`Sources`] to embed in the
+//! executable.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -36,7 +37,7 @@ impl Package {
     ///
     /// # Errors
     ///
-    /// If the course has a mistake, or the sources are those of a course package.
+    /// If the course configuration is invalid, or the sources come from a course package.
     pub fn for_instructor(sources: &Sources) -> Result<Self, String> {
         let mut carried = sources.clone();
         carried.remove_secret_solutions(&sources.course()?);

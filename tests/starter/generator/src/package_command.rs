@@ -1,4 +1,4 @@
-//! Implements `lab package`, which writes a package of the installed `lab`, for students or for an instructor.
+//! Implements `lab package`, which packages the `lab` command for students or instructors to install.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
-//! Fits the index of the manual to the pages that a workspace has.
+//! Updates the manual's index to match the pages that a workspace contains.
 //!
-//! The index has sections, and each section has a table whose rows begin with a link to a page.
+//! Each section of the index contains a table, and each table row starts with a link to a page.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! Repairs the path dependencies of a student's manifest when an update moves or removes the crates that they name.
+//! Fixes the path dependencies in a student's manifest when an update moves or removes the crates that they refer to.
 
 use std::path::{Path, PathBuf};
 

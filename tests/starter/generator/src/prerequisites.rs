@@ -1,4 +1,5 @@
-//! Works out what the parts of a starter build on: other parts to assign, and crates to provide with their solution.
+//! Determines the prerequisites of a starter's parts: which other parts must also be assigned, and which crates must be
+//! provided already solved.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Collects the files of the repository from which students' workspaces are generated.
+//! Collects the repository files that are used to generate student workspaces.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -39,7 +39,7 @@ impl Sources {
     ///
     /// # Errors
     ///
-    /// If a file cannot be read, the course has a mistake, or git does not list the files that it tracks.
+    /// If a file cannot be read, the course configuration is invalid, or git fails to list the tracked files.
     pub fn read(root: &Path) -> Result<Self, String> {
         let course = Course::read(root)?;
         if !course.parts.iter().any(|part| root.join(&part.package).join("skeleton").is_dir()) {
@@ -105,7 +105,7 @@ impl Sources {
     ///
     /// # Errors
     ///
-    /// If the course's file has a mistake.
+    /// If the course configuration is invalid.
     pub fn part_names(&self) -> Result<Vec<String>, String> {
         Ok(match self.files.get(Path::new(COURSE_PARTS)) {
             Some(names) => String::from_utf8_lossy(names).lines().map(str::to_owned).collect(),
@@ -118,7 +118,7 @@ impl Sources {
     ///
     /// # Errors
     ///
-    /// If the course's file has a mistake.
+    /// If the course configuration is invalid.
     pub fn default_part_names(&self) -> Result<Vec<String>, String> {
         let (course, all) = (self.course()?, self.part_names()?);
         let is_usual = |name: &&String| course.part(name).is_none_or(|part| !part.on_request);
@@ -136,7 +136,7 @@ impl Sources {
     ///
     /// # Errors
     ///
-    /// If the course's file has a mistake.
+    /// If the course configuration is invalid.
     pub fn course(&self) -> Result<Course, String> {
         let mut labs = Vec::new();
         for (path, bytes) in self.files.iter().filter(|(path, _)| layout::is_lab_manifest(path)) {

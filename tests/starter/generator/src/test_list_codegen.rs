@@ -1,4 +1,5 @@
-//! Generates the Rust files that list a workspace's labs, parts and tests, and the copies of given files.
+//! Generates the Rust files that list a workspace's labs, parts and tests. Also keeps duplicated files, such as those
+//! shared by a solution and its skeleton, in sync.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -105,7 +106,7 @@ pub(crate) fn rust_files(course: &Course, parts: &[&Part], labs: &[&Lab]) -> Fil
 ///
 /// # Errors
 ///
-/// If a manifest has a mistake, a lab is no dependency of the tests, or the original of a copy is missing.
+/// If a manifest is invalid, a lab is not a dependency of the `tests` crate, or a file to be copied is missing.
 pub fn outdated_files(root: &Path) -> Result<Files, String> {
     let course = Course::read(root)?;
     let manifest = collect(root, [optional_crates::TESTS_MANIFEST])?;

@@ -1,8 +1,9 @@
-//! Updates a student's workspace to the current tests, simulator and documents, and keeps the student's work.
+//! Updates the tests, simulator and documentation in a student's workspace while preserving the student's work.
 //!
-//! The student's files stay: the sources of the parts' crates, the settings of an editor, a workflow or a container
-//! that was edited, and all files that were not handed out. Manifests keep what was added to them. Everything else is
-//! replaced; git has the earlier state, or nothing is changed.
+//! An update keeps the sources of the student's crates, editor settings, any workflow or container configuration that
+//! the student has edited, and all files that were not handed out. Additions to manifests are also preserved.
+//! Everything else is replaced. If a file that would be replaced or deleted cannot be restored from git, the update
+//! makes no changes.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;

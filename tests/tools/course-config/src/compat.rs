@@ -1,4 +1,5 @@
-//! Keeps the files of earlier releases working: a `course.toml` of version 1, and paths from before folders have moved.
+//! Provides backward compatibility with files from earlier releases: version 1 of `course.toml`, and paths to files and
+//! folders that have since moved.
 
 use crate::{Lab, Part};
 
@@ -34,8 +35,8 @@ const MOVED: &[(&str, &str)] = &[
     ("tests/testbed", "tests/framework/testbed"),
 ];
 
-/// The folders that had the mistakes, the habits and the other solutions of all labs. An instructor's own files may still
-/// lie there.
+/// The folders in which earlier releases stored every lab's bugs, habits and alternative solutions. They may still
+/// contain an instructor's own files.
 pub(crate) const FORMER_SOLUTION_FOLDERS: [&str; 4] = ["tests/bugs", "tests/habits", "tests/rafts", "tests/services"];
 
 /// Returns the present path of a file or a folder that an earlier release had at `path`.

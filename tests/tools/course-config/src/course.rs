@@ -1,5 +1,5 @@
-//! Defines and parses `tests/course.toml`, which sets a course's points, seeds and files for students, and may
-//! change what the labs say of their parts.
+//! Defines and parses `tests/course.toml`. This file configures a course's scoring, its seed counts and the files that
+//! students receive. It can also override the part settings in each lab's manifest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
@@ -23,7 +23,7 @@ const KEYS: [&str; 6] = ["version", "points", "seeds", "part", "hand_in", "start
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 #[non_exhaustive]
 pub struct Course {
-    /// The points that warnings and safety violations cost in grading.
+    /// The grading penalties for warnings and safety violations.
     #[serde(default, rename = "points")]
     pub weights: Weights,
     /// The number of seeds with which grading runs each test.
@@ -35,9 +35,9 @@ pub struct Course {
     /// The manifests of all labs, in the order of the course. A starter also has the manifests of the labs that it lacks.
     #[serde(skip)]
     pub labs: Vec<Lab>,
-    /// What a hand-in may use.
-    #[serde(default = "default_hand_in")]
-    pub hand_in: HandInRules,
+    /// The restrictions on submissions.
+    #[serde(default = "default_submission_rules")]
+    pub hand_in: SubmissionRules,
     /// The files that students are given.
     #[serde(default = "default_starter")]
     pub starter: StarterFiles,
@@ -56,7 +56,7 @@ pub struct Weights {
     pub safety_cap_percent: f64,
     /// The deduction for all broken safety rules of Raft together, in per cent of the lab part's points.
     pub violations_percent: f64,
-    /// The budget of a lab part's search for harm, in simulator steps.
+    /// The budget for a lab part's harm search, in simulator operations.
     pub harm_search_steps: u64,
 }
 
@@ -84,19 +84,19 @@ impl Seeds {
     }
 }
 
-/// What a hand-in, which is the `src` of each crate that a student writes, may use and contain.
+/// Restrictions on what a submission may use and contain. A submission consists of each student crate's `src` folder.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
-pub struct HandInRules {
+pub struct SubmissionRules {
     /// The entries of `[workspace.dependencies]` that a student's crates may use, besides their dependencies in the starter.
     pub dependencies: Vec<String>,
 }
 
-impl HandInRules {
-    /// The most bytes that the sources of a hand-in may have together.
+impl SubmissionRules {
+    /// The maximum total size of a submission's sources, in bytes.
     pub const BYTES_MAX: u64 = 5 << 20;
-    /// The most source files that a hand-in may have.
+    /// The maximum number of source files in a submission.
     pub const FILES_MAX: usize = 1000;
 }
 
@@ -186,7 +186,7 @@ fn overridden(labs: &[Lab], overrides: Vec<PartOverride>) -> Result<Vec<Part>, S
     Ok(parts)
 }
 
-/// Refuses two labs with one name, or with a part of one name, since no command could tell them apart.
+/// Rejects labs that share a name or a part name, because commands could not tell them apart.
 fn check_labs_differ(labs: &[Lab]) -> Result<(), String> {
     for (position, lab) in labs.iter().enumerate() {
         for earlier in &labs[..position] {
@@ -218,7 +218,7 @@ impl StarterFiles {
     }
 }
 
-fn default_hand_in() -> HandInRules {
+fn default_submission_rules() -> SubmissionRules {
     Course::default().hand_in
 }
 
@@ -231,7 +231,7 @@ impl Course {
     ///
     /// # Errors
     ///
-    /// If the file cannot be read or has a mistake. The text names the file and the mistake.
+    /// If the file is unreadable or invalid. The message identifies the file and the problem.
     pub fn read(root: &Path) -> Result<Self, String> {
         let labs = Lab::read_all(root)?;
         check_labs_differ(&labs)?;
@@ -243,7 +243,7 @@ impl Course {
     ///
     /// # Errors
     ///
-    /// If the contents have a mistake.
+    /// If the contents are invalid.
     pub fn parse(bytes: Option<&[u8]>, mut labs: Vec<Lab>) -> Result<Self, String> {
         labs.sort_by(|one, other| {
             (one.number.is_none(), one.number, one.name()).cmp(&(other.number.is_none(), other.number, other.name()))
@@ -443,7 +443,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_refused_with_the_reason() {
+    fn an_invalid_course_is_rejected_with_a_reason() {
         for (text, reason) in [
             ("[points", "line 1"),
             ("[point]", "unknown key `point`"),

@@ -1,14 +1,14 @@
-//! Finds the dependencies that a student has added to a crate, and that the grader does not provide.
+//! Finds dependencies that a student has added to a crate but that the grader does not provide.
 
 use std::fs;
 use std::path::Path;
 
 use toml_edit::{Document, Item};
 
-use crate::HandInRules;
+use crate::SubmissionRules;
 use crate::layout::FILE_LIST;
 
-impl HandInRules {
+impl SubmissionRules {
     /// Returns the name of each unavailable dependency of the crate in `folder`, with a message that gives the next step.
     /// The list is empty unless `root` is a starter.
     pub fn unavailable_dependencies(&self, root: &Path, folder: &str) -> Vec<(String, String)> {

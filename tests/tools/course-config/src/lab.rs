@@ -1,4 +1,4 @@
-//! Reads a lab's manifest, `lab.toml`, through which the tools know the lab.
+//! Parses `lab.toml`, the manifest that describes a lab to the tools.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -89,7 +89,7 @@ impl Lab {
     ///
     /// # Errors
     ///
-    /// If a manifest cannot be read or has a mistake. The text names the file and the mistake.
+    /// If a manifest is unreadable or invalid. The message identifies the file and the problem.
     pub fn read_all(root: &Path) -> Result<Vec<Self>, String> {
         let read = |folder: String| {
             crate::read(&root.join(&folder).join(LAB_FILE), |bytes| Self::parse(&folder, bytes.unwrap_or_default()))
@@ -101,7 +101,7 @@ impl Lab {
     ///
     /// # Errors
     ///
-    /// If the manifest has a mistake.
+    /// If the manifest is invalid.
     pub fn parse(folder: &str, bytes: &[u8]) -> Result<Self, String> {
         let file = TomlFile::parse(bytes)?;
         match file.version()? {
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_manifest_is_read_or_refused_with_the_reason() {
+    fn a_manifest_is_read_or_rejected_with_the_reason() {
         let lab = Lab::parse("labs/mr", format!("\u{feff}{}", TEXT.replace('\n', "\r\n")).as_bytes()).unwrap();
         assert_eq!((lab.name(), lab.parts[0].tests["count_mr"]), ("mr", 4));
         for (right, wrong, reason) in [

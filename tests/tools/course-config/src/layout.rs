@@ -1,10 +1,11 @@
-//! Knows where the labs of a workspace lie, and tells from the path of a source file whose code it is.
+//! Locates the labs in a workspace, and classifies source files by path as either provided code or user code.
 //!
-//! The compiler usually names a file of the workspace by its path from the root, and any other file by an absolute path.
-//! Rust 1.89 also uses an absolute path for generic code that another crate instantiates, so both forms are accepted.
+//! The compiler usually refers to workspace files by paths relative to the workspace root, and to all other files by
+//! absolute paths. Rust 1.89 also uses absolute paths for generic code that is instantiated in another crate, so both
+//! forms are accepted.
 //!
-//! A program under test need not be in a crate of the course, since a user's own test may bring its own program. So this
-//! module knows the given code, and treats all other code as the user's.
+//! The code under test is not always in one of the course's crates, because a custom test can supply its own. This
+//! module therefore recognizes the provided code and treats everything else as user code.
 
 use std::path::Path;
 
@@ -16,13 +17,13 @@ const LIBRARIES: [&str; 2] = ["labsim", "labrpc"];
 const FRAMEWORK: &str = "tests";
 /// The folder that has a folder for each further lab.
 pub const LABS: &str = "labs";
-/// The folder that has a folder for each lab whose students' crates lie elsewhere.
+/// The parent folder of the labs whose student crates are stored elsewhere.
 pub const SUITES: &str = "tests/suites";
 /// The list of the files that a starter was given. `tests/starter/generator/src/file_list.rs` defines its format.
 pub const FILE_LIST: &str = "tests/handed-out.txt";
 /// The manifest in a lab's folder.
 pub const LAB_FILE: &str = "lab.toml";
-/// The folder in a lab's folder that has mistakes, which the lab's tests must find.
+/// The subfolder of a lab that contains the known bugs that its tests must find.
 pub const BUGS: &str = "bugs";
 /// The folder in a lab's folder that has harmless habits.
 pub const HABITS: &str = "habits";
@@ -45,7 +46,7 @@ pub fn lab_folders(root: &Path) -> Vec<String> {
     folders
 }
 
-/// Returns the path of a file within the folder of its lab, if it lies in such a folder.
+/// Returns `path` relative to its lab's folder, or `None` if it is not inside a lab.
 fn within_lab(path: &Path) -> Option<&Path> {
     let mut names = [SUITES, LABS].iter().find_map(|parent| path.strip_prefix(parent).ok())?.components();
     names.next().map(|_| names.as_path())

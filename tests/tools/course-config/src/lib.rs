@@ -1,12 +1,16 @@
-//! Reads a course's configuration from three kinds of files.
+//! Reads a course's configuration for the tests, the starter generator and the grader.
 //!
-//! Each lab describes its parts in its `lab.toml`. `tests/course.toml` is the instructor's file, and overrides the labs.
-//! `[workspace.metadata.raftlab]` in `Cargo.toml` says which parts and which handout one workspace has.
-//! The tests, the starter and the grader read them through this crate. It also has what the grader shares with the commands
-//! of students: [`Shard`] with `lab run`, and [`without_unsafe_words`] with `lab submit`. [`layout`] knows
-//! where labs lie, and which folders have given code. [`handout`] reads the tasks of a handout.
+//! The configuration comes from three kinds of files:
 //!
-//! Boundary: reads and checks these files. Knows no test.
+//! - Each lab's `lab.toml` describes that lab's parts.
+//! - `tests/course.toml` contains the instructor's settings, which override those in `lab.toml`.
+//! - `[workspace.metadata.raftlab]` in `Cargo.toml` records a workspace's assigned parts and handout version.
+//!
+//! The [`layout`] module locates labs and provided code, and [`handout`] extracts the tasks from a handout. This crate
+//! also contains code that the grader shares with student commands: [`Shard`] is used by `lab run`, and
+//! [`without_unsafe_words`] by `lab submit`.
+//!
+//! Boundary: this crate reads and validates configuration files. It does not depend on any lab tests.
 
 mod compat;
 mod course;
@@ -23,7 +27,7 @@ mod unsafe_words;
 mod workspace;
 
 pub use self::compat::present_path;
-pub use self::course::{COURSE_FILE, Course, HandInRules, Seeds, StarterFiles, Weights};
+pub use self::course::{COURSE_FILE, Course, Seeds, StarterFiles, SubmissionRules, Weights};
 pub use self::lab::{Alias, CopiedFiles, Lab, OtherSolution};
 pub use self::part::Part;
 pub use self::shard::Shard;
@@ -45,8 +49,8 @@ fn read<T>(path: &std::path::Path, parse: impl FnOnce(Option<&[u8]>) -> Result<T
     })
 }
 
-/// Refuses a path that does not simply lead down from the root. Paths are compared as they are written, so `./raft`
-/// would leave nothing out.
+/// Rejects any path that is not a plain relative path below the workspace root. Paths are compared literally, so an
+/// exclusion such as `./raft` would match nothing.
 fn check_paths<'a>(mut paths: impl Iterator<Item = &'a String>) -> Result<(), String> {
     use std::path::{Component, Path};
     let is_plain = |path: &&String| Path::new(path).components().all(|part| matches!(part, Component::Normal(_)));

@@ -1,4 +1,4 @@
-//! Defines a part of a course, as a lab describes it and as `tests/course.toml` may change it.
+//! Defines the settings for a lab part, such as 2A, and the overrides that `tests/course.toml` can apply to them.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;

@@ -1,6 +1,6 @@
-//! Detects from a student's sources whether a part is begun, or still has a stub of the skeleton.
+//! Scans a student's sources to determine whether a part has been started, and whether any of its stubs remain.
 //!
-//! The build script of the package `labs` includes this file too, so it uses only std.
+//! This file uses only std, because the build script of the `labs` package also includes it.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Defines [`Shard`], the share of a sweep or of a class that one machine works on.
+//! Defines [`Shard`], the portion of a sweep or of a class's submissions that is assigned to one machine.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Parses a TOML file once, and deserializes it as several types.
+//! Parses a TOML file once so that it can be deserialized into several different types.
 
 use serde::de::DeserializeOwned;
 use toml_edit::de::Deserializer;

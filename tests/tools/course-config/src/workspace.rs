@@ -28,7 +28,7 @@ impl Metadata {
     ///
     /// # Errors
     ///
-    /// If the manifest cannot be read, or the table has a mistake.
+    /// If the manifest cannot be read or the table is invalid.
     pub fn read(root: &Path) -> Result<Self, String> {
         crate::read(&root.join("Cargo.toml"), |bytes| Self::parse(bytes.unwrap_or_default()))
     }

@@ -1,7 +1,8 @@
-//! An empty crate whose manifest enables every feature of shared dependencies that any crate of the workspace needs.
+//! An empty crate that unifies the features of shared dependencies. Its manifest enables every feature that any
+//! workspace crate needs.
 //!
-//! Cargo builds a package again for each set of features, with all that uses it. The crates of the workspace depend on
-//! this crate, so a single build serves `cargo lab`, `cargo test` and `cargo test -p labsim`. labsim and labrpc have it
-//! only as a dev-dependency, which their packages leave out.
+//! Cargo rebuilds a package and all of its dependents for each distinct feature set. Because the workspace's crates
+//! depend on this one, `cargo lab`, `cargo test` and `cargo test -p labsim` can share a single build. labsim and labrpc
+//! use this crate only as a dev-dependency, so it is omitted when they are packaged.
 //!
-//! Boundary: depends on no crate of the workspace.
+//! Boundary: this crate does not depend on any other workspace crate.

@@ -1,6 +1,7 @@
-//! Names the dependencies, so that cargo does not report them as unused.
+//! References the dependencies so that cargo does not report them as unused.
 //!
-//! The library must not name them. A student's crate would then reuse their unoptimized copies of generic functions.
+//! These references must not be in the library, or student crates would reuse the dependencies' unoptimized
+//! instantiations of generic functions.
 
 #[cfg(unix)]
 use rustix as _;

@@ -1,4 +1,4 @@
-//! Grades many hand-ins at a time, and leaves out those whose grades are in the journal already.
+//! Grades a class's submissions in parallel, skipping any that already have an up-to-date grade in the journal.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,17 +14,17 @@ use starter::Files;
 use crate::files::{self, at};
 use crate::grade::{Assignment, Grade, PartGrade, points};
 use crate::grader::{Grader, Searches};
-use crate::hand_in::{Contents, Defect, HandIn, Identity};
 use crate::interrupt::interrupted;
 use crate::journal::{Entry, Journal, Limits};
 use crate::status::Status;
 use crate::student_report::SAVED_RUN;
+use crate::submission::{Contents, Defect, Identity, Submission};
 use crate::workspace::is_source_of;
 use crate::{results, student_report};
 
 /// The folder that has a folder for each student, with the files that the student gets back.
 pub(crate) const STUDENTS: &str = "students";
-/// The time for one hand-in, unless the instructor names another.
+/// The default time limit for one submission.
 pub(crate) const TIME_LIMIT_S: u32 = 1800;
 pub(crate) const REPORT: &str = "report.txt";
 
@@ -39,28 +39,28 @@ pub(crate) struct Class<'a> {
 }
 
 impl Class<'_> {
-    /// Grades the hand-ins in `jobs` threads, and returns the grades in the order of their keys. After an interrupt, some
-    /// grades are missing.
+    /// Grades the submissions on `jobs` threads, and returns the grades sorted by key. The list is incomplete if
+    /// grading was interrupted.
     ///
     /// # Errors
     ///
     /// If the results cannot be written, or the machine can grade nobody.
     pub(crate) fn grade_all(
         &self,
-        hand_ins: &[HandIn],
+        submissions: &[Submission],
         jobs: usize,
         journal: &mut Journal,
     ) -> Result<Vec<Grade>, String> {
-        let bar = progress_bar(hand_ins.len());
-        let (due, finished) = (Mutex::new(hand_ins.iter()), Mutex::new((journal, Vec::new())));
+        let bar = progress_bar(submissions.len());
+        let (due, finished) = (Mutex::new(submissions.iter()), Mutex::new((journal, Vec::new())));
         let next = || due.lock().ok()?.next().filter(|_| interrupted().is_none());
         let work = || {
-            while let Some(hand_in) = next() {
-                bar.set_message(hand_in.identity.key.clone());
-                let Some(entry) = self.entry(hand_in)? else { break };
+            while let Some(submission) = next() {
+                bar.set_message(submission.identity.key.clone());
+                let Some(entry) = self.entry(submission)? else { break };
                 let (journal, grades) = &mut *finished.lock().expect("no thread panics under this lock");
                 bar.inc(1);
-                if self.earlier.get(&hand_in.identity.key) == Some(&entry) {
+                if self.earlier.get(&submission.identity.key) == Some(&entry) {
                     bar.reset_eta();
                 } else {
                     journal.add(&entry)?;
@@ -70,33 +70,33 @@ impl Class<'_> {
             }
             Ok(())
         };
-        // After an error, the other threads begin no further hand-in.
+        // After an error, empty the queue so that the other threads do not start any more submissions.
         let work = || work().inspect_err(|_: &String| due.lock().into_iter().for_each(|mut due| *due = [].iter()));
         let done = std::thread::scope(|scope| {
-            let threads = Vec::from_iter((0..jobs.min(hand_ins.len())).map(|_| scope.spawn(work)));
+            let threads = Vec::from_iter((0..jobs.min(submissions.len())).map(|_| scope.spawn(work)));
             threads.into_iter().try_for_each(|thread| thread.join().expect("a panic is caught for each hand-in"))
         });
         bar.finish_and_clear();
         let (_, mut grades) = finished.into_inner().expect("no thread panics under this lock");
-        grades.sort_by(|a, b| a.hand_in.key.cmp(&b.hand_in.key));
+        grades.sort_by(|a, b| a.submission.key.cmp(&b.submission.key));
         done.map(|()| grades)
     }
 
-    /// Says that a hand-in is graded, where there is no terminal for the progress bar.
+    /// Logs that a submission has been graded, if there is no terminal to show the progress bar.
     fn log(&self, bar: &ProgressBar, grade: &Grade) {
         if bar.is_hidden() {
             let (count, all) = (bar.position(), bar.length().unwrap_or_default());
             let total = points(self.assignment.tenths(grade));
-            eprintln!("{count}/{all} {}: {total} points, {}", grade.hand_in.key, grade.status.words());
+            eprintln!("{count}/{all} {}: {total} points, {}", grade.submission.key, grade.status.words());
         }
     }
 
-    /// Returns the entry of an earlier call if it still holds, and otherwise grades the hand-in. Returns `None` after an
-    /// interrupt.
-    fn entry(&self, hand_in: &HandIn) -> Result<Option<Entry>, String> {
-        let identity = &hand_in.identity;
+    /// Returns the existing journal entry if it is still valid, and otherwise grades the submission. Returns `None` if
+    /// interrupted.
+    fn entry(&self, submission: &Submission) -> Result<Option<Entry>, String> {
+        let identity = &submission.identity;
         // A library that reads archives may panic at what a student has made.
-        let contents = catch_unwind(AssertUnwindSafe(|| self.grader.read(hand_in)));
+        let contents = catch_unwind(AssertUnwindSafe(|| self.grader.read(submission)));
         let unreadable =
             || Defect::new(Status::Damaged, "The submission could not be read.".to_owned(), "Ask for a new archive.");
         let contents = contents.unwrap_or_else(|_| Err(unreadable()));
@@ -110,11 +110,11 @@ impl Class<'_> {
             &sources.map(|(path, bytes)| (path.clone(), bytes.clone())).collect(),
         )?;
         if let Some(earlier) = self.earlier.get(&identity.key)
-            && (&earlier.digest, &earlier.grade.hand_in.name) == (&digest, &identity.name)
+            && (&earlier.digest, &earlier.grade.submission.name) == (&digest, &identity.name)
             && self.still_holds(earlier)
             && folder.join(REPORT).exists()
         {
-            let grade = Grade { hand_in: identity.clone(), ..earlier.grade.clone() };
+            let grade = Grade { submission: identity.clone(), ..earlier.grade.clone() };
             return Ok(Some(Entry { grade, ..earlier.clone() }));
         }
         files::remove_folder(&folder)?;
@@ -129,17 +129,18 @@ impl Class<'_> {
         };
         fs::create_dir_all(&folder).map_err(at(&folder))?;
         starter::write_over(&returned, &folder)?;
-        Ok(Some(Entry { grade, digest, limits: self.limits, is_searched_for_refusals: true }))
+        Ok(Some(Entry { grade, digest, limits: self.limits, was_checked_for_denials: true }))
     }
 
-    /// Other limits, and a refusal of the sandbox, matter only to a grade that is short of full points.
-    fn still_holds(&self, Entry { grade, limits, is_searched_for_refusals, .. }: &Entry) -> bool {
+    /// Returns true if a journal entry can be reused. Changed limits and undetected sandbox denials matter only if the
+    /// grade is below full points.
+    fn still_holds(&self, Entry { grade, limits, was_checked_for_denials, .. }: &Entry) -> bool {
         let has_all =
             || self.assignment.parts.iter().zip(&grade.parts).all(|(part, earned)| earned.tenths == part.of * 10);
-        !grade.needs_retry() && ((*limits == self.limits && *is_searched_for_refusals) || has_all())
+        !grade.needs_retry() && ((*limits == self.limits && *was_checked_for_denials) || has_all())
     }
 
-    /// Returns the grade of a hand-in, and the files that its student gets back.
+    /// Returns a submission's grade and the feedback files for the student.
     fn grade(&self, identity: &Identity, contents: Result<Contents, Defect>) -> Result<(Grade, Files), String> {
         let deadline = Instant::now() + Duration::from_secs(self.limits.time_s.into());
         let mut build = self.grader.build(contents, deadline)?;
@@ -162,12 +163,12 @@ impl Class<'_> {
 
     fn without_result(&self, identity: &Identity, fault: &str) -> (Grade, Files) {
         let grade = Grade {
-            hand_in: identity.clone(),
+            submission: identity.clone(),
             status: Status::MachineFault,
             advice: Vec::new(),
             notes: vec![fault.split_whitespace().take(60).collect::<Vec<_>>().join(" ")],
             parts: self.assignment.parts.iter().map(PartGrade::not_run).collect(),
-            mistakes: Vec::new(),
+            findings: Vec::new(),
             has_page: false,
             cpu_ms: 0,
         };
@@ -182,7 +183,7 @@ impl Class<'_> {
     }
 }
 
-/// Returns a digest of all that a hand-in's grade depends on.
+/// Returns a digest of the submission contents that affect its grade.
 fn digest(contents: &Result<Contents, Defect>) -> String {
     match contents {
         Ok(Contents { files, notes, advice, .. }) => {

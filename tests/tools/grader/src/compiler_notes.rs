@@ -1,4 +1,5 @@
-//! Explains the compiler's errors that a student does not see at home, because the grader has other crates and files.
+//! Explains compiler errors that occur only during grading, because the grader's crates and files differ from those on
+//! the student's machine.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -10,11 +11,12 @@ use crate::workspace::Workspace;
 
 /// The errors about an item, a method, a trait or arguments that another version of a crate may have.
 const MISFITS: [&str; 8] = ["E0061", "E0277", "E0405", "E0412", "E0425", "E0432", "E0433", "E0599"];
-/// The words of the errors about a file that the hand-in lacks.
+/// Phrases in compiler errors that indicate a file is missing from the submission.
 const MISSING_FILES: [&str; 4] =
     ["couldn't read", "couldn't find file", "error[E0583]", "is not part of the submission"];
 
-/// Returns notes on the `messages` about the crate in `folder`. `files` has the sources of the hand-in.
+/// Returns notes that explain the compiler `messages` for the crate in `folder`. `files` contains the submission's
+/// sources.
 pub(crate) fn of(workspace: &Workspace, folder: &str, files: &Files, messages: &str) -> Vec<String> {
     if !workspace.student_crates().iter().any(|own| own == folder) {
         return Vec::new();
@@ -43,7 +45,7 @@ fn on_missing_crate(workspace: &Workspace, folder: &str, messages: &str) -> Opti
     Some(format!("`{missed}` is not an allowed dependency of {folder}. The allowed crates are: {allowed}."))
 }
 
-/// Names the versions of the published crates that the hand-in uses, if an error may come from another version.
+/// Lists the versions of the external crates that the submission uses, if a version mismatch could explain an error.
 fn on_versions(workspace: &Workspace, folder: &str, files: &Files, messages: &str) -> Option<String> {
     let root = manifest(workspace, "")?;
     let declared = root.get("workspace")?.get("dependencies")?;

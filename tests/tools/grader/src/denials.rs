@@ -1,8 +1,9 @@
-//! Finds out whether the sandbox has cost a hand-in points that it earns on the student's own machine.
+//! Detects whether sandbox restrictions caused a submission to lose points that it would earn on the student's machine.
 //!
-//! The student's code may drop the error of a refused call, or may panic with words of its own. So a few failed runs are
-//! repeated in a worker that the kernel kills at such a call. The kernel cannot do that for the reading of a file or of a
-//! variable, so there the messages of the run count, and then the sources.
+//! When the sandbox denies a system call, the student's code may ignore the error or panic with a custom message, which
+//! hides the cause. This module therefore repeats a few failed runs with the kernel configured to kill the worker on
+//! any denied call. That technique cannot detect attempts to read files or environment variables. To find those, the
+//! module searches the run's output first, and then the source code.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -44,16 +45,16 @@ const READING: &[&str] = &[
     "read_link(",
 ];
 
-/// What the sandbox may have done to a hand-in.
-pub(crate) struct Refusal {
-    /// True if runs have broken off after the refusal, or no run of a part has passed. It is false if the program gets
-    /// along without the call, and may have failed for a mistake of its own.
+/// A sandbox denial that may have affected a submission's grade.
+pub(crate) struct Denial {
+    /// True if runs aborted after the denial, or if none of a part's runs passed. False if the program tolerates the
+    /// denied call, in which case it may have failed because of its own bug.
     pub(crate) has_stopped: bool,
     /// One sentence, which the student reads too.
     pub(crate) note: String,
 }
 
-/// The repeated runs of one hand-in.
+/// The state used while repeating a submission's runs to look for denials.
 struct Search<'a, 'p> {
     program: &'a mut Program<'p>,
     /// A run that has passed, if a test has passed under all seeds.
@@ -61,17 +62,18 @@ struct Search<'a, 'p> {
     deadline: Instant,
 }
 
-/// Looks for a refusal in the failed runs of `sweep`, whose tests begin at `first_seed`. It begins no run after the `deadline`.
+/// Looks for a sandbox denial in the failed runs of `sweep`, whose seeds start at `first_seed`. No runs are started
+/// after the `deadline`.
 pub(crate) fn find(
     program: &mut Program,
     sources: &Files,
     sweep: &Sweep,
     first_seed: u64,
     deadline: Instant,
-) -> Result<Option<Refusal>, String> {
+) -> Result<Option<Denial>, String> {
     let tests = || sweep.parts.iter().flat_map(|part| &part.tests);
-    let mut failures = Vec::from_iter(sweep.mistakes.iter().filter(|mistake| mistake.class != Class::Warning));
-    failures.sort_by_key(|mistake| !ABRUPT_ENDS.contains(&&*mistake.code));
+    let mut failures = Vec::from_iter(sweep.findings.iter().filter(|finding| finding.class != Class::Warning));
+    failures.sort_by_key(|finding| !ABRUPT_ENDS.contains(&&*finding.code));
     let Some(first) = failures.first() else { return Ok(None) };
     let has_ended_itself = ABRUPT_ENDS.contains(&&*first.code);
     let has_failed_part = sweep.parts.iter().any(|part| part.tests.iter().all(|test| test.passed == 0));
@@ -87,28 +89,28 @@ pub(crate) fn find(
     let of_tests = tests().filter(|_| has_ended_itself).filter_map(|test| test.failure.as_ref());
     let mut seen = BTreeSet::new();
     let runs =
-        failures.iter().map(|mistake| &mistake.example).chain(of_tests).filter(|run| seen.insert(&run.arguments));
+        failures.iter().map(|finding| &finding.example).chain(of_tests).filter(|run| seen.insert(&run.arguments));
     for run in runs.take(RUNS_MAX).take_while(|_| Instant::now() < deadline) {
-        if let Some((attempt, goes_on)) = search.attempt_in(run)? {
+        if let Some((attempt, continues)) = search.attempt_in(run)? {
             let note = format!(
                 "In the failed run `{}`, the code tried to {attempt}, which the grader's sandbox does not allow. The \
                  run may pass outside the sandbox.",
                 run.command()
             );
-            if !goes_on {
-                return Ok(Some(Refusal { has_stopped, note }));
+            if !continues {
+                return Ok(Some(Denial { has_stopped, note }));
             }
             let note = format!(
                 "The code tried to {attempt}, which the grader's sandbox does not allow. The same attempt also \
                  occurred in passing runs, so the failures may have a different cause."
             );
-            harmless = Some(Refusal { has_stopped: false, note });
+            harmless = Some(Denial { has_stopped: false, note });
         }
     }
     if harmless.is_some() {
         return Ok(harmless);
     }
-    Ok(place_that_reads(sources).map(|place| Refusal {
+    Ok(place_that_reads(sources).map(|place| Denial {
         // The sources prove nothing, but no zero is imported while the sandbox may be its cause.
         has_stopped: has_ended_itself && tests().all(|test| test.passed == 0),
         note: format!(
@@ -119,7 +121,7 @@ pub(crate) fn find(
 }
 
 impl Search<'_, '_> {
-    /// Returns what the failed `run` has tried in vain, and whether the code is known to go on after such a call.
+    /// Returns the denied action that the failed `run` attempted, and whether the code is known to continue after it.
     fn attempt_in(&mut self, run: &Example) -> Result<Option<(String, bool)>, String> {
         let done = self.repeat(run, None)?;
         if !done.has_made_watched_call() {
@@ -139,11 +141,11 @@ impl Search<'_, '_> {
         // Time may have run out before the kind was known.
         let attempt =
             if calls.is_empty() { "access the host system".to_owned() } else { Vec::from_iter(words).join(" and to ") };
-        Ok(Some((attempt, !calls.is_empty() && self.goes_on_after(&calls, run)?)))
+        Ok(Some((attempt, !calls.is_empty() && self.continues_after(&calls, run)?)))
     }
 
-    /// Returns true if a run that passes makes these calls too, and the `failed` run prints no error of the sandbox.
-    fn goes_on_after(&mut self, calls: &[Call], failed: &Example) -> Result<bool, String> {
+    /// Returns true if a passing run also makes these calls, and the `failed` run prints no sandbox error.
+    fn continues_after(&mut self, calls: &[Call], failed: &Example) -> Result<bool, String> {
         let Some(passed) = self.passed.clone() else { return Ok(false) };
         for call in calls {
             if !self.repeat(&passed, Some(*call))?.has_made_watched_call() {

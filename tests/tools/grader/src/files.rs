@@ -1,4 +1,4 @@
-//! Has the operations on files that several modules need. Each error names its file.
+//! File helpers shared by several modules. Every error message includes the file's path.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};

@@ -1,12 +1,14 @@
-//! Defines what is graded ([`Assignment`]) and what a hand-in has earned ([`Grade`]). All results are made from these types.
+//! Defines [`Assignment`], which describes what is graded, and [`Grade`], which holds the result for one submission.
+//! All grading output is generated from these types.
 //!
-//! Points are counted in tenths. Every text in a grade may come from a student, and has to stay text wherever it is shown.
+//! Scores are stored in tenths of a point. Any string in a grade may come from a student, so it must be escaped
+//! wherever it is displayed.
 
 use plumbing::run_json::Class;
 use serde::{Deserialize, Serialize};
 
-use crate::hand_in::Identity;
 use crate::status::Status;
+use crate::submission::Identity;
 
 /// What a whole class is graded on. Grades of different assignments cannot be joined.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -37,10 +39,11 @@ pub(crate) struct AssignedPart {
     pub(crate) is_in_total: bool,
 }
 
-/// The result of one hand-in.
+/// The result of grading one submission.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Grade {
-    pub(crate) hand_in: Identity,
+    #[serde(rename = "hand_in")]
+    pub(crate) submission: Identity,
     pub(crate) status: Status,
     /// Sentences for the student and the instructor, each of one line. The first note explains a status other than `Graded`.
     pub(crate) notes: Vec<String>,
@@ -50,14 +53,15 @@ pub(crate) struct Grade {
     /// One result for each part of the assignment, in the same order.
     pub(crate) parts: Vec<PartGrade>,
     /// The distinct findings of the runs, the worst first.
-    pub(crate) mistakes: Vec<Mistake>,
+    #[serde(rename = "mistakes")]
+    pub(crate) findings: Vec<FindingSummary>,
     /// True if the student's folder has `run.html`, the page of the worst run, beside `report.txt`.
     pub(crate) has_page: bool,
     /// The CPU time of the build and the runs.
     pub(crate) cpu_ms: u64,
 }
 
-/// What a hand-in has earned in one part.
+/// A submission's result for one part.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct PartGrade {
     pub(crate) name: String,
@@ -84,9 +88,9 @@ pub(crate) struct TestGrade {
     pub(crate) failure: Option<Example>,
 }
 
-/// A finding that occurs in the runs of a hand-in.
+/// A finding, aggregated over all of a submission's runs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(crate) struct Mistake {
+pub(crate) struct FindingSummary {
     /// The code of the finding, such as `heartbeat-late`, which `cargo lab explain` takes.
     pub(crate) code: String,
     pub(crate) class: Class,
@@ -160,7 +164,7 @@ impl PartGrade {
         }
     }
 
-    /// Returns the sentence that says what the part's safety violations cost, if it has any.
+    /// Returns a sentence describing the penalty for the part's safety violations, if there are any.
     pub(crate) fn safety_sentence(&self) -> Option<String> {
         let Some(runs) = self.runs_without_harm else {
             return self

@@ -11,7 +11,6 @@ use crate::class::Class;
 use crate::files::{self, at};
 use crate::grade::{Assignment, Grade};
 use crate::grader::{Grader, MachineOptions};
-use crate::hand_in;
 use crate::interrupt::{interrupted, note_signals};
 use crate::journal::{self, Header, Journal, Limits};
 use crate::kit::{self, KitOptions};
@@ -19,6 +18,7 @@ use crate::results::{self, ResultOptions};
 use crate::sandbox::Sandbox;
 use crate::secret::Secret;
 use crate::status::Status;
+use crate::submission;
 use crate::workspace::Workspace;
 
 /// The exit code for a fault of the machine, as in all commands of the labs.
@@ -33,7 +33,7 @@ const MACHINE_FAULT: u8 = 70;
 pub struct GradeArguments {
     /// Student folders or archives, folders that contain them, or bulk downloads from Canvas, Moodle or Gradescope
     #[arg(value_name = "SUBMISSIONS", required_unless_present = "kit")]
-    hand_ins: Vec<PathBuf>,
+    submissions: Vec<PathBuf>,
     /// The parts to grade, such as 2a,2b [default: all parts in the workspace except optional and bonus parts]
     #[arg(long, value_name = "PARTS", value_delimiter = ',')]
     parts: Vec<String>,
@@ -71,11 +71,11 @@ pub struct GradeArguments {
 }
 
 impl GradeArguments {
-    /// Grades the hand-ins. `carried` returns the sources from which a starter is made if no workspace is at hand.
+    /// Grades the submissions. `carried` returns the sources used to generate a starter if no workspace is available.
     ///
     /// # Errors
     ///
-    /// If an argument or the machine allows no grading. What is wrong with a hand-in is no error.
+    /// If an argument is invalid or this machine cannot grade. Problems with a submission are not errors.
     pub fn execute(self, carried: &dyn Fn() -> Result<Sources, String>) -> Result<ExitCode, String> {
         let workspace = Workspace::choose(self.workspace.as_deref(), &self.parts, carried)?;
         let parts = workspace.select(&self.parts)?;
@@ -84,7 +84,7 @@ impl GradeArguments {
         if self.kit.kit.is_some() {
             return self.kit.write(&self.kit_request(&workspace, &parts), carried).map(|()| ExitCode::SUCCESS);
         }
-        let hand_ins = hand_in::find(&self.hand_ins, &workspace.student_crates())?;
+        let submissions = submission::find(&self.submissions, &workspace.student_crates())?;
         let (shard, sandbox) = (self.shard.unwrap_or(Shard::WHOLE), Sandbox::new()?);
         note_signals();
         files::create_private_folder(&self.out)?;
@@ -92,22 +92,22 @@ impl GradeArguments {
         earlier.scratch.iter().for_each(|folder| Sandbox::remove_abandoned(folder));
         journal.note_scratch(sandbox.path())?;
         let first_seed = self.first_seed(&parts, &earlier)?;
-        let private = self.hand_ins.iter().chain([&self.out]).chain(&self.secret).cloned();
+        let private = self.submissions.iter().chain([&self.out]).chain(&self.secret).cloned();
         sandbox.check_guards(&Vec::from_iter(private), self.machine.allow_missing_guards)?;
 
         let names = Vec::from_iter(parts.iter().map(|part| part.name.as_str())).join(", ");
         let source =
             workspace.folder.as_ref().map_or("a new starter".to_owned(), |folder| folder.display().to_string());
-        eprintln!("grading {names} with the tests from {source} (submissions: {})", hand_ins.len());
+        eprintln!("grading {names} with the tests from {source} (submissions: {})", submissions.len());
         let grader = Grader::new(workspace, parts, sandbox, &self.machine)?;
-        let class = hand_ins.iter().map(|hand_in| hand_in.identity.key.clone()).collect();
+        let class = submissions.iter().map(|submission| submission.identity.key.clone()).collect();
         let header = Header { assignment: grader.assignment(first_seed, self.seeds), shard, class };
         self.compare(&header, &earlier)?;
         journal.begin(&header)?;
         results::export_skeleton(&self.out, &grader.workspace.skeleton(&grader.graded_crates()))?;
 
         let own = Vec::from_iter(
-            (0..).zip(hand_ins).filter(|(position, _)| shard.has(*position)).map(|(_, hand_in)| hand_in),
+            (0..).zip(submissions).filter(|(position, _)| shard.has(*position)).map(|(_, submission)| submission),
         );
         let (assignment, limits) =
             (&header.assignment, Limits { time_s: self.time_limit, memory_mib: self.machine.memory });
@@ -135,7 +135,7 @@ impl GradeArguments {
         kit::Request {
             workspace,
             parts,
-            hand_ins: &self.hand_ins,
+            submissions: &self.submissions,
             out: &self.out,
             secret: (!self.public).then(|| self.secret_file()),
             seed_count: self.seeds,
@@ -150,12 +150,12 @@ impl GradeArguments {
         self.secret.clone().unwrap_or_else(|| self.out.join("secret"))
     }
 
-    /// Refuses a folder for the results that would be taken for a hand-in, or that has other files of the user.
+    /// Rejects an output folder that would be mistaken for a submission, or that contains unrelated files.
     fn check_folders(&self) -> Result<(), String> {
         let out = std::path::absolute(&self.out).map_err(at(&self.out))?;
         let existing = out.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
         if let Some(path) =
-            self.hand_ins.iter().find(|path| path.canonicalize().is_ok_and(|path| existing.starts_with(path)))
+            self.submissions.iter().find(|path| path.canonicalize().is_ok_and(|path| existing.starts_with(path)))
         {
             return Err(format!(
                 "the output folder is inside the submissions folder {}; choose a different --out",
@@ -187,7 +187,8 @@ impl GradeArguments {
         Ok(Secret::read_or_create(&path)?.first_seed(&Vec::from_iter(parts.iter().map(|part| part.name.as_str()))))
     }
 
-    /// Refuses to mix the grades of different assignments, and says which hand-ins of the last call are left out.
+    /// Fails if the existing grades are for a different assignment, and reports any previously graded submissions that
+    /// this command omits.
     fn compare(&self, header: &Header, earlier: &journal::Contents) -> Result<(), String> {
         let Some(before) = earlier.header.as_ref().filter(|_| !earlier.entries.is_empty()) else { return Ok(()) };
         if let Some(difference) = difference(&before.assignment, &header.assignment) {
@@ -205,7 +206,7 @@ impl GradeArguments {
                 gone.len()
             );
         }
-        // A hand-in that was only renamed would look like a copy of itself.
+        // Remove the old exports, or a renamed submission would look like a copy of itself.
         gone.iter().try_for_each(|key| results::export_sources(&self.out, key, &Default::default()))
     }
 }
@@ -223,7 +224,7 @@ pub(crate) fn difference(a: &Assignment, b: &Assignment) -> Option<&'static str>
     differences.into_iter().find_map(|(differs, words)| differs.then_some(words))
 }
 
-/// Returns success, unless the machine has left a hand-in without a grade.
+/// Returns success unless a machine fault left a submission ungraded.
 pub(crate) fn exit_code(grades: &[Grade]) -> ExitCode {
     let count = grades.iter().filter(|grade| grade.status == Status::MachineFault).count();
     if count == 0 {

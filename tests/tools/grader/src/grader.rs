@@ -1,4 +1,5 @@
-//! Grades one hand-in: compiles as much of it as compiles, runs the tests of those parts, and says what went wrong.
+//! Grades a single submission: compiles as many of its crates as possible, tests the parts that compiled, and reports
+//! any problems.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::PathBuf;
@@ -11,27 +12,27 @@ use starter::Files;
 
 use crate::framework::{Framework, Toolchain};
 use crate::grade::{AssignedPart, Assignment, Grade, PartGrade};
-use crate::hand_in::{Contents, Defect, HandIn, Identity};
 use crate::program::{CompileError, Program};
 use crate::sandbox::{Limit, Sandbox};
 use crate::status::Status;
+use crate::submission::{Contents, Defect, Identity, Submission};
 use crate::sweep::Sweep;
 use crate::workspace::{Workspace, is_source_of};
-use crate::{compiler_notes, refusals};
+use crate::{compiler_notes, denials};
 
 /// How long a supervisor may take to print its results after the time limit.
 const WIND_UP_TIME: Duration = Duration::from_secs(15);
-/// The least time in which failed runs are searched for a refusal of the sandbox, even after the time limit.
-const REFUSAL_TIME_MIN: Duration = Duration::from_secs(5);
+/// The minimum time allowed for checking failed runs for sandbox denials, even after the time limit has passed.
+const DENIAL_SEARCH_TIME_MIN: Duration = Duration::from_secs(5);
 /// How long the skeletons may take to compile.
 const SKELETON_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 
 /// The error for unsafe code that the compiler's own lint does not find.
 const NO_UNSAFE: &str = "error: submissions must not contain unsafe code, even in macros or tests";
 /// What the compiler gets in place of a file that spells a word of unsafe code with escapes.
-const REFUSED_FILE: &str = "compile_error!(\"this file uses escapes to spell a forbidden word\");";
+const REJECTED_FILE: &str = "compile_error!(\"this file uses escapes to spell a forbidden word\");";
 
-/// The flags about the machine on which hand-ins are compiled and run.
+/// Options for the machine that compiles and runs the submissions.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "Machine options")]
 pub(crate) struct MachineOptions {
@@ -48,14 +49,15 @@ pub(crate) struct MachineOptions {
     pub(crate) allow_missing_guards: bool,
 }
 
-/// All that is needed to grade hand-ins. Several threads may use it at once.
+/// The state needed to grade submissions. It can be shared between threads.
 pub(crate) struct Grader {
     pub(crate) workspace: Workspace,
     parts: Vec<Part>,
     framework: Framework,
     sandbox: Sandbox,
     memory_mib: u64,
-    /// Whether this machine can compile the skeletons in the sandbox. That is tried when a hand-in does not compile.
+    /// Whether this machine can compile the skeletons in the sandbox. This is checked when a submission fails to
+    /// compile.
     compiles_skeletons: OnceLock<Result<(), String>>,
 }
 
@@ -66,18 +68,18 @@ pub(crate) enum Searches {
     LeftOut,
 }
 
-/// A hand-in after the attempt to compile it.
+/// The result of trying to compile a submission.
 pub(crate) struct Build<'a> {
     /// `None` if no part can be run.
     pub(crate) program: Option<Program<'a>>,
     /// The parts whose code is there and compiles.
     runnable: Vec<&'a str>,
-    /// What is wrong with the hand-in, each with one sentence.
+    /// The submission's problems, each with a one-sentence description.
     problems: Vec<(Status, String)>,
     notes: Vec<String>,
     /// The notes that only the instructor reads.
     advice: Vec<String>,
-    /// The files of the hand-in that `program` was compiled from.
+    /// The submitted files that `program` was compiled from.
     sources: Files,
     /// What the compiler has said about the crates that do not compile.
     pub(crate) compiler_messages: String,
@@ -144,14 +146,14 @@ impl Grader {
         self.parts.iter().flat_map(|part| self.workspace.crates_of(part)).collect()
     }
 
-    /// Reads the sources of a hand-in.
-    pub(crate) fn read(&self, hand_in: &HandIn) -> Result<Contents, Defect> {
+    /// Reads the sources of a submission.
+    pub(crate) fn read(&self, submission: &Submission) -> Result<Contents, Defect> {
         let graded = self.graded_crates();
-        hand_in.read(&self.workspace.student_crates(), graded.first().filter(|_| graded.len() == 1))
+        submission.read(&self.workspace.student_crates(), graded.first().filter(|_| graded.len() == 1))
     }
 
-    /// Compiles a hand-in. If one of its crates is missing or does not compile, the parts that do without that crate can
-    /// still be run.
+    /// Compiles a submission. If one of its crates is missing or does not compile, the parts that do not need that
+    /// crate can still be run.
     ///
     /// # Errors
     ///
@@ -242,7 +244,7 @@ impl Grader {
         sets.into()
     }
 
-    /// Compiles the hand-in's crates in `own`, without the words of unsafe code.
+    /// Compiles the submitted crates listed in `own`, after disabling words such as `unsafe`.
     fn compile(
         &self,
         files: &Files,
@@ -254,7 +256,7 @@ impl Grader {
         );
         let masked =
             Files::from_iter(sources.iter().map(|(path, bytes)| {
-                (path.clone(), without_unsafe_words(bytes).unwrap_or_else(|| REFUSED_FILE.into()))
+                (path.clone(), without_unsafe_words(bytes).unwrap_or_else(|| REJECTED_FILE.into()))
             }));
         let mut program = self.program_of(&masked, own)?;
         let mut compiled = program.compile(own, deadline)?;
@@ -296,8 +298,8 @@ impl Grader {
         self.compiles_skeletons.get_or_init(attempt).clone()
     }
 
-    /// Runs the tests of an assignment on a compiled hand-in. Runs that are not done at the `deadline` count as failed, and
-    /// a search for harm that is not done by then leaves the points provisional.
+    /// Runs an assignment's tests on a compiled submission. Runs that have not finished by the `deadline` count as
+    /// failures. If a harm search has not finished by then, the score is provisional.
     ///
     /// # Errors
     ///
@@ -305,7 +307,7 @@ impl Grader {
     pub(crate) fn grade(
         &self,
         build: &mut Build,
-        hand_in: Identity,
+        submission: Identity,
         assignment: &Assignment,
         searches: Searches,
         deadline: Instant,
@@ -336,22 +338,22 @@ impl Grader {
             advice.push("Run `lab grade` again.".to_owned());
         }
         if let Some(program) = &mut build.program
-            && let Some(refusal) = refusals::find(
+            && let Some(denial) = denials::find(
                 program,
                 &build.sources,
                 &sweep,
                 assignment.first_seed,
-                deadline.max(Instant::now() + REFUSAL_TIME_MIN),
+                deadline.max(Instant::now() + DENIAL_SEARCH_TIME_MIN),
             )?
         {
-            problems.push((if refusal.has_stopped { Status::Stopped } else { Status::Graded }, refusal.note));
+            problems.push((if denial.has_stopped { Status::Stopped } else { Status::Graded }, denial.note));
             advice.push(
                 "To see how the blocked call affects the score, remove it from a copy of the submission and grade the \
                  copy."
                     .to_owned(),
             );
         }
-        if sweep.mistakes.iter().any(|found| found.code == "machine-limit" && found.example.headline.contains("memory"))
+        if sweep.findings.iter().any(|found| found.code == "machine-limit" && found.example.headline.contains("memory"))
         {
             advice.push(format!("Some runs ran out of memory; the --memory limit is {} MiB.", self.memory_mib));
         }
@@ -372,12 +374,12 @@ impl Grader {
                 None => PartGrade::not_run(part),
             });
         Ok(Grade {
-            hand_in,
+            submission,
             status: problems.first().map_or(Status::Graded, |(status, _)| *status),
             notes: problems.into_iter().map(|(_, sentence)| sentence).chain(build.notes.clone()).collect(),
             advice,
             parts: parts.collect(),
-            mistakes: sweep.mistakes,
+            findings: sweep.findings,
             has_page: false,
             cpu_ms: build.cpu_ms(),
         })
@@ -413,7 +415,7 @@ impl Grader {
 }
 
 impl Build<'_> {
-    /// Returns the CPU time that the hand-in has used so far.
+    /// Returns the CPU time that the submission has used so far.
     pub(crate) fn cpu_ms(&self) -> u64 {
         (self.wasted_cpu + self.program.as_ref().map_or(Duration::ZERO, |program| program.cpu)).as_millis() as u64
     }

@@ -1,4 +1,4 @@
-//! Notices Ctrl-C and SIGTERM, so that the grader ends its children and removes their files before it exits.
+//! Catches Ctrl-C and SIGTERM so that the grader can stop its child processes and delete their files before exiting.
 
 use std::sync::LazyLock;
 

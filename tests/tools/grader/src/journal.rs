@@ -1,7 +1,7 @@
-//! Keeps each finished grade on disk, so that a grader that was killed can be resumed, and shards can be joined.
+//! Saves each completed grade to disk, so that interrupted grading can be resumed and shards can be merged.
 //!
-//! A journal is a file of JSON lines that only grows. Each call of `lab grade` adds a header, a line for each new
-//! grade, and a last line when it is done. Of several lines about the same thing, the last line counts.
+//! A journal is an append-only file of JSON lines. Each invocation of `lab grade` appends a header, one line per new
+//! grade, and finally a completion marker. If several lines describe the same item, the last one takes precedence.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -22,7 +22,7 @@ const VERSION: u32 = 1;
 pub(crate) struct Header {
     pub(crate) assignment: Assignment,
     pub(crate) shard: Shard,
-    /// The keys of the hand-ins of all shards, in order.
+    /// The submission keys for all shards, in order.
     pub(crate) class: Vec<String>,
 }
 
@@ -33,12 +33,12 @@ pub(crate) struct Entry {
     /// A digest of the sources, or of the reason why there are none.
     pub(crate) digest: String,
     pub(crate) limits: Limits,
-    /// False in the journal of a grader that did not look for the sandbox's refusals in failed runs.
-    #[serde(default)]
-    pub(crate) is_searched_for_refusals: bool,
+    /// False if the entry was written by a grader that did not check failed runs for sandbox denials.
+    #[serde(default, rename = "is_searched_for_refusals")]
+    pub(crate) was_checked_for_denials: bool,
 }
 
-/// The limits under which a hand-in is graded.
+/// The limits under which a submission is graded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Limits {
     pub(crate) time_s: u32,
@@ -53,7 +53,7 @@ enum Line {
     Entry(Entry),
     /// The scratch folder of a call, which the next call removes if that call was killed.
     Scratch(PathBuf),
-    /// The call has looked at all of its hand-ins. Without this line, a grade may be that of older sources.
+    /// The invocation has processed all of its submissions. Without this line, a grade may be for outdated sources.
     Finished,
 }
 
@@ -75,7 +75,7 @@ pub(crate) struct Journal {
 }
 
 impl Header {
-    /// Returns the keys of the hand-ins that this shard grades.
+    /// Returns the keys of the submissions that this shard grades.
     pub(crate) fn own_keys(&self) -> impl Iterator<Item = &String> {
         (0..).zip(&self.class).filter(|(position, _)| self.shard.has(*position)).map(|(_, key)| key)
     }
@@ -105,7 +105,7 @@ pub(crate) fn read(path: &Path) -> Result<Contents, String> {
             }
             Ok(Line::Header(header)) => (contents.header, contents.is_finished) = (Some(header), false),
             Ok(Line::Finished) => contents.is_finished = true,
-            Ok(Line::Entry(entry)) => _ = contents.entries.insert(entry.grade.hand_in.key.clone(), entry),
+            Ok(Line::Entry(entry)) => _ = contents.entries.insert(entry.grade.submission.key.clone(), entry),
             Ok(Line::Scratch(folder)) => contents.scratch = Some(folder),
         }
     }

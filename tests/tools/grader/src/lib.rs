@@ -1,32 +1,34 @@
-//! Grades the hand-ins of a class: `lab grade`. `tests/docs/grading.md` is the manual.
+//! Implements `lab grade`, which grades a class's submissions. See `tests/docs/grading.md` for usage.
 //!
-//! Three programs take part, and each trusts the next program less:
+//! Grading involves three programs, listed here from most to least trusted. The *supervisor* is a `lab` binary built
+//! with the skeleton code, and the *worker* is a `lab` binary built with the submission.
 //!
-//! | program | contains | knows | may |
+//! | Program | Contains | Has access to | Is allowed to |
 //! |---|---|---|---|
-//! | this crate | neither tests nor a Raft | the secret and all hand-ins | write the grades |
-//! | the *supervisor*, a `lab` that is built with the skeletons | the tests | the seeds and one hand-in | count the runs, and write to a scratch folder |
-//! | the *worker*, a `lab` that is built with the hand-in | the student's code | the seed of its run | answer the supervisor |
+//! | This crate | No lab tests or Raft code | The secret and all submissions | Write the grades |
+//! | Supervisor | The lab tests | The seeds and one submission | Tally the runs and write to a scratch folder |
+//! | Worker | The student's code | The seed of its current run | Reply to the supervisor |
 //!
-//! | module | job |
+//! | Module | Purpose |
 //! |---|---|
-//! | `grade` | defines an assignment and a grade |
-//! | `hand_in` | finds the hand-ins, and reads their sources |
-//! | `workspace` | chooses the workspace whose tests and points count |
-//! | `framework` | builds that workspace once, and notes how cargo compiles a student's crates |
-//! | `sandbox` | starts a program with limits, and with no access to anything else |
-//! | `program` | compiles one hand-in, and starts its supervisor and its worker |
-//! | `sweep` | turns the supervisor's output into points |
-//! | `compiler_notes`, `refusals` | say where the grader differs from the student's machine, if that has cost points |
-//! | `grader` | grades one hand-in with these modules |
-//! | `student_report` | writes what a student gets back |
-//! | `secret`, `journal` | keep the seeds and the finished grades |
-//! | `class` | grades many hand-ins at a time |
-//! | `results` | writes the table, the files for other programs and the instructor's page |
-//! | `kit` | writes the files with which Gradescope or Slurm grades |
-//! | `grade_command`, `report_command` | are `lab grade` and `lab report` |
+//! | `grade` | Defines the types for assignments and grades |
+//! | `submission` | Finds the submissions and reads their sources |
+//! | `workspace` | Selects the workspace that defines the tests and points |
+//! | `framework` | Builds that workspace once, and records how cargo compiles the student crates |
+//! | `sandbox` | Runs a program in isolation, with resource limits |
+//! | `program` | Compiles one submission, and starts its supervisor and worker |
+//! | `sweep` | Converts the supervisor's output to points |
+//! | `compiler_notes`, `denials` | Explain points lost because the grader differs from the student's machine |
+//! | `grader` | Grades one submission using the modules above |
+//! | `student_report` | Writes each student's feedback |
+//! | `secret`, `journal` | Store the secret that determines the seeds, and the completed grades |
+//! | `class` | Grades submissions in parallel |
+//! | `results` | Writes the grade table, the export files and the instructor's summary page |
+//! | `kit` | Generates the files needed to grade on Gradescope or Slurm |
+//! | `grade_command`, `report_command` | Implement `lab grade` and `lab report` |
 //!
-//! Boundary: links neither a student's code nor the tests, and names no part and no crate of the course.
+//! Boundary: this crate links neither student code nor the lab tests, and does not hard-code any of the course's parts
+//! or crates.
 
 #![warn(missing_docs, unreachable_pub)]
 #![forbid(unsafe_code)]
@@ -34,23 +36,23 @@
 
 mod class;
 mod compiler_notes;
+mod denials;
 mod files;
 mod framework;
 mod grade;
 mod grade_command;
 mod grader;
-mod hand_in;
 mod interrupt;
 mod journal;
 mod kit;
 mod program;
-mod refusals;
 mod report_command;
 mod results;
 mod sandbox;
 mod secret;
 mod status;
 mod student_report;
+mod submission;
 mod sweep;
 mod timestamp;
 mod workspace;

@@ -1,6 +1,7 @@
-//! Compiles one hand-in against the framework, and starts `lab` on it. All of that happens in a cell of the sandbox.
+//! Compiles one submission against the prebuilt framework, and runs `lab` on it.
 //!
-//! The cell has the folder `workspace`, with the hand-in's sources, and the folder `built`, with what the compiler makes.
+//! Both happen in a sandbox *cell*, which is a private folder for that submission. Within the cell, `workspace`
+//! contains the submission's sources, and `built` contains the compiler's output.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -15,22 +16,22 @@ use crate::framework::{Framework, Unit, stem_of};
 use crate::sandbox::{Call, Cell, Finished, Limit, Policy, Role};
 
 /// The variable that tells a supervisor how to start its worker (`tests/tools/runner/src/run/hand_in.rs`).
-const HAND_IN: &str = "LAB_HAND_IN";
+const SUBMISSION_VARIABLE: &str = "LAB_HAND_IN";
 /// The most CPU time of one call of the compiler. The solution's Raft needs a few seconds.
 const COMPILER_CPU_MAX: Duration = Duration::from_secs(120);
 /// The folder in the cell's workspace where a supervisor keeps its files.
 const RESULTS: &str = "target";
 
-/// A hand-in in its cell.
+/// A submission in its sandbox cell.
 pub(crate) struct Program<'a> {
     framework: &'a Framework,
     cell: Cell<'a>,
     memory_mib: u64,
-    /// The CPU time that all processes for this hand-in have used.
+    /// The total CPU time used by this submission's processes.
     pub(crate) cpu: Duration,
 }
 
-/// The refusal of the compiler.
+/// A compilation failure.
 pub(crate) struct CompileError {
     /// The folder of the crate that does not compile, which need not be the student's own.
     pub(crate) folder: String,
@@ -66,8 +67,8 @@ impl<'a> Program<'a> {
         self.cell.path().join("built")
     }
 
-    /// Compiles the hand-in's sources of the crates in `own`, and links them with the tests. The other crates are those of
-    /// the grading workspace. The outer error is a fault of the machine.
+    /// Compiles the submitted crates listed in `own`, and links them with the tests. The remaining crates come from the
+    /// grading workspace. The outer error indicates a machine fault.
     pub(crate) fn compile(
         &mut self,
         own: &BTreeSet<String>,
@@ -161,7 +162,8 @@ impl<'a> Program<'a> {
         for folder in [self.built(), self.framework.libraries()] {
             rustc.arg("-L").arg(format!("dependency={}", folder.display()));
         }
-        // A report needs lines and no variables. Several hand-ins are compiled at once, so each gets one thread.
+        // Reports need debug information for lines but not for variables. Submissions are compiled in parallel, so each
+        // one gets a single thread.
         rustc.args(["-Cdebuginfo=line-tables-only", "-Ccodegen-units=1", "--color=never", "--allow=warnings"]);
         rustc.arg("--out-dir").arg(self.built());
     }
@@ -210,7 +212,8 @@ impl<'a> Program<'a> {
         self.start(&policy, &program, arguments, "", deadline)
     }
 
-    /// Runs the worker by itself, and kills it at its first call of this kind that the sandbox refuses, or of any kind.
+    /// Runs the worker without a supervisor, and kills it on its first denied call of the given kind, or of any kind if
+    /// none is given.
     pub(crate) fn run_watched(
         &mut self,
         call: Option<Call>,
@@ -230,9 +233,9 @@ impl<'a> Program<'a> {
         deadline: Instant,
     ) -> Result<Finished, String> {
         let root = self.root();
-        let done = self
-            .cell
-            .run(policy, program, deadline, |lab| lab.args(arguments).env(HAND_IN, worker_command).current_dir(root))?;
+        let done = self.cell.run(policy, program, deadline, |lab| {
+            lab.args(arguments).env(SUBMISSION_VARIABLE, worker_command).current_dir(root)
+        })?;
         self.cpu += done.cpu;
         Ok(done)
     }
@@ -243,7 +246,7 @@ impl<'a> Program<'a> {
     }
 }
 
-/// Returns true if a call of the compiler has failed for a reason that need not lie in the sources, such as a full disk.
+/// Returns true if the compiler failed for a reason that may be unrelated to the sources, such as a full disk.
 fn is_fault_of_machine(unit: &Unit, done: &Finished) -> bool {
     let status = done.status.to_string();
     let was_killed = ["SIGKILL", "SIGBUS"].iter().any(|signal| status.contains(signal));

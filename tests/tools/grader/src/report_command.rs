@@ -1,4 +1,5 @@
-//! Implements `lab report` for folders of grades: it joins the shards of a class, and writes the results anew.
+//! Implements `lab report` for the output folders of `lab grade`. The command merges a class's shards and regenerates
+//! the results.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -68,7 +69,7 @@ impl ReportArguments {
             shard.copy_to(out)?;
         }
         let mut grades = Vec::from_iter(shards.iter().flat_map(|shard| shard.grades.iter().cloned()));
-        grades.sort_by(|a, b| a.hand_in.key.cmp(&b.hand_in.key));
+        grades.sort_by(|a, b| a.submission.key.cmp(&b.submission.key));
         files::print(&self.results.write(out, &shards[0].header.assignment, &grades)?)?;
         Ok(exit_code(&grades))
     }
@@ -91,7 +92,7 @@ impl<'a> ShardGrades<'a> {
 
     /// Copies the students' reports and the exported sources into another folder of grades.
     fn copy_to(&self, out: &Path) -> Result<(), String> {
-        for key in self.grades.iter().map(|grade| &grade.hand_in.key) {
+        for key in self.grades.iter().map(|grade| &grade.submission.key) {
             let name = format!("{STUDENTS}/{key}");
             let returned = starter::collect(self.folder, [name.as_str()])?;
             files::remove_folder(&out.join(name))?;

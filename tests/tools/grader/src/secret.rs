@@ -1,7 +1,8 @@
-//! Derives the seeds of a graded run from the instructor's secret.
+//! Derives the grading seeds from the instructor's secret.
 //!
-//! All tests begin with the same seed, so that one command repeats them. That seed is an HMAC of the names of the graded
-//! parts: the published seeds of one assignment tell nothing about the secret, or about the seeds of other parts.
+//! All tests start from the same seed, so a single command can reproduce every run. That seed is an HMAC of the graded
+//! parts' names, so publishing the seeds for one assignment reveals nothing about the secret or about the seeds for
+//! other parts.
 
 use std::io::{ErrorKind, Write};
 use std::path::Path;
@@ -54,7 +55,7 @@ impl Secret {
     }
 }
 
-/// Writes a new secret that only this user can read. Of several shards that begin at once, the first shard wins.
+/// Writes a new secret that only the current user can read. If several shards start concurrently, the first one wins.
 fn create(path: &Path) -> std::io::Result<()> {
     let mut random = [0; 32];
     getrandom::fill(&mut random).map_err(|error| std::io::Error::other(error.to_string()))?;
@@ -96,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn shards_that_begin_at_once_share_one_new_secret() {
+    fn shards_that_begin_concurrently_share_one_new_secret() {
         let folder = tempfile::tempdir().unwrap();
         let seed = |name: &str| Secret::read_or_create(&folder.path().join(name)).unwrap().first_seed(&["2a"]);
         let seeds =

@@ -1,27 +1,27 @@
-//! Defines [`Status`], which says how the grading of a hand-in has ended.
+//! Defines [`Status`], the outcome of grading a submission.
 
 use serde::{Deserialize, Serialize};
 
-/// How the grading of a hand-in has ended. A hand-in may have points under any status from `Stopped` on, for the
-/// parts that the problem did not affect.
+/// The outcome of grading a submission. With `Stopped` or any later variant, the submission may still earn points for
+/// the parts that the problem did not affect.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Status {
-    /// The hand-in has none of the folders that are graded.
+    /// The submission contains none of the graded folders.
     Empty,
     /// The archive or a file cannot be read.
     Damaged,
     TooLarge,
-    /// The hand-in has something that is not allowed, such as a link or a path with `..`.
+    /// The submission contains something that is not allowed, such as a link or a path with `..`.
     Refused,
-    /// Runs have failed after the sandbox refused them a call, so the points may be too low.
+    /// Some runs failed after the sandbox denied a call, so the score may be too low.
     Stopped,
     /// A folder is missing that some of the parts need.
     Incomplete,
     DoesNotCompile,
-    /// Runs had to be stopped, or the hand-in has reached its time limit.
+    /// Some runs had to be stopped, or the submission reached its time limit.
     Hangs,
-    /// The machine has given some runs no result. The next `lab grade` tries the hand-in again.
+    /// A machine fault left some runs without a result. The next `lab grade` retries the submission.
     MachineFault,
     Graded,
 }

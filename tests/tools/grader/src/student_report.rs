@@ -1,6 +1,7 @@
-//! Writes what a student gets back: a report, and the page of the worst run.
+//! Writes a student's feedback: a text report, and an HTML page that shows the worst run.
 //!
-//! The points are fixed before. The student's code runs again here, and can change nothing but its own story.
+//! This module reruns the student's code, but the score is already final by then, so that code can affect only its own
+//! report.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -40,7 +41,7 @@ pub(crate) fn report(
             Ok::<_, String>(String::from_utf8_lossy(&done.stdout).into_owned())
         };
         sections.push(print(&["report", "target/lab/last.ndjson"])?);
-        if let Some(worst) = grade.mistakes.first() {
+        if let Some(worst) = grade.findings.first() {
             let text = print(&worst.example.with_verb("run"))?;
             sections.extend(report_in(&text).map(|story| {
                 format!("The worst run, as reported by `{}`:\n{SHRUNK}\n\n{story}", worst.example.command())
@@ -64,7 +65,7 @@ fn report_in(output: &str) -> Option<&str> {
 /// records the run, and the supervisor makes the page of that record. So no student chooses the scripts that an instructor's
 /// browser runs.
 pub(crate) fn page(program: &mut Program, grade: &Grade) -> Result<Files, String> {
-    let Some(worst) = grade.mistakes.first() else { return Ok(Files::new()) };
+    let Some(worst) = grade.findings.first() else { return Ok(Files::new()) };
     let saved = fs::read_dir(program.results_file("lab")).into_iter().flatten().flatten();
     let saved = saved.filter_map(|entry| entry.file_name().into_string().ok()).find(|name| name.ends_with(".run"));
     let saved = saved.and_then(|name| fs::read(program.results_file("lab").join(name)).ok());
@@ -94,9 +95,9 @@ fn record_in(output: &[u8]) -> Option<&[u8]> {
     (0..output.len()).rev().map(|start| &output[start..]).find(|text| is_header(text))
 }
 
-/// Formats the points, and what was wrong with the hand-in.
+/// Formats the score and any problems with the submission.
 pub(crate) fn summary(assignment: &Assignment, grade: &Grade) -> String {
-    let name = grade.hand_in.name.replace(char::is_control, " ");
+    let name = grade.submission.name.replace(char::is_control, " ");
     let mut text = format!("{name}: {} of {} points\n", points(assignment.tenths(grade)), assignment.of());
     if grade.status.is_unread() {
         text = format!("{name}: not graded\n");
@@ -139,7 +140,7 @@ fn lost_points(assignment: &Assignment, grade: &Grade) -> String {
             );
         }
     }
-    for warning in grade.mistakes.iter().filter(|mistake| mistake.class == Class::Warning) {
+    for warning in grade.findings.iter().filter(|finding| finding.class == Class::Warning) {
         text += &format!("warning[{}]: {}\n  {}\n", warning.code, warning.example.headline, warning.example.command());
     }
     text

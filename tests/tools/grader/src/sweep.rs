@@ -1,22 +1,22 @@
-//! Reads what a supervisor prints for `lab run --json`, which `tests/docs/commands.md` describes.
+//! Parses the supervisor's `lab run --json` output. The format is documented in `tests/docs/formats.md`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use plumbing::run_json::{Class, Finding, NOT_TRIED, Run};
 use serde::Deserialize;
 
-use crate::grade::{Example, Mistake, PartGrade, TestGrade};
+use crate::grade::{Example, FindingSummary, PartGrade, TestGrade};
 
 /// The most characters of a headline that are kept. A student's panic may have any message.
 const HEADLINE_CHARS_MAX: usize = 200;
 
-/// The results of all runs of a hand-in.
+/// The combined results of a submission's runs.
 #[derive(Debug, Default)]
 pub(crate) struct Sweep {
     pub(crate) parts: Vec<PartGrade>,
     /// The distinct findings, the worst first.
-    pub(crate) mistakes: Vec<Mistake>,
-    /// The tests in which a thread waits for ever or spins.
+    pub(crate) findings: Vec<FindingSummary>,
+    /// The tests in which a thread blocks forever or spins.
     pub(crate) hanging_tests: BTreeSet<String>,
     /// True if runs count as failed because the time limit came first.
     pub(crate) is_out_of_time: bool,
@@ -61,7 +61,7 @@ impl Sweep {
             let Line::Run(run) = line.ok()? else { return None };
             sweep.add(&run, &mut worst_classes)?;
         }
-        sweep.mistakes.sort_by_key(|mistake| (mistake.class, std::cmp::Reverse(mistake.runs)));
+        sweep.findings.sort_by_key(|summary| (summary.class, std::cmp::Reverse(summary.runs)));
         Some(sweep)
     }
 
@@ -95,9 +95,9 @@ impl Sweep {
             if !codes.insert(code.clone()) {
                 continue;
             }
-            match self.mistakes.iter_mut().find(|mistake| mistake.code == code) {
-                Some(mistake) => mistake.runs += 1,
-                None => self.mistakes.push(Mistake {
+            match self.findings.iter_mut().find(|summary| summary.code == code) {
+                Some(summary) => summary.runs += 1,
+                None => self.findings.push(FindingSummary {
                     code,
                     class,
                     rule: finding.rule.clone(),
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_become_points_examples_and_mistakes() {
+    fn runs_become_points_examples_and_findings() {
         let late = r#"{"code":"late","class":"warning","headline":"late\nand more"}"#;
         let lines = [
             run("a_2a", 1, "", &format!("{late},{late}")),
@@ -143,10 +143,10 @@ mod tests {
             SUMMARY.to_owned(),
         ];
         let sweep = Sweep::read(lines.join("\n").as_bytes()).unwrap();
-        let mistakes = sweep.mistakes.iter().map(|mistake| (mistake.runs, mistake.example.arguments.join(" ")));
+        let findings = sweep.findings.iter().map(|summary| (summary.runs, summary.example.arguments.join(" ")));
         let expected = [(1, "a_2a --seed 3"), (1, "a_2a --seed 2"), (2, "a_2a --seed 1 --strict=late")];
-        assert_eq!(Vec::from_iter(mistakes), expected.map(|(runs, words)| (runs, words.to_owned())));
-        assert_eq!(sweep.mistakes[2].example.headline, "late");
+        assert_eq!(Vec::from_iter(findings), expected.map(|(runs, words)| (runs, words.to_owned())));
+        assert_eq!(sweep.findings[2].example.headline, "late");
         let [first, second] = &sweep.parts[0].tests[..] else { panic!("{sweep:?}") };
         assert_eq!((sweep.parts[0].tenths, first.passed, first.failed, second.failed), (93, 1, 2, 1));
         assert_eq!(first.failure.as_ref().unwrap().command(), "cargo lab run a_2a --seed 3");

@@ -1,4 +1,4 @@
-//! Reads and prints points in time, which are counted in seconds since 1970.
+//! Parses and formats timestamps, which are stored as seconds since the Unix epoch.
 
 use rawzip::time::UtcDateTime;
 

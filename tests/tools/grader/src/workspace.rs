@@ -1,4 +1,5 @@
-//! Reads the grading workspace: the starter whose tests, points and manifests count for all hand-ins.
+//! Loads the grading workspace, which is the starter that supplies the tests, point values and manifests used to grade
+//! every submission.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -107,8 +108,9 @@ impl Workspace {
         self.files_where(|path| is_source_of(crates, path))
     }
 
-    /// Returns the files that a hand-in finds around its sources: what marks a workspace, the parts and points, and the pages that
-    /// the sources may include. The tests are not among them, since the instructor may have private tests.
+    /// Returns the files that are placed alongside a submission's sources: the workspace markers, the part and point
+    /// settings, and any pages that the sources may include. The tests are omitted, because some of them may be
+    /// private.
     pub(crate) fn surroundings(&self) -> Files {
         let crates = BTreeSet::from_iter(self.course.parts.iter().map(|part| &part.package));
         let mut files = self.files_where(|path| {
@@ -133,7 +135,7 @@ impl Workspace {
     }
 }
 
-/// Returns true if `path` lies in the `src` of one of these crates.
+/// Returns true if `path` is in the `src` folder of one of these crates.
 pub(crate) fn is_source_of(crates: &BTreeSet<String>, path: &Path) -> bool {
     crates.iter().any(|folder| path.starts_with(Path::new(folder).join("src")))
 }

@@ -1,7 +1,8 @@
-//! Packs a run's events into columns for the HTML page. The columns take a fifth of the space of JSON lines.
+//! Packs a run's events into a columnar format for the HTML page. This format is one fifth the size of JSON lines.
 //!
-//! Numbers and times are differences to the event before, a cause is how many numbers earlier it is, and texts are
-//! numbers of a list. Each kind of event has a column for each of its fields. `scripts/data.js` reads this.
+//! Event numbers and times are stored as deltas from the previous event. A cause is stored as a backward offset from
+//! the event's own number, and strings are stored as indexes into a string table. Each kind of event has one column per
+//! field. `scripts/data.js` decodes this format.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io;

@@ -1,30 +1,31 @@
-//! Writes a recorded run as one HTML page, which shows what went wrong, each message, and each server's state over
-//! time. The page has two views of the record: a diagram, and a player in which the messages move.
+//! Renders a recorded run as a single HTML page that shows what went wrong, every message, and each server's state over
+//! time. The page offers two views of the run: a diagram, and a player that animates the messages.
 //!
-//! The page needs no other file and no network. It consists of `page.html` with its styles, the scripts, and the run.
-//! It knows no lab: a lab's own script adds a chart and words, as the head of `scripts/lab_hooks.js` describes.
+//! The page is self-contained and works offline. It consists of `page.html` with its styles, the scripts, and the run's
+//! data. The page is not tied to any lab, but a lab can supply a script that adds a chart and descriptions, as
+//! explained at the top of `scripts/lab_hooks.js`.
 //!
-//! | file | is |
+//! | File | Purpose |
 //! |---|---|
-//! | `event_packing.rs` | the events of a run, in columns |
-//! | `scripts/data.js` | the same events, unpacked |
-//! | `scripts/fold.js` | the state of every server after any event |
-//! | `scripts/marks.js`, `axis.js`, `draw.js` | what is drawn, how far down, and its SVG |
-//! | `scripts/columns.js`, `groups.js`, `parties.js` | for a run with named groups: its columns, what is drawn in them, and their heads |
-//! | `scripts/lab_hooks.js` | what a lab's script can add |
-//! | `scripts/calls.js`, `followed_call.js` | a client's call with its tries, and the lab's events that concern it |
-//! | `scripts/about.js` | what is said of a message or a mark |
-//! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | the parts around the picture |
-//! | `scripts/source.js` | the student's source lines |
-//! | `scripts/what_if.js` | the scenario file that drops or delays a message |
-//! | `scripts/tracks.js`, `timers.js`, `flights.js` | for the player: the history of each node and link, election timer, and message |
-//! | `scripts/pace.js`, `seats.js` | when the player shows each event, and where it draws each node |
-//! | `scripts/scene.js`, `stage.js`, `roster.js` | one frame of the player, its SVG, and its list of logs |
-//! | `scripts/player.js` | play, pause, speed and stops |
-//! | `scripts/address.js` | the view in the address |
-//! | `scripts/main.js` | joins them: keys and clicks |
+//! | `event_packing.rs` | Packs the run's events into columns |
+//! | `scripts/data.js` | Unpacks the events |
+//! | `scripts/fold.js` | Computes every server's state after any given event |
+//! | `scripts/marks.js`, `axis.js`, `draw.js` | Select the diagram's elements, position them and render the SVG |
+//! | `scripts/columns.js`, `groups.js`, `parties.js` | Build the columns, contents and headers for named groups |
+//! | `scripts/lab_hooks.js` | Defines the extension points for lab scripts |
+//! | `scripts/calls.js`, `followed_call.js` | Trace a client call, its attempts and the related lab events |
+//! | `scripts/about.js` | Describes a message or a mark in the diagram |
+//! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | Render the panels around the diagram |
+//! | `scripts/source.js` | Shows the student's source lines |
+//! | `scripts/what_if.js` | Generates a scenario file that drops or delays a message |
+//! | `scripts/tracks.js`, `timers.js`, `flights.js` | Track nodes, links, election timers and messages for the player |
+//! | `scripts/pace.js`, `seats.js` | Decide when the player shows each event and where it draws each node |
+//! | `scripts/scene.js`, `stage.js`, `roster.js` | Compute a player frame, and render its SVG and the servers' logs |
+//! | `scripts/player.js` | Controls playing, pausing, speed and stopping points |
+//! | `scripts/address.js` | Stores the current view in the URL |
+//! | `scripts/main.js` | Connects the other scripts, and handles keyboard and mouse input |
 //!
-//! Boundary: shows a record and its story. Whether a run is right is decided before.
+//! Boundary: this crate only displays a run's record and story. It does not decide whether the run passed.
 
 mod event_packing;
 

@@ -1,8 +1,9 @@
 //! Locates the files that cargo has built.
 //!
-//! The layout inside a profile's folder changes between releases of cargo, so nothing may assume it. A tool that starts
-//! a build reads the paths from cargo's [`Artifact`] messages. A running program calls [`profile_folder`].
-//! labsim is published without this crate, so its `failure_report.rs` repeats that search.
+//! The layout of a profile's output folder varies between cargo releases, so no code should rely on it. A tool that
+//! starts a build should read the paths from cargo's [`Artifact`] messages, and a running program should call
+//! [`profile_folder`]. labsim is published without this crate, so it duplicates that function's logic in
+//! `failure_report.rs`.
 
 use std::path::{Path, PathBuf};
 

@@ -1,6 +1,6 @@
-//! Summarizes a running build in one line, so that a long build neither looks stuck nor scrolls the terminal.
+//! Shows a build's progress on a single line, so that a long build neither looks stuck nor scrolls the terminal.
 //!
-//! The line has no total, because stable cargo does not report how many crates a build will compile.
+//! No total is shown, because stable cargo does not report how many crates a build will compile.
 
 use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
 use std::process::{Command, Output, Stdio};

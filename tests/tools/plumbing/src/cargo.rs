@@ -1,4 +1,4 @@
-//! Lists the programs of a workspace, and has cargo build or run them.
+//! Lists the workspace's binaries, and builds or runs them through cargo.
 
 use std::ffi::OsString;
 use std::io;

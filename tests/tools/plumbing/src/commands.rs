@@ -1,4 +1,5 @@
-//! Lists the subcommands of `lab`, so that a program can describe and forward them without building their programs.
+//! Lists the subcommands of `lab`, so that they can be described and forwarded without first building the binaries that
+//! implement them.
 
 use crate::cargo::Program;
 

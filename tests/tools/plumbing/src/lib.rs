@@ -1,16 +1,17 @@
-//! Has what several tools need to start, stop and read other programs.
+//! Utilities that the tools share for starting and stopping other programs and reading their output.
 //!
-//! | module | job |
+//! | Module | Purpose |
 //! |---|---|
-//! | [`cargo`] | lists the programs of a workspace, and has cargo build or run them |
-//! | [`build_output`] | locates the files that cargo has built |
-//! | [`build_progress`] | summarizes a running build in one line |
-//! | [`commands`] | lists the subcommands of `lab`, and the program that implements each |
-//! | [`signals`] | notes the signals that ask a process to end |
-//! | [`process_status`] | reads what Linux says about a process |
-//! | [`run_json`] | has the types into which a line of `lab run --json` is read |
+//! | [`cargo`] | Lists the workspace's binaries, and builds or runs them through cargo |
+//! | [`build_output`] | Locates the files that cargo has built |
+//! | [`build_progress`] | Shows a build's progress on a single line |
+//! | [`commands`] | Lists the subcommands of `lab` and the binary that implements each one |
+//! | [`signals`] | Catches termination signals |
+//! | [`process_status`] | Reads a process's status on Linux |
+//! | [`run_json`] | Defines the types for deserializing the output of `lab run --json` |
 //!
-//! Boundary: knows no lab and no other crate of the workspace. It serves only the tools, and its names may change.
+//! Boundary: this crate does not depend on any lab or on any other workspace crate. It is internal to the tools, and
+//! its API is not stable.
 
 pub mod build_output;
 pub mod build_progress;

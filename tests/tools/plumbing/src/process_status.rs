@@ -1,4 +1,4 @@
-//! Reads `/proc/PID/status`, which proc_pid_status(5) describes.
+//! Parses `/proc/PID/status`. See proc_pid_status(5) for the format.
 
 /// What Linux says about a process. All values are zero on other systems, and for a process that has just ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

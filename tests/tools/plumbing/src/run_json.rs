@@ -1,4 +1,4 @@
-//! Has the types into which a line of `lab run --json` is read. `tests/docs/commands.md` describes all keys.
+//! Defines the types for deserializing the output of `lab run --json`. See `tests/docs/formats.md` for all the keys.
 
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! Notes the signals that ask a process to end, so that it can end its children and report its results first.
+//! Catches termination signals, so that a process can stop its children and report its results before exiting.
 
 use std::io;
 use std::sync::Arc;
@@ -27,7 +27,7 @@ impl Signals {
     ///
     /// # Errors
     ///
-    /// If the system refuses a handler.
+    /// If a signal handler cannot be installed.
     pub fn noting(signals: &[i32]) -> Result<Self, String> {
         let noted = Self::default();
         noted.note(signals).map_err(|error| format!("could not install the signal handlers: {error}"))?;
@@ -38,7 +38,7 @@ impl Signals {
     ///
     /// # Errors
     ///
-    /// If the system refuses a handler.
+    /// If a signal handler cannot be installed.
     pub fn note(&self, signals: &[i32]) -> io::Result<()> {
         for &signal in signals {
             signal_hook::flag::register_usize(signal, Arc::clone(&self.code), exit_code_of(signal) as usize)?;

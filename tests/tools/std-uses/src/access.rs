@@ -1,4 +1,5 @@
-//! Finds the calls that reach the machine's files, network, processes or environment, which a grader's sandbox withholds.
+//! Finds calls that the grader's sandbox blocks because they access the host's files, network, processes or
+//! environment.
 
 use crate::names::Names;
 use crate::tokens::Tree;

@@ -1,4 +1,4 @@
-//! Finds the calls that reach the machine's clock, threads or random numbers, and the locks that block its threads.
+//! Finds uses of the real clock, OS threads, OS randomness, and locks that block OS threads.
 
 use crate::Kind;
 use crate::names::Names;

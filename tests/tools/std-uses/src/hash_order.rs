@@ -1,7 +1,7 @@
-//! Finds the places where the order of a hash table may reach a run: where the table is iterated or encoded.
+//! Finds code that iterates over or serializes a hash table, because the table's order could then affect a run.
 //!
-//! Lookups are harmless. So is an iteration whose result is the same in any order, as far as that is plain to see: a
-//! count, a sum, a list that is sorted next, or a loop that calls nothing.
+//! Lookups are not reported. Neither is an iteration whose result is clearly independent of the order, such as a count,
+//! a sum, a list that is sorted afterward, or a loop that calls no functions.
 
 use crate::calls::is_keyword;
 use crate::hash_types::{HashTypes, Shape, WRAPPERS};

@@ -1,4 +1,4 @@
-//! Finds the fields and functions of a crate whose types have a hash table of std.
+//! Finds the fields and function return types in a crate that contain std's `HashMap` or `HashSet`.
 
 use std::collections::BTreeMap;
 

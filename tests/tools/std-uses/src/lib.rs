@@ -1,21 +1,22 @@
-//! Finds where a crate uses std's locks, channels, clock, sleep, threads or hash order, or random numbers of the machine.
+//! Finds the places where a crate uses OS randomness or std's locks, channels, clock, sleep, threads or hash order.
 //!
-//! On Linux the tests intercept most of these calls while they run. Other systems have no interception, and no system
-//! notices a lock or a channel until a thread has to wait for it. So the tests read the student's sources too. The search
-//! works on tokens, so it also sees the arguments of macros, and never comments or strings.
+//! On Linux, the tests intercept most of these calls at run time. Interception is unavailable on other systems,
+//! however, and even on Linux a lock or channel goes undetected until a thread blocks on it. The tests therefore also
+//! scan the student's sources. The scan operates on tokens, so it covers macro arguments and ignores comments and
+//! strings.
 //!
-//! | file | job |
+//! | File | Purpose |
 //! |---|---|
-//! | `tokens.rs` | reads the modules of a crate into one tree, without the code for its own tests |
-//! | `names.rs` | follows imports, aliases and globs |
-//! | `calls.rs` | finds calls and locks of std |
-//! | `access.rs` | finds the calls that a grader's sandbox refuses, for `lab submit` |
-//! | `hash_types.rs`, `hash_order.rs` | find the hash tables, and the places that depend on their order |
+//! | `tokens.rs` | Parses a crate's modules into a single token tree, excluding test-only code |
+//! | `names.rs` | Resolves imports, aliases and globs |
+//! | `calls.rs` | Finds uses of std's functions and locks |
+//! | `access.rs` | Finds calls that the grader's sandbox blocks, so that `lab submit` can warn about them |
+//! | `hash_types.rs`, `hash_order.rs` | Find hash tables and the code that depends on their order |
 //!
-//! There is no type checker here. A hash table is followed through the names of variables, fields and functions, and
-//! is lost where it passes through generic code.
+//! This crate does no type checking. It tracks hash tables by the names of variables, fields and functions, so it loses
+//! track of a table that passes through generic code.
 //!
-//! Boundary: text in, places out. Knows no test and no report.
+//! Boundary: this crate takes source text and returns source locations. It knows nothing about lab tests or reports.
 
 mod access;
 mod calls;

@@ -1,4 +1,4 @@
-//! Resolves a path to the item of another crate that it means, through imports, aliases, globs and modules.
+//! Resolves a path to the external item that it refers to, by following imports, aliases, globs and modules.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -38,7 +38,8 @@ struct Scope<'a> {
     functions: BTreeSet<&'a str>,
 }
 
-/// The names that one resolution has looked up. A lookup that is still going on has `None`, which ends cycles of globs.
+/// The names looked up during one resolution. A lookup that is still in progress maps to `None`, which breaks cycles of
+/// glob imports.
 type Lookups = BTreeMap<(usize, String, bool), Option<Target>>;
 
 /// The declarations of a crate.

@@ -1,4 +1,5 @@
-//! Each example marks the lines that have to be found with a comment, such as `//~ Sleep`. No other line may be found.
+//! Tests the scanner on example code. Each line that should be reported is marked with a comment such as `//~ Sleep`,
+//! and reporting any other line fails the test.
 
 use proptest::prelude::*;
 

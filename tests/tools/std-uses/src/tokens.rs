@@ -1,7 +1,7 @@
-//! Reads a crate into one tree of tokens, as the lab tests compile it.
+//! Parses a crate into a single token tree that represents the code as it is compiled for the lab tests.
 //!
-//! The file of each `mod name;` becomes a block in its place. Attributes are left out, and so is each item that only
-//! the crate's own tests have.
+//! Each `mod name;` declaration is expanded inline with the contents of its file. Attributes are removed, as are items
+//! that are compiled only for the crate's own unit tests.
 
 use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 
@@ -54,7 +54,7 @@ pub(crate) fn next(tokens: &[Token], from: usize, ends: &[&str]) -> usize {
     (from..tokens.len()).find(|at| ends.contains(&text(tokens, *at))).unwrap_or(tokens.len())
 }
 
-/// Returns the same as [`next`], but passes over all that is between `<` and `>`.
+/// Like [`next`], but skips everything between `<` and `>`.
 pub(crate) fn next_in_type(tokens: &[Token], from: usize, ends: &[&str]) -> usize {
     let mut depth = 0_usize;
     let is_end = |at: &usize| {
@@ -119,7 +119,7 @@ struct Context<'a> {
     read: &'a dyn Fn(&str) -> Option<String>,
     file: usize,
     scope: usize,
-    /// The folder in which the file of a `mod name;` lies.
+    /// The folder that contains the file for a `mod name;` declaration.
     folder: &'a str,
     /// The folder from which a `#[path]` leads.
     base: &'a str,

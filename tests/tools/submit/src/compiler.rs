@@ -1,7 +1,7 @@
-//! Builds the workspace as usual, and then compiles each of the student's crates once more, as the grader does.
+//! Builds the workspace normally, and then recompiles each of the student's crates the way the grader does.
 //!
-//! The second time, rustc is called directly, on the libraries of the first build. So cargo sees no other flags, and
-//! has nothing to build anew afterwards.
+//! The second pass invokes rustc directly, using the libraries from the first build. Cargo never sees the grader's
+//! flags, so it does not need to rebuild anything afterward.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,8 +11,8 @@ use std::process::{Command, Stdio};
 use plumbing::build_output::Artifact;
 use plumbing::cargo::{Program, unstarted};
 
-use crate::hand_in::HandIn;
 use crate::manifest::Manifest;
+use crate::submission::Submission;
 use crate::workspace::Workspace;
 
 /// The beginnings of the names of the variables that the grader sets for the compiler.
@@ -50,7 +50,7 @@ impl Build {
         &self,
         workspace: &Workspace,
         manifest: &Manifest,
-        hand_in: &HandIn,
+        submission: &Submission,
         errors: &mut Vec<String>,
     ) -> Result<(), String> {
         let Manifest { folder, edition, .. } = manifest;
@@ -85,7 +85,7 @@ impl Build {
         let dep_info = scratch.join(format!("{name}.d"));
         let dep_info = fs::read_to_string(&dep_info).map_err(|error| format!("{}: {error}", dep_info.display()))?;
         let inputs = inputs(&dep_info);
-        if !compiles_without_unsafe_words(&mut rustc, &inputs, workspace, hand_in)? {
+        if !compiles_without_unsafe_words(&mut rustc, &inputs, workspace, submission)? {
             errors.push(format!(
                 "{folder}/src contains unsafe code in a macro or a test; remove it, because the grader rejects all \
                  unsafe code"
@@ -96,7 +96,7 @@ impl Build {
         let root = resolved(&workspace.root.to_string_lossy()) + "/";
         let is_there = |file: &str| {
             let file = file.strip_prefix(&root).filter(|_| is_anchored).unwrap_or(file);
-            hand_in.has(file) || workspace.is_given_page(file)
+            submission.has(file) || workspace.is_given_page(file)
         };
         errors.extend(inputs.iter().filter_map(|input| match input {
             Input::File(file) if is_there(file) => None,
@@ -129,17 +129,18 @@ fn compiles_without_unsafe_words(
     rustc: &mut Command,
     inputs: &[Input],
     workspace: &Workspace,
-    hand_in: &HandIn,
+    submission: &Submission,
 ) -> Result<bool, String> {
     let (copy, mut is_changed) = (workspace.scratch().join("masked"), false);
     for input in inputs {
         let Input::File(file) = input else { continue };
-        if !hand_in.has(file) && !workspace.is_given_page(file) {
+        if !submission.has(file) && !workspace.is_given_page(file) {
             return Ok(true); // Another check is about that file.
         }
         let (from, to) = (workspace.root.join(file), copy.join(file));
         let bytes = fs::read(&from).map_err(|error| format!("{}: {error}", from.display()))?;
-        let masked = if hand_in.has(file) { course_config::without_unsafe_words(&bytes) } else { Some(bytes.clone()) };
+        let masked =
+            if submission.has(file) { course_config::without_unsafe_words(&bytes) } else { Some(bytes.clone()) };
         let Some(masked) = masked else { return Ok(false) };
         is_changed |= masked != bytes;
         let written = to.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(&to, masked));

@@ -1,4 +1,4 @@
-//! Runs the workspace's `lab`, and reads the JSON that it prints. `tests/docs/commands.md` describes the keys.
+//! Runs the workspace's `lab` binary and parses its JSON output. The keys are documented in `tests/docs/formats.md`.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Write};
@@ -108,7 +108,8 @@ impl Lab {
         // The notes of `lab` would be repeated for each sweep, so they are shown only if the command itself fails.
         let notes = self.folder.join("notes.txt");
         command.stderr(File::create(&notes).map_err(|error| format!("{}: {error}", notes.display()))?);
-        // The terminal's Ctrl-C reaches only this process. `lab` would take a second signal as the wish to end at once.
+        // Make the terminal's Ctrl-C reach only this process, because `lab` would treat a second signal as a request to
+        // exit immediately.
         #[cfg(unix)]
         std::os::unix::process::CommandExt::process_group(command, 0);
         let mut child = command.stdout(Stdio::piped()).spawn().map_err(unstarted)?;

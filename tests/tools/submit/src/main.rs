@@ -1,24 +1,25 @@
-//! Checks and packs a student's hand-in, and tries it with more seeds than the grade has: `lab submit`.
+//! Implements `lab submit`, which validates and packs a student's submission, and then tests it with more seeds than
+//! grading uses.
 //!
-//! A *hand-in* is the `src` of each crate that the student writes. The grader builds it in a starter of its own, so
-//! nothing else in the student's workspace counts.
+//! A *submission* consists of the `src` folder of each crate that the student writes. The grader builds these sources
+//! in its own copy of the starter, so nothing else in the student's workspace affects the grade.
 //!
-//! | module | job |
+//! | Module | Purpose |
 //! |---|---|
-//! | [`workspace`] | says which crates the student writes, and what the starter has given |
-//! | [`hand_in`] | reads the files of the hand-in, and writes the zip file |
-//! | [`manifest`], [`compiler`] | find what builds in this workspace and would not build for the grader |
-//! | [`sandbox`] | finds what runs here and would fail in the grader's sandbox |
-//! | [`lab`] | runs the workspace's `lab` |
-//! | [`trial`] | chooses the parts and the seeds, and says what the failures would cost |
+//! | [`workspace`] | Identifies the student's crates and the files that came with the starter |
+//! | [`submission`] | Collects the submission's files and writes the zip archive |
+//! | [`manifest`], [`compiler`] | Detect code that builds locally but would not build in the grader |
+//! | [`sandbox`] | Detects calls that work locally but would fail in the grader's sandbox |
+//! | [`lab`] | Runs the workspace's `lab` binary |
+//! | [`trial`] | Selects the parts and seeds to test, and estimates the points lost to failures |
 //!
-//! Boundary: depends on no student's crate and on no test, so it builds even if they do not.
+//! Boundary: this crate depends on neither the student's crates nor the lab tests, so it builds even when they do not.
 
 mod compiler;
-mod hand_in;
 mod lab;
 mod manifest;
 mod sandbox;
+mod submission;
 mod trial;
 mod workspace;
 
@@ -31,14 +32,14 @@ use clap::{Args, Parser};
 use workspace_features as _;
 
 use self::compiler::Build;
-use self::hand_in::{HandIn, ZIP_FILE};
 use self::lab::Lab;
 use self::manifest::Manifest;
+use self::submission::{Submission, ZIP_FILE};
 use self::workspace::Workspace;
 
 /// The exit code for an invalid command line or unreadable input, as in all commands of the labs.
 const USAGE: u8 = 2;
-/// The exit code for a hand-in that the grader could not build, which is cargo's for code that does not compile.
+/// The exit code for a submission that the grader could not build. Cargo uses the same code for compile errors.
 const NOT_BUILT: u8 = 101;
 
 #[derive(Parser)]
@@ -79,37 +80,37 @@ impl Submit {
         let workspace = Workspace::around_here()?;
         let named = workspace.select(&self.parts)?;
         let mut errors = Vec::new();
-        let hand_in = HandIn::read(&workspace, &mut errors)?;
+        let submission = Submission::read(&workspace, &mut errors)?;
         if self.force {
-            hand_in.write(&workspace.root)?; // The build may take minutes.
+            submission.write(&workspace.root)?; // The build may take minutes.
         }
-        let program = check(&workspace, &hand_in, &mut errors)?;
+        let program = check(&workspace, &submission, &mut errors)?;
         let Some(program) = program.filter(|_| errors.is_empty()) else {
             errors.iter().for_each(|error| eprintln!("error: {error}"));
-            eprint!("{}", sandbox::warnings(&workspace, &hand_in));
-            print(&self.refusal(&workspace, &hand_in));
+            eprint!("{}", sandbox::warnings(&workspace, &submission));
+            print(&self.rejection(&workspace, &submission));
             return Ok(NOT_BUILT);
         };
-        hand_in.write(&workspace.root)?;
-        print(&format!("Your code builds with the grader's settings.\n{}", hand_in.contents()));
+        submission.write(&workspace.root)?;
+        print(&format!("Your code builds with the grader's settings.\n{}", submission.contents()));
         let code = match self.time {
             0 => Ok(0),
             seconds => Lab::new(program, &workspace.scratch())
                 .and_then(|lab| trial::run(lab, &workspace, named, Duration::from_secs(seconds.into()))),
         };
         // The warnings come after the runs, whose success would otherwise be the last word.
-        eprint!("{}", sandbox::warnings(&workspace, &hand_in));
+        eprint!("{}", sandbox::warnings(&workspace, &submission));
         let all_the_same =
             if code == Ok(0) { "" } else { " You can submit it as it is and resubmit after fixing any problems." };
         print(&format!("\n{}{all_the_same}\n", upload_advice(&workspace)));
         code
     }
 
-    /// Returns the last lines of the output if the grader could not build the hand-in.
-    fn refusal(&self, workspace: &Workspace, hand_in: &HandIn) -> String {
+    /// Returns the closing message for a submission that the grader could not build.
+    fn rejection(&self, workspace: &Workspace, submission: &Submission) -> String {
         if self.force {
             let advice = upload_advice(workspace);
-            return format!("{}\n{advice} Code that the grader cannot build earns no points.\n", hand_in.contents());
+            return format!("{}\n{advice} Code that the grader cannot build earns no points.\n", submission.contents());
         }
         let has_older = workspace.root.join(ZIP_FILE).exists();
         let older = if has_older { format!(" {ZIP_FILE} still contains your earlier code.") } else { String::new() };
@@ -120,9 +121,9 @@ impl Submit {
     }
 }
 
-/// Adds to `errors` whatever would keep the grader from building the hand-in. Returns the path of the workspace's `lab`,
-/// if that program can be built.
-fn check(workspace: &Workspace, hand_in: &HandIn, errors: &mut Vec<String>) -> Result<Option<PathBuf>, String> {
+/// Appends to `errors` every problem that would prevent the grader from building the submission. Returns the path of
+/// the workspace's `lab` binary, if it can be built.
+fn check(workspace: &Workspace, submission: &Submission, errors: &mut Vec<String>) -> Result<Option<PathBuf>, String> {
     let manifests = workspace.crates().into_iter().map(|folder| Manifest::read(workspace, folder, errors));
     let manifests: Vec<Manifest> = manifests.collect::<Result<_, _>>()?;
     let libraries = Vec::from_iter(manifests.iter().flat_map(|manifest| &manifest.libraries));
@@ -141,7 +142,7 @@ fn check(workspace: &Workspace, hand_in: &HandIn, errors: &mut Vec<String>) -> R
         errors.push("the workspace does not compile; start by fixing the first compiler error above".to_owned());
         return Ok(None);
     };
-    manifests.iter().try_for_each(|manifest| build.check(workspace, manifest, hand_in, errors))?;
+    manifests.iter().try_for_each(|manifest| build.check(workspace, manifest, submission, errors))?;
     Ok(Some(build.program))
 }
 
@@ -150,7 +151,7 @@ fn upload_advice(workspace: &Workspace) -> String {
     format!("Nothing has been submitted yet: upload {} to your course's submission site.", file.display())
 }
 
-/// Prints to standard output. A reader that has closed it does not keep the hand-in from being written.
+/// Prints to standard output, ignoring errors so that a closed pipe does not prevent the archive from being written.
 fn print(text: &str) {
     let _ = std::io::stdout().write_all(text.as_bytes());
 }

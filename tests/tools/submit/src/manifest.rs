@@ -14,7 +14,7 @@ pub(crate) struct Manifest<'a> {
     pub(crate) edition: String,
     /// The names of the crate's dependencies that the grader has too.
     pub(crate) dependencies: Vec<String>,
-    /// The folders of those dependencies that lie in the workspace.
+    /// The folders of the dependencies that are inside the workspace.
     pub(crate) libraries: Vec<String>,
 }
 

@@ -1,22 +1,24 @@
-//! Warns of the calls that work on the student's machine and fail in the grader's sandbox.
+//! Warns about calls that work on the student's machine but fail in the grader's sandbox.
 //!
-//! They are no errors, since a program may never reach such a call, or may go on without its result.
+//! These calls are not treated as errors, because the program may never reach them, or may handle their failure.
 
 use std::collections::BTreeMap;
 
 use std_uses::{ALLOW, Access};
 
-use crate::hand_in::HandIn;
+use crate::submission::Submission;
 use crate::workspace::Workspace;
 
 /// The most places that one warning names.
 const PLACES_MAX: usize = 5;
 
-/// Returns a warning for each kind of such calls in the hand-in, and then the next step. It is empty if there are none.
-pub(crate) fn warnings(workspace: &Workspace, hand_in: &HandIn) -> String {
+/// Returns a warning for each kind of blocked call in the submission, followed by advice. Returns an empty string if
+/// there are no such calls.
+pub(crate) fn warnings(workspace: &Workspace, submission: &Submission) -> String {
     let mut places = BTreeMap::<Access, Vec<String>>::new();
     for folder in workspace.crates() {
-        for (access, file, line) in std_uses::find_accesses(&format!("{folder}/src/lib.rs"), &|path| hand_in.text(path))
+        for (access, file, line) in
+            std_uses::find_accesses(&format!("{folder}/src/lib.rs"), &|path| submission.text(path))
         {
             places.entry(access).or_default().push(format!("{file}:{line}"));
         }
@@ -29,7 +31,7 @@ pub(crate) fn warnings(workspace: &Workspace, hand_in: &HandIn) -> String {
         let left_out = places.len().saturating_sub(PLACES_MAX);
         places.truncate(PLACES_MAX);
         let more = if left_out == 0 { String::new() } else { format!(" and {left_out} more") };
-        text += &format!("warning: the grader's sandbox {}: {}{more}\n", refusal(access), places.join(", "));
+        text += &format!("warning: the grader's sandbox {}: {}{more}\n", denial(access), places.join(", "));
     }
     text + &format!(
         "These calls work on your machine but fail during grading, so any run that depends on them will lose points. \
@@ -37,7 +39,7 @@ pub(crate) fn warnings(workspace: &Workspace, hand_in: &HandIn) -> String {
     )
 }
 
-fn refusal(access: Access) -> &'static str {
+fn denial(access: Access) -> &'static str {
     match access {
         Access::WriteFile => "does not allow writing files",
         Access::ReadFile => "does not allow reading files outside your submission",

@@ -1,11 +1,11 @@
-//! Reads the files of a hand-in, and writes them into a zip file.
+//! Collects a submission's files and packs them into a zip archive.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 
-use course_config::HandInRules;
+use course_config::SubmissionRules;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
 use rawzip::time::UtcDateTime;
@@ -13,20 +13,20 @@ use rawzip::{CompressionMethod, ZipArchiveWriter};
 
 use crate::workspace::Workspace;
 
-/// The path of the hand-in in a workspace. Git ignores its folder.
+/// The path of the submission archive within a workspace. Git ignores its folder.
 pub(crate) const ZIP_FILE: &str = "target/hand-in.zip";
 /// The date of all files in the zip file, in seconds since 1970. It is the first day of the year 2000.
 const FILE_TIME: i64 = 946_684_800;
 
 /// The files below `src` of the student's crates, by paths such as `raft/src/lib.rs`.
-pub(crate) struct HandIn(BTreeMap<String, Vec<u8>>);
+pub(crate) struct Submission(BTreeMap<String, Vec<u8>>);
 
-impl HandIn {
-    /// Reads the hand-in. A file that it cannot have is left out, with a line in `errors`.
+impl Submission {
+    /// Reads the submission. Files that are not allowed are skipped and reported in `errors`.
     ///
     /// # Errors
     ///
-    /// If a file cannot be read, or if the hand-in is so large that the grader would refuse it.
+    /// If a file cannot be read, or the submission is so large that the grader would reject it.
     pub(crate) fn read(workspace: &Workspace, errors: &mut Vec<String>) -> Result<Self, String> {
         let mut sizes = BTreeMap::new();
         for folder in workspace.crates() {
@@ -79,7 +79,7 @@ impl HandIn {
         zip.finish()
     }
 
-    /// Returns lines that name all files of the hand-in, folder by folder.
+    /// Returns a listing of the submission's files, grouped by folder.
     pub(crate) fn contents(&self) -> String {
         let mut folders = BTreeMap::<&str, String>::new();
         for (folder, name) in self.0.keys().filter_map(|path| path.rsplit_once('/')) {
@@ -116,13 +116,13 @@ fn list(root: &Path, path: &str, sizes: &mut BTreeMap<String, u64>, errors: &mut
 }
 
 fn check_limits(sizes: &BTreeMap<String, u64>) -> Result<(), String> {
-    if sizes.values().sum::<u64>() > HandInRules::BYTES_MAX
+    if sizes.values().sum::<u64>() > SubmissionRules::BYTES_MAX
         && let Some((largest, size)) = sizes.iter().max_by_key(|(_, size)| **size)
     {
         return Err(format!(
             "your submission exceeds the {} KiB limit, and its largest file is {largest} ({} KiB); move unneeded \
              files out of `src`",
-            HandInRules::BYTES_MAX >> 10,
+            SubmissionRules::BYTES_MAX >> 10,
             size >> 10
         ));
     }
@@ -132,10 +132,10 @@ fn check_limits(sizes: &BTreeMap<String, u64>) -> Result<(), String> {
         .filter_map(|path| path.rsplit_once('/'))
         .for_each(|(folder, _)| *counts.entry(folder).or_default() += 1);
     match counts.into_iter().max_by_key(|(_, count)| *count) {
-        Some((folder, count)) if sizes.len() > HandInRules::FILES_MAX => Err(format!(
+        Some((folder, count)) if sizes.len() > SubmissionRules::FILES_MAX => Err(format!(
             "a submission is limited to {} files, but yours contains {}, of which {count} are in {folder}; move \
              unneeded files out of `src`",
-            HandInRules::FILES_MAX,
+            SubmissionRules::FILES_MAX,
             sizes.len()
         )),
         _ => Ok(()),

@@ -1,7 +1,7 @@
-//! Tries a hand-in with fresh seeds, more of them than the grade has, and says what its failures would cost.
+//! Tests a submission with fresh seeds, and estimates how many points it would lose for any failures.
 //!
-//! The first round gives each test one seed more than a graded run does. Further rounds fill the time that is left, and
-//! share it among the tests as a graded run does.
+//! The first round runs each test with one more seed than grading uses. Later rounds use up the remaining time,
+//! dividing it among the tests in the same proportions as grading does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
@@ -78,8 +78,8 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
 
 /// Returns the parts to try, and the names of their tests.
 ///
-/// As for `lab watch`, a part is begun if its first test reaches no stub or its first step passes. As for `lab run`,
-/// that leaves out a bonus that is not begun, an optional part that is not written, and a test that needs such a part.
+/// As in `lab watch`, a part counts as started if its first test reaches no stub or its first step passes. As in
+/// `lab run`, unstarted bonus parts and unimplemented optional parts are skipped, along with any tests that need them.
 fn choose<'a>(
     lab: &Lab,
     workspace: &'a Workspace,
@@ -157,7 +157,7 @@ impl Tally {
         }
     }
 
-    /// Returns the tenths of a point that `count` of the failed runs cost, with their share of the runs that were not tried.
+    /// Returns the penalty for `count` failed runs, in tenths of a point, including their share of the skipped runs.
     fn lost_tenths(&self, count: u64) -> u64 {
         let failed: u64 = self.failures.values().map(|(_, count)| count).sum();
         (u64::from(self.test.points) * 10 * count * (failed + self.not_tried)).div_ceil(failed * self.runs)
@@ -175,8 +175,8 @@ fn seed_counts(tallies: &[Tally]) -> String {
     counts.into_iter().map(line).collect()
 }
 
-/// Returns the cost of each finding that has failed runs of a part, and the command that repeats its first run. Safety
-/// violations come last, where a reader looks.
+/// Lists each finding that caused runs of a part to fail, with its penalty and the command to reproduce its first run.
+/// Safety violations come last, where they are most visible.
 fn failures(tallies: &[Tally], weights: course_config::Weights) -> String {
     let mut findings = BTreeMap::<(bool, &str, &str), Vec<(&Tally, &Run, u64)>>::new();
     for tally in tallies {

@@ -1,4 +1,5 @@
-//! Describes the student's workspace: its parts, the crates that the student writes, and what the starter has given.
+//! Describes the student's workspace: the assigned parts, the student's crates, and the files that came with the
+//! starter.
 
 use std::collections::BTreeMap;
 use std::fs;

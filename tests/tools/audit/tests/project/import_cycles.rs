@@ -10,7 +10,7 @@ use std::path::Path;
 use super::root;
 
 /// The folders whose files form no cycle. Each is a top-level module of its crate.
-const FOLDERS: [&str; 2] = ["tests/framework/grading/src/adversary", "tests/tools/grader/src/hand_in"];
+const FOLDERS: [&str; 2] = ["tests/framework/grading/src/adversary", "tests/tools/grader/src/submission"];
 
 /// The code of each module, by the module's path within its crate.
 type Modules = BTreeMap<String, String>;

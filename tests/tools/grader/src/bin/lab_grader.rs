@@ -1,4 +1,4 @@
-//! The program behind `cargo lab grade` in a clone of the repository. The installed `lab` has the same commands.
+//! The binary that `cargo lab grade` runs in a clone of the repository. The installed `lab` provides the same commands.
 
 use std::process::ExitCode;
 

@@ -1,8 +1,9 @@
-//! Builds the framework, which is the grading workspace with its skeletons, once for all hand-ins and all later calls.
+//! Builds and caches the *framework*, which is the grading workspace compiled with the skeleton code. The same build is
+//! reused for every submission, and by later invocations of the grader.
 //!
-//! Cargo works in `build` in the cache, one grader at a time, and compiles only what has changed since the last
-//! workspace. The result is linked into a folder that has the workspace's digest as its name, and never changes again.
-//! So graders on several machines can share a cache.
+//! Cargo runs in the cache's `build` folder, which only one grader can use at a time, and recompiles only what has
+//! changed since the previous build. The output is then hard-linked into an immutable folder named after the
+//! workspace's digest. This allows graders on several machines to share one cache.
 
 mod unit;
 
@@ -41,7 +42,7 @@ pub(crate) struct Framework {
 /// What the build of a framework has found out.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Description {
-    /// The calls of the compiler that a hand-in's sources affect. The call that links `lab` is last.
+    /// The compiler invocations that depend on a submission's sources. The last one links `lab`.
     pub(crate) units: Vec<Unit>,
     /// The version of the tests.
     pub(crate) version: String,
@@ -104,7 +105,7 @@ impl Framework {
         starter::collect(&self.workspace(), [LOCK])
     }
 
-    /// Returns the folder with the compiled crates that no hand-in affects.
+    /// Returns the folder containing the compiled crates that do not depend on the submission.
     pub(crate) fn libraries(&self) -> PathBuf {
         self.folder.join("libraries")
     }
@@ -159,7 +160,7 @@ fn output_of(command: &mut Command) -> Result<String, String> {
     Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
 }
 
-/// Returns the files of the workspace, in which each student's crate depends on all crates that a hand-in may use.
+/// Returns the workspace's files, with every allowed dependency added to each student crate.
 fn with_allowed_dependencies(workspace: &Workspace) -> Result<Files, String> {
     let mut files = workspace.files.clone();
     for folder in workspace.student_crates() {

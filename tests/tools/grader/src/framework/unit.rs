@@ -1,7 +1,9 @@
-//! Records how cargo calls the compiler for a crate, so that the grader can repeat the call for a hand-in.
+//! Records how cargo invokes the compiler for each crate, so that the grader can repeat the invocation for a
+//! submission.
 //!
-//! Cargo would need a writable copy of the target folder and its registry for each hand-in. The compiler alone reads the
-//! built framework where it lies, and can be confined to one crate.
+//! Using cargo itself would require a writable copy of the target folder and the registry for every submission. When
+//! invoked directly, the compiler can read the prebuilt framework in place, and can be sandboxed separately for each
+//! crate.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

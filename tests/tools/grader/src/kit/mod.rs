@@ -1,6 +1,7 @@
-//! Implements `lab grade --kit`, which writes the files with which Gradescope or a cluster does the grading.
+//! Implements `lab grade --kit`, which generates a *kit*: the files needed to grade on Gradescope or on a Slurm
+//! cluster.
 //!
-//! Boundary: adds no rule of grading. A kit grades with the same code and the same seeds as `lab grade`.
+//! Boundary: this module adds no grading rules. A kit uses the same code and the same seeds as `lab grade`.
 
 mod gradescope;
 mod script;
@@ -49,12 +50,12 @@ pub(crate) enum Platform {
 pub(crate) struct Request<'a> {
     pub(crate) workspace: &'a Workspace,
     pub(crate) parts: &'a [Part],
-    pub(crate) hand_ins: &'a [PathBuf],
+    pub(crate) submissions: &'a [PathBuf],
     pub(crate) out: &'a Path,
     /// The file of the secret, or `None` for the public seeds.
     pub(crate) secret: Option<PathBuf>,
     pub(crate) seed_count: Option<u64>,
-    /// The time limit of one hand-in.
+    /// The time limit per submission.
     pub(crate) time_limit_s: u32,
     pub(crate) jobs: Option<u16>,
     pub(crate) results: &'a ResultOptions,

@@ -1,4 +1,4 @@
-//! Fills in the templates of shell scripts.
+//! Fills in shell script templates.
 
 use std::ffi::OsStr;
 

@@ -1,14 +1,14 @@
-//! Reads the gradebook of Canvas, and chooses the columns that its importer needs (`lib/gradebook_importer.rb`).
+//! Reads a Canvas gradebook, and selects the columns required by Canvas's importer (`lib/gradebook_importer.rb`).
 //!
-//! The file for the import has only one assignment and no row of possible points, so it changes no other grade and does
-//! not change what the assignment is worth.
+//! The generated import file contains a single assignment and omits the "Points Possible" row, so importing it changes
+//! neither other grades nor the assignment's maximum score.
 
 use std::collections::BTreeMap;
 
 use super::import::{Import, Platform, Roster, Student};
 use super::{sheet, text};
 use crate::grade::{Assignment, Grade};
-use crate::hand_in::Account;
+use crate::submission::Account;
 
 pub(super) const FILE: &str = "canvas.csv";
 pub(super) const TEAM_NOTE: &str = "Canvas identifies only one member of a team. If students work in teams, check the \
@@ -29,14 +29,14 @@ const TOTALS: [&str; 8] = [
     "Override Grade",
 ];
 
-/// Returns the file for the hand-ins of a download from Canvas, if there are any.
+/// Returns the import file for the submissions that came from a Canvas download, if there are any.
 pub(super) fn from_download(assignment: &Assignment, grades: &[Grade], title: Option<&str>) -> Option<Import> {
     let mut names = BTreeMap::new();
     let mut is_from_canvas = false;
     for grade in grades {
-        if let Account::Canvas { id } = &grade.hand_in.account {
+        if let Account::Canvas { id } = &grade.submission.account {
             is_from_canvas = true;
-            names.extend(id.as_deref().and_then(sheet::id).map(|id| (id, &grade.hand_in.name)));
+            names.extend(id.as_deref().and_then(sheet::id).map(|id| (id, &grade.submission.name)));
         }
     }
     let parts = Vec::from_iter(assignment.parts.iter().map(|part| part.name.to_uppercase()));

@@ -1,8 +1,9 @@
-//! Formats `class.html`, the instructor's page about a whole class. The page has no script, and loads no other file.
+//! Generates `class.html`, which summarizes the whole class for the instructor. The page is self-contained and uses no
+//! scripts.
 
 use plumbing::run_json::Class;
 
-use super::statistics::{CommonMistake, Distribution, common_mistakes, failed_tests};
+use super::statistics::{CommonFinding, Distribution, common_findings, failed_tests};
 use super::text::{count, markup, short_line};
 use super::{table, tenths_by_column};
 use crate::grade::{Assignment, Grade, points};
@@ -25,7 +26,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade], import_notes: &[St
     let sections = [
         ("points", "Points", distributions(assignment, grades)),
         ("attention", "Needs attention", attention(grades) + &imports(import_notes)),
-        ("mistakes", "Most common findings", mistakes(grades)),
+        ("mistakes", "Most common findings", findings(grades)),
         ("tests", "Most frequently failed tests", tests(grades)),
         ("grades", "All submissions", all_grades(assignment, grades)),
     ];
@@ -105,7 +106,7 @@ fn histogram(title: &str, of: u64, distribution: &Distribution) -> String {
     )
 }
 
-/// Lists the hand-ins that were not graded as usual or have a note. Open grades come first.
+/// Lists the submissions that have a note or were not graded normally. Grades that are not final come first.
 fn attention(grades: &[Grade]) -> String {
     let mut grades =
         Vec::from_iter(grades.iter().filter(|grade| grade.status != Status::Graded || !grade.notes.is_empty()));
@@ -133,15 +134,15 @@ fn with_code(text: &str) -> String {
     pieces.map(|(position, piece)| if position % 2 == 1 { format!("<code>{piece}</code>") } else { piece }).collect()
 }
 
-fn mistakes(grades: &[Grade]) -> String {
+fn findings(grades: &[Grade]) -> String {
     let items =
-        common_mistakes(grades).into_iter().map(|CommonMistake { example: (author, mistake), grades: found }| {
-            let class = match mistake.class {
+        common_findings(grades).into_iter().map(|CommonFinding { example: (author, finding), grades: found }| {
+            let class = match finding.class {
                 Class::Safety => "safety",
                 Class::Failure => "failure",
                 Class::Warning => "warning",
             };
-            let rule = mistake.rule.as_ref().map(|rule| format!(" <span class=\"rule\">{}</span>", markup(rule)));
+            let rule = finding.rule.as_ref().map(|rule| format!(" <span class=\"rule\">{}</span>", markup(rule)));
             format!(
                 "<article><div>{share}</div><div><h3>{code} <span class=\"tag \
                  {class}\">{class}</span>{rule}</h3><p><bdi>{headline}</bdi> <span class=\"muted\">(submitted by \
@@ -149,11 +150,11 @@ fn mistakes(grades: &[Grade]) -> String {
                  <code>{command}</code></p><details><summary>Affected students</summary><p \
                  class=\"names\">{names}</p></details></div></article>\n",
                 share = share(found.len(), grades.len()),
-                code = markup(&mistake.code),
+                code = markup(&finding.code),
                 rule = rule.unwrap_or_default(),
-                headline = with_code(&short_line(&mistake.example.headline, NOTE_WIDTH_MAX)),
+                headline = with_code(&short_line(&finding.example.headline, NOTE_WIDTH_MAX)),
                 author = student(author),
-                command = markup(&mistake.example.command()),
+                command = markup(&finding.example.command()),
                 names = Vec::from_iter(found.into_iter().map(student)).join(" "),
             )
         });
@@ -180,10 +181,10 @@ fn all_grades(assignment: &Assignment, grades: &[Grade]) -> String {
         format!(
             "<tr><td>{}</td><td class=\"muted\">{}</td>{}<td>{}</td><td>{}{}</td></tr>\n",
             student(grade),
-            markup(&grade.hand_in.key),
+            markup(&grade.submission.key),
             String::from_iter(cells),
             status(grade),
-            grade.mistakes.first().map_or(String::new(), |mistake| markup(&mistake.code)),
+            grade.findings.first().map_or(String::new(), |finding| markup(&finding.code)),
             page.unwrap_or_default(),
         )
     }));
@@ -222,7 +223,7 @@ fn status(grade: &Grade) -> String {
 
 /// Returns the student's name as a link to the report.
 fn student(grade: &Grade) -> String {
-    let name = if grade.hand_in.name.trim().is_empty() { &grade.hand_in.key } else { &grade.hand_in.name };
+    let name = if grade.submission.name.trim().is_empty() { &grade.submission.key } else { &grade.submission.name };
     format!("<a dir=\"auto\" href=\"{}/report.txt\">{}</a>", folder(grade), markup(&short_line(name, NAME_WIDTH_MAX)))
 }
 
@@ -232,5 +233,5 @@ fn folder(grade: &Grade) -> String {
         b'-' | b'_' | b'.' | b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' => char::from(byte).to_string(),
         _ => format!("%{byte:02X}"),
     };
-    format!("students/{}", String::from_iter(grade.hand_in.key.bytes().map(encode)))
+    format!("students/{}", String::from_iter(grade.submission.key.bytes().map(encode)))
 }

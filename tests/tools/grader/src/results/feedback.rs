@@ -1,11 +1,11 @@
-//! Packs the students' reports into the one zip file that Canvas or Moodle hands out to a whole class.
+//! Packs the students' reports into a single zip file, which Canvas or Moodle then distributes to the class.
 //!
-//! Both platforms find the student by the name of each entry, and pass over a name that they cannot read.
+//! Both platforms match each entry to a student by file name, and skip any name that they cannot parse.
 //!
-//! | platform | source | entry |
-//! |---|---|---|
-//! | Canvas | `infer_comment_context_from_filename` in `app/models/abstract_assignment.rb` | `NAME_USER_FILE_..`, where `FILE` is the id of a file that the user has submitted |
-//! | Moodle | `is_valid_filename_for_import` in `mod/assign/feedback/file/importziplib.php` | `NAME_NUMBER_assignsubmission_file_..`, with the number from the download |
+//! - Canvas expects `NAME_USER_FILE_..`, where `FILE` is the ID of a file that the user submitted. See
+//!   `infer_comment_context_from_filename` in `app/models/abstract_assignment.rb`.
+//! - Moodle expects `NAME_NUMBER_assignsubmission_file_..`, with the same `NUMBER` as in the bulk download. See
+//!   `is_valid_filename_for_import` in `mod/assign/feedback/file/importziplib.php`.
 
 use std::io::{self, Cursor, Write};
 use std::path::Path;
@@ -19,8 +19,8 @@ use super::import::Platform;
 use super::text;
 use crate::class::{REPORT, STUDENTS};
 use crate::grade::Grade;
-use crate::hand_in::{Account, Identity};
 use crate::status::Status;
+use crate::submission::{Account, Identity};
 
 pub(super) const CANVAS_FILE: &str = "canvas-feedback.zip";
 pub(super) const MOODLE_FILE: &str = "moodle-feedback.zip";
@@ -33,8 +33,8 @@ pub(super) struct Feedback {
     pub(super) bytes: Vec<u8>,
 }
 
-/// Returns a zip file for each platform that hand-ins have come from, and lines about what they have and lack. The reports
-/// are in the results in `out`.
+/// Returns a zip file for each platform that submissions came from, along with notes on what the files include and
+/// omit. The reports are read from `out`.
 pub(super) fn pack(out: &Path, grades: &[Grade]) -> Result<(Vec<Feedback>, Vec<String>), String> {
     let mut zips = Vec::new();
     let mut notes = Vec::new();
@@ -47,14 +47,14 @@ pub(super) fn pack(out: &Path, grades: &[Grade]) -> Result<(Vec<Feedback>, Vec<S
         let mut zip = Zip::new(Cursor::default());
         let mut count = 0;
         for grade in std::mem::take(&mut left_out) {
-            let folder = out.join(STUDENTS).join(&grade.hand_in.key);
+            let folder = out.join(STUDENTS).join(&grade.submission.key);
             let has_report = grade.status != Status::MachineFault && folder.join(REPORT).is_file();
-            let Some(prefix) = prefix(platform, &grade.hand_in).filter(|_| has_report) else {
+            let Some(prefix) = prefix(platform, &grade.submission).filter(|_| has_report) else {
                 left_out.push(grade);
                 continue;
             };
             let mut files = starter::collect(&folder, [""])?;
-            if let Some(attachment) = &grade.hand_in.attachment {
+            if let Some(attachment) = &grade.submission.attachment {
                 files = as_one_file(files, &attachment.name).map_err(failed)?;
             }
             add(&mut zip, &prefix, &files).map_err(failed)?;
@@ -69,7 +69,7 @@ pub(super) fn pack(out: &Path, grades: &[Grade]) -> Result<(Vec<Feedback>, Vec<S
         }
     }
     if !zips.is_empty() && !left_out.is_empty() {
-        let keys = Vec::from_iter(left_out.iter().map(|grade| text::line(&grade.hand_in.key))).join("; ");
+        let keys = Vec::from_iter(left_out.iter().map(|grade| text::line(&grade.submission.key))).join("; ");
         notes.push(format!(
             "  Not included in a feedback archive; return these reports manually ({}): {keys}",
             left_out.len()
@@ -78,11 +78,11 @@ pub(super) fn pack(out: &Path, grades: &[Grade]) -> Result<(Vec<Feedback>, Vec<S
     Ok((zips, notes))
 }
 
-/// Returns the beginning of the names by which `platform` finds the author of a hand-in.
-fn prefix(platform: Platform, hand_in: &Identity) -> Option<String> {
+/// Returns the file name prefix that `platform` uses to identify a submission's author.
+fn prefix(platform: Platform, submission: &Identity) -> Option<String> {
     // Both platforms split a name at its underscores, and ignore the first piece unless it is a number or `anon`.
-    let name = hand_in.key.replace('_', "-");
-    match (platform, &hand_in.account, &hand_in.attachment) {
+    let name = submission.key.replace('_', "-");
+    match (platform, &submission.account, &submission.attachment) {
         (Platform::Canvas, Account::Canvas { id: None }, Some(file)) => Some(format!("{}_{}_", file.owner, file.id)),
         (Platform::Canvas, _, Some(file)) => Some(format!("{name}_{}_{}_", file.owner, file.id)),
         (Platform::Moodle, Account::Moodle { participant }, _) => {

@@ -1,4 +1,4 @@
-//! Replaces files in one step, so that a reader sees a whole file even while several shards write it.
+//! Replaces files atomically, so that readers never see a partial file, even if several shards write it concurrently.
 
 use std::fs;
 use std::io::{self, Write};

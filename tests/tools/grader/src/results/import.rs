@@ -1,8 +1,9 @@
-//! Matches hand-ins with the students of a platform, and makes the file that the platform imports.
+//! Matches submissions to the students on a learning platform, and generates the grade file for that platform to
+//! import.
 //!
-//! The file has a row only for a student who gets points. Canvas takes an empty cell as the order to delete a grade, and a
-//! missing row changes nothing on either platform. The notes name everybody who is left out, and everybody whose points
-//! the instructor should look at.
+//! The file contains rows only for students who receive a score. Canvas treats an empty cell as a request to delete the
+//! grade, whereas a missing row has no effect in either Canvas or Moodle. The accompanying notes list every student who
+//! was omitted or whose score the instructor should review.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +12,8 @@ use unicode_normalization::UnicodeNormalization;
 use super::moodle_names::{self, Fit};
 use super::{canvas, moodle, sheet, text, worksheet_status};
 use crate::grade::{Assignment, Grade};
-use crate::hand_in::{Account, Identity};
 use crate::status::Status;
+use crate::submission::{Account, Identity};
 
 /// The students of a platform, from the instructor's sheet or from the download.
 #[derive(Debug, PartialEq)]
@@ -82,17 +83,17 @@ impl Roster {
         }
     }
 
-    /// Adds to the grades what the sheet says about their hand-ins: which are late, and which are not submitted.
+    /// Marks the grades whose submissions are late or unsubmitted according to the sheet.
     pub(super) fn annotate(&self, grades: &mut [Grade]) {
         let (owners, _) = self.owners(grades);
         let states = self.states(&owners, grades);
         for (student, owned) in self.students.iter().zip(owners) {
             for position in owned {
-                let Grade { hand_in, notes, .. } = &mut grades[position];
-                if !matches!(hand_in.account, Account::Moodle { .. }) {
+                let Grade { submission, notes, .. } = &mut grades[position];
+                if !matches!(submission.account, Account::Moodle { .. }) {
                     continue;
                 }
-                hand_in.is_late = hand_in.is_late.max(worksheet_status::is_late(&student.status));
+                submission.is_late = submission.is_late.max(worksheet_status::is_late(&student.status));
                 let state = worksheet_status::state(&student.status);
                 let note = format!("The status in the worksheet is \"{state}\".");
                 if worksheet_status::is_unsubmitted(state, &states) && !notes.contains(&note) {
@@ -107,8 +108,8 @@ impl Roster {
         let mut named = grades.to_vec();
         for (student, owned) in self.students.iter().zip(self.owners(grades).0) {
             for position in owned {
-                if matches!(named[position].hand_in.account, Account::Canvas { .. }) {
-                    named[position].hand_in.name.clone_from(&student.name);
+                if matches!(named[position].submission.account, Account::Canvas { .. }) {
+                    named[position].submission.name.clone_from(&student.name);
                 }
             }
         }
@@ -132,7 +133,7 @@ impl Roster {
             let points = self.scale(assignment.tenths(grade), assignment.of());
             // Both platforms read a decimal point in every language.
             rows.push(student.cells.iter().cloned().chain([points.to_string()]).collect());
-            let is_unsubmitted = matches!(grade.hand_in.account, Account::Moodle { .. })
+            let is_unsubmitted = matches!(grade.submission.account, Account::Moodle { .. })
                 && worksheet_status::is_unsubmitted(worksheet_status::state(&student.status), &states);
             let is_graded = grade.status == Status::Graded;
             let remarks = [
@@ -140,7 +141,7 @@ impl Roster {
                 (!is_graded, "Imported, although the submission is incomplete, does not compile or hangs"),
                 (is_graded && !grade.notes.is_empty() && !is_unsubmitted, "Imported with a note; see class.html"),
                 (owned.len() > 1, "Imported from the student's only gradable submission"),
-                (grade.hand_in.is_late == Some(true), "Submitted late and imported without a penalty"),
+                (grade.submission.is_late == Some(true), "Submitted late and imported without a penalty"),
                 (
                     !student.grade.is_empty() && sheet::number(&student.grade) != Some(points),
                     "The import replaces an earlier grade",
@@ -176,7 +177,7 @@ impl Roster {
         Import { file, text: text::csv(&rows), notes }
     }
 
-    /// Returns the grade that a student gets from the hand-ins that are `owned`, or the reason why there is none.
+    /// Selects a student's grade from their submissions in `owned`, or returns the reason why they get no grade.
     fn grade_of<'a>(&self, student: &Student, owned: &[&'a Grade]) -> Result<&'a Grade, &'static str> {
         let has_cell = |cell: &str| self.platform == Platform::Canvas && student.grade.eq_ignore_ascii_case(cell);
         let read = Vec::from_iter(owned.iter().copied().filter(|grade| !grade.status.is_unread()));
@@ -199,14 +200,15 @@ impl Roster {
         }
     }
 
-    /// Returns the state of each student who has a hand-in from Moodle.
+    /// Returns the submission state of each student who has a Moodle submission.
     fn states(&self, owners: &[Vec<usize>], grades: &[Grade]) -> Vec<&str> {
-        let is_from_moodle = |position: &usize| matches!(grades[*position].hand_in.account, Account::Moodle { .. });
+        let is_from_moodle = |position: &usize| matches!(grades[*position].submission.account, Account::Moodle { .. });
         let students = self.students.iter().zip(owners).filter(|(_, owned)| owned.iter().any(is_from_moodle));
         students.map(|(student, _)| worksheet_status::state(&student.status)).collect()
     }
 
-    /// Returns the positions of each student's grades, and the hand-ins and members of teams that have no sure row.
+    /// Returns the indexes of each student's grades, along with the submissions and team members that could not be
+    /// reliably matched to a row.
     fn owners(&self, grades: &[Grade]) -> (Vec<Vec<usize>>, Vec<Gap>) {
         let aliases = Vec::from_iter(self.students.iter().map(|student| {
             BTreeSet::from_iter(student.aliases.iter().chain([&student.name]).map(|alias| comparable(alias)))
@@ -215,7 +217,7 @@ impl Roster {
         let mut gaps = Vec::new();
         for (position, grade) in grades.iter().enumerate() {
             let mut all = BTreeSet::new();
-            for (who, fit) in self.rows_of(&grade.hand_in, &aliases) {
+            for (who, fit) in self.rows_of(&grade.submission, &aliases) {
                 match fit {
                     Fit::Rows(rows) if rows.is_empty() => {
                         gaps.push(("Could not be matched to exactly one student; enter the score manually", who));
@@ -234,8 +236,8 @@ impl Roster {
         (owners, gaps)
     }
 
-    /// Returns the rows of each author of a hand-in. `aliases` has the comparable names of each student.
-    fn rows_of(&self, hand_in: &Identity, aliases: &[BTreeSet<String>]) -> Vec<(String, Fit)> {
+    /// Returns the matching rows for each author of a submission. `aliases` contains each student's normalized names.
+    fn rows_of(&self, submission: &Identity, aliases: &[BTreeSet<String>]) -> Vec<(String, Fit)> {
         let with_id = |id: &str| {
             let id = sheet::id(id).unwrap_or(id);
             self.students.iter().position(|student| student.id == id)
@@ -245,25 +247,25 @@ impl Roster {
             let mut rows = (0..aliases.len()).filter(|&row| !alias.is_empty() && aliases[row].contains(&alias));
             rows.next().filter(|_| rows.next().is_none())
         };
-        let rows = match (&hand_in.account, self.platform) {
+        let rows = match (&submission.account, self.platform) {
             (Account::Gradescope { submitters }, _) if !submitters.is_empty() => {
                 let rows = submitters.iter().map(|member| {
                     let row = member.email.iter().chain(&member.sid).find_map(|alias| with_alias(alias));
-                    (format!("{} in {}", member.name, hand_in.key), Fit::Rows(Vec::from_iter(row)))
+                    (format!("{} in {}", member.name, submission.key), Fit::Rows(Vec::from_iter(row)))
                 });
                 return rows.collect();
             }
             (Account::Canvas { id }, Platform::Canvas) => Vec::from_iter(id.as_deref().and_then(with_id)),
             (Account::Moodle { participant }, Platform::Moodle) => {
                 return vec![(
-                    hand_in.key.clone(),
-                    moodle_names::fit(&hand_in.name, with_id(participant), &self.students),
+                    submission.key.clone(),
+                    moodle_names::fit(&submission.name, with_id(participant), &self.students),
                 )];
             }
-            (Account::None, _) => Vec::from_iter(with_alias(&hand_in.name)),
+            (Account::None, _) => Vec::from_iter(with_alias(&submission.name)),
             _ => Vec::new(),
         };
-        vec![(hand_in.key.clone(), Fit::Rows(rows))]
+        vec![(submission.key.clone(), Fit::Rows(rows))]
     }
 
     /// Returns the points on the platform, to two decimals.

@@ -1,5 +1,7 @@
-//! Formats `grades.json`. Its keys are a promise to other programs, so they are spelled out here and do not follow the
-//! types of a grade. `tests/docs/grading-results.md` lists them.
+//! Generates `grades.json`.
+//!
+//! Other programs rely on the keys in this file, so they are written out explicitly instead of being derived from the
+//! Rust types. They are documented in `tests/docs/grading-results.md`.
 
 use std::fs;
 use std::path::Path;
@@ -8,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::total;
 use crate::grade::{Assignment, Example, Grade};
-use crate::hand_in::Account;
+use crate::submission::Account;
 use crate::timestamp;
 
 pub(super) const FILE: &str = "grades.json";
@@ -63,29 +65,29 @@ fn of_grade(assignment: &Assignment, grade: &Grade) -> Value {
             "tests": Value::from_iter(tests),
         })
     });
-    let mistakes = grade.mistakes.iter().map(|mistake| {
+    let findings = grade.findings.iter().map(|finding| {
         json!({
-            "code": mistake.code,
-            "class": mistake.class,
-            "rule": mistake.rule,
-            "runs": mistake.runs,
-            "example": of_example(&mistake.example),
+            "code": finding.code,
+            "class": finding.class,
+            "rule": finding.rule,
+            "runs": finding.runs,
+            "example": of_example(&finding.example),
         })
     });
-    let key = &grade.hand_in.key;
+    let key = &grade.submission.key;
     json!({
         "key": key,
-        "name": grade.hand_in.name,
-        "account": of_account(&grade.hand_in.account),
-        "late": grade.hand_in.is_late == Some(true),
-        "late_known": grade.hand_in.is_late.is_some(),
-        "submitted": grade.hand_in.submitted_at.map(timestamp::format),
+        "name": grade.submission.name,
+        "account": of_account(&grade.submission.account),
+        "late": grade.submission.is_late == Some(true),
+        "late_known": grade.submission.is_late.is_some(),
+        "submitted": grade.submission.submitted_at.map(timestamp::format),
         "open": grade.is_open(),
         "status": grade.status,
         "notes": grade.notes,
         "points": total.map(decimal),
         "parts": Value::from_iter(parts),
-        "mistakes": Value::from_iter(mistakes),
+        "mistakes": Value::from_iter(findings),
         "report": format!("students/{key}/report.txt"),
         "page": grade.has_page.then(|| format!("students/{key}/run.html")),
         "cpu_ms": grade.cpu_ms,

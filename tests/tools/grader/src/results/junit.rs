@@ -1,6 +1,7 @@
-//! Formats the grades as JUnit XML: a suite for each hand-in, and a case for each test.
+//! Formats the grades as JUnit XML, with one test suite per submission and one test case per lab test.
 //!
-//! A status other than `Graded` is a case of its own with an error, and a part that was not run is a skipped case.
+//! Any status other than `Graded` is reported as an extra test case with an error. A part that was not run is reported
+//! as a skipped test case.
 
 use super::text::markup;
 use super::total;
@@ -26,9 +27,9 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
     )
 }
 
-/// Returns the suite of a hand-in, and adds its numbers to `all`.
+/// Returns the test suite for a submission, and adds its counts to `all`.
 fn suite(assignment: &Assignment, grade: &Grade, all: &mut Counts) -> String {
-    let key = markup(&grade.hand_in.key);
+    let key = markup(&grade.submission.key);
     let case = |class: &str, name: &str, outcome: &str| {
         format!("    <testcase classname=\"{key}.{}\" name=\"{}\">{outcome}</testcase>\n", markup(class), markup(name))
     };
@@ -70,7 +71,7 @@ fn suite(assignment: &Assignment, grade: &Grade, all: &mut Counts) -> String {
     let tests = cases.len();
     *all = Counts { tests: all.tests + tests, failures: all.failures + failures, errors: all.errors + errors };
     let properties = [
-        ("name", markup(&grade.hand_in.name)),
+        ("name", markup(&grade.submission.name)),
         ("points", total(assignment, grade).map_or(String::new(), points)),
         ("of", assignment.of().to_string()),
     ];

@@ -1,8 +1,9 @@
-//! Writes the results of a class: a table, files for other programs, and a page.
+//! Writes a class's results as a table, an HTML page, and export files for other programs.
 //!
-//! The same grades give the same bytes. A student's text reaches a file only through [`text`], or as a string of JSON.
+//! The output is deterministic. Text that comes from a student is always either sanitized by [`text`] or encoded as a
+//! JSON string.
 //!
-//! Boundary: grades in, files out. Runs nothing.
+//! Boundary: this module only converts grades to files. It does not run any programs.
 
 mod canvas;
 mod class_page;
@@ -32,8 +33,8 @@ use starter::Files;
 use self::import::Roster;
 use crate::class::STUDENTS;
 use crate::grade::{Assignment, Grade};
-use crate::hand_in::Account;
 use crate::status::Status;
+use crate::submission::Account;
 use crate::timestamp;
 
 /// The flags about results, which `lab grade` and `lab report` share.
@@ -54,7 +55,7 @@ pub(crate) struct ResultOptions {
 }
 
 impl ResultOptions {
-    /// Reads the files that the flags name, so that a mistake is found before the grading begins.
+    /// Reads the files specified by the flags, so that errors are detected before grading starts.
     pub(crate) fn check(&self) -> Result<(), String> {
         self.roster().map(drop)
     }
@@ -71,7 +72,7 @@ impl ResultOptions {
         };
         let named = &self.roster()?.map_or_else(|| grades.clone(), |roster| roster.with_full_names(grades));
         let mut table = table::text(assignment, named);
-        if grades.iter().any(|grade| grade.hand_in.submitted_at.is_some() && grade.hand_in.is_late.is_none()) {
+        if grades.iter().any(|grade| grade.submission.submitted_at.is_some() && grade.submission.is_late.is_none()) {
             table += "Gradescope exports do not include the deadline. Use --due to mark late submissions.\n";
         }
         table.extend(imports.iter().map(|import| format!("\n{}\n", import.notes.join("\n"))));
@@ -111,11 +112,12 @@ impl ResultOptions {
     /// deadline say.
     fn annotated(&self, grades: &[Grade]) -> Result<Vec<Grade>, String> {
         let mut grades = grades.to_vec();
-        for Grade { hand_in, notes, advice, .. } in &mut grades {
+        for Grade { submission, notes, advice, .. } in &mut grades {
             notes.append(advice);
             // A journal may have `false` where the platform has said nothing.
-            if hand_in.is_late != Some(true) && !matches!(hand_in.account, Account::Canvas { .. }) {
-                hand_in.is_late = hand_in.submitted_at.zip(self.due).map(|(submitted_at, due)| submitted_at > due);
+            if submission.is_late != Some(true) && !matches!(submission.account, Account::Canvas { .. }) {
+                submission.is_late =
+                    submission.submitted_at.zip(self.due).map(|(submitted_at, due)| submitted_at > due);
             }
         }
         if let Some(roster) = self.roster()? {
@@ -178,13 +180,13 @@ fn parse_due(text: &str) -> Result<i64, String> {
         .ok_or_else(|| "expected a date, time and time zone, such as \"2026-12-19 23:59 -08:00\"".to_owned())
 }
 
-/// Exports the sources of the hand-in `key` for a similarity checker.
+/// Exports the sources of the submission `key` for a similarity checker.
 pub(crate) fn export_sources(out: &Path, key: &str, files: &Files) -> Result<(), String> {
     similarity::check_relative(Path::new(key))?;
     similarity::export(out, &format!("folders/{key}"), &format!("joined/{key}.rs"), files)
 }
 
-/// Copies the exported sources of the hand-in `key` from the results of another shard.
+/// Copies the exported sources of the submission `key` from the results of another shard.
 pub(crate) fn copy_sources(from: &Path, out: &Path, key: &str) -> Result<(), String> {
     let read = |folder: PathBuf| if folder.is_dir() { starter::collect(&folder, [""]) } else { Ok(Files::new()) };
     export_sources(out, key, &read(from.join("similarity/folders").join(key))?)

@@ -1,9 +1,10 @@
-//! Reads the grading worksheet of a Moodle assignment, and chooses the columns that its importer needs
+//! Reads the grading worksheet for a Moodle assignment, and selects the columns required by Moodle's importer
 //! (`mod/assign/feedback/offline/importgradeslib.php`).
 //!
-//! The headings are in the instructor's language, so columns are found by their order (`mod/assign/gradingtable.php`) and
-//! their contents. The identifier comes first, and then the name unless marking is blind. The maximum follows the grade.
-//! The feedback is not written, so the import leaves it as it is.
+//! The headings are localized, so columns are identified by their contents and their order (see
+//! `mod/assign/gradingtable.php`). The identifier comes first, followed by the student's name unless blind marking is
+//! enabled. The maximum grade comes after the grade. The output omits the feedback column, so importing it preserves
+//! any existing feedback.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use super::import::{Import, Platform, Roster, Student};
 use super::worksheet_status::{self, has_year};
 use super::{sheet, text};
 use crate::grade::{Assignment, Grade};
-use crate::hand_in::Account;
+use crate::submission::Account;
 
 pub(super) const FILE: &str = "moodle.csv";
 pub(super) const TEAM_NOTE: &str = "This file works only if Moodle is set to English and the assignment has no \
@@ -23,10 +24,10 @@ pub(super) const STATUS_NOTE: &str = "Drafts and late submissions are not marked
 /// Moodle's word for a date that is not set.
 const NO_DATE: &str = "-";
 
-/// Returns the file for the hand-ins of a download from Moodle, if there are any.
+/// Returns the import file for the submissions that came from a Moodle download, if there are any.
 pub(super) fn from_download(assignment: &Assignment, grades: &[Grade]) -> Option<Import> {
-    let names = BTreeMap::from_iter(grades.iter().filter_map(|grade| match &grade.hand_in.account {
-        Account::Moodle { participant } => Some((sheet::id(participant)?, &grade.hand_in.name)),
+    let names = BTreeMap::from_iter(grades.iter().filter_map(|grade| match &grade.submission.account {
+        Account::Moodle { participant } => Some((sheet::id(participant)?, &grade.submission.name)),
         _ => None,
     }));
     let students = names.into_iter().map(|(id, name)| {

@@ -1,8 +1,9 @@
-//! Finds the students of a worksheet to whom a name in Moodle's download belongs.
+//! Matches the names in a Moodle bulk download to the students in a grading worksheet.
 //!
-//! `mod/assign/classes/downloader.php` passes a group's name through `format_string`, puts spaces for the underscores of any
-//! name, and passes it through `clean_filename`. The same steps are applied to the worksheet's names here. Two names may come
-//! to the same result, and then nobody gets the points.
+//! Moodle's `mod/assign/classes/downloader.php` first passes group names through `format_string`. For all names, it
+//! then replaces underscores with spaces and calls `clean_filename`. This module applies the same transformations to
+//! the names in the worksheet. If the match is ambiguous because two names produce the same result, neither receives
+//! the points.
 
 use std::collections::BTreeSet;
 
@@ -11,18 +12,18 @@ use unicode_normalization::UnicodeNormalization;
 use super::import::{Student, comparable};
 use super::worksheet_status::state;
 
-/// The students to whom a hand-in belongs.
+/// The students to whom a submission belongs.
 pub(super) enum Fit {
     Rows(Vec<usize>),
-    /// This student has the hand-in's number, and only a part of its name.
+    /// This student's number matches the submission, but the name matches only partially.
     Doubtful(usize),
     SeveralGroups,
 }
 
-/// Finds the authors of the hand-in `name`. `numbered` is the student with the hand-in's number.
+/// Finds the authors of the submission `name`. `numbered` is the student with the submission's number.
 ///
-/// The hand-in of a group has the group's id in place of a participant's number, and a stranger may have the same number.
-/// So the number counts only if the name fits too.
+/// A group submission carries the group's ID instead of a participant number, and an unrelated student may have the
+/// same number. The number is therefore used only if the name also matches.
 pub(super) fn fit(name: &str, numbered: Option<usize>, students: &[Student]) -> Fit {
     let name = name.trim();
     if let Some(row) = numbered.filter(|&row| file_name(&students[row].name) == name) {
@@ -44,7 +45,7 @@ pub(super) fn fit(name: &str, numbered: Option<usize>, students: &[Student]) -> 
 
 fn fit_by_number(name: &str, row: usize, student: &Student) -> Fit {
     let name = words(name);
-    // Blind marking names a hand-in as the identifier does, without the number.
+    // With blind marking, a submission is named after the worksheet's identifier, minus the number.
     let identifier = student.cells[0].trim_end_matches(|last: char| last.is_ascii_digit());
     if !name.is_empty() && words(&file_name(identifier)) == name {
         return Fit::Rows(vec![row]);

@@ -1,4 +1,4 @@
-//! Reads a CSV file in the forms in which platforms and spreadsheets save it.
+//! Reads CSV files in the various encodings and dialects that learning platforms and spreadsheet programs produce.
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 

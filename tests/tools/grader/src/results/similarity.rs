@@ -1,7 +1,7 @@
-//! Exports sources for similarity checkers: a folder for compare50, and one joined file for Dolos.
+//! Exports sources for similarity checkers, as a folder for compare50 and as a single concatenated file for Dolos.
 //!
-//! Several shards may export the skeleton at once. So a file is replaced in one step, and only files that the new export
-//! lacks are removed.
+//! Several shards may export the skeleton concurrently, so files are replaced atomically, and a file is deleted only if
+//! it is not part of the new export.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,30 +1,30 @@
-//! Counts what a class has in common: the spread of its points, its mistakes, and the tests that it fails.
+//! Computes class statistics: the score distribution, the most common findings, and the tests that fail most often.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::grade::{Grade, Mistake};
+use crate::grade::{FindingSummary, Grade};
 
 /// The points of a class in one part, or in all parts. Points are in tenths.
 pub(super) struct Distribution {
-    /// The number of hand-ins in each tenth of the range, and last the number with full points.
+    /// The number of submissions in each tenth of the score range, followed by the number with full points.
     pub(super) bins: [usize; 11],
     pub(super) median: u64,
     pub(super) mean: u64,
 }
 
-/// A finding that occurs in one or more hand-ins.
-pub(super) struct CommonMistake<'a> {
+/// A finding that occurs in one or more submissions.
+pub(super) struct CommonFinding<'a> {
     /// The occurrence of the worst class.
-    pub(super) example: (&'a Grade, &'a Mistake),
+    pub(super) example: (&'a Grade, &'a FindingSummary),
     pub(super) grades: Vec<&'a Grade>,
 }
 
-/// A test that fails in one or more hand-ins.
+/// A test that fails in one or more submissions.
 pub(super) struct FailedTest<'a> {
     pub(super) name: &'a str,
     pub(super) failed: usize,
-    /// The number of hand-ins in which a run of the test has a result.
+    /// The number of submissions for which at least one run of the test produced a result.
     pub(super) ran: usize,
 }
 
@@ -43,17 +43,17 @@ impl Distribution {
     }
 }
 
-/// Returns the mistakes of the class by code and rule, those of the most hand-ins first.
-pub(super) fn common_mistakes(grades: &[Grade]) -> Vec<CommonMistake<'_>> {
+/// Returns the class's findings grouped by code and rule, starting with those that affect the most submissions.
+pub(super) fn common_findings(grades: &[Grade]) -> Vec<CommonFinding<'_>> {
     let mut all = BTreeMap::new();
     for grade in grades {
-        for mistake in &grade.mistakes {
-            let new = CommonMistake { example: (grade, mistake), grades: Vec::new() };
-            let common = all.entry((&mistake.code, &mistake.rule)).or_insert(new);
-            if mistake.class < common.example.1.class {
-                common.example = (grade, mistake);
+        for finding in &grade.findings {
+            let new = CommonFinding { example: (grade, finding), grades: Vec::new() };
+            let common = all.entry((&finding.code, &finding.rule)).or_insert(new);
+            if finding.class < common.example.1.class {
+                common.example = (grade, finding);
             }
-            if common.grades.last().is_none_or(|last| last.hand_in.key != grade.hand_in.key) {
+            if common.grades.last().is_none_or(|last| last.submission.key != grade.submission.key) {
                 common.grades.push(grade);
             }
         }
@@ -63,7 +63,7 @@ pub(super) fn common_mistakes(grades: &[Grade]) -> Vec<CommonMistake<'_>> {
     all
 }
 
-/// Returns the tests that fail, those that fail in the most hand-ins first.
+/// Returns the failing tests, starting with those that fail for the most submissions.
 pub(super) fn failed_tests(grades: &[Grade]) -> Vec<FailedTest<'_>> {
     let mut all = BTreeMap::new();
     for test in grades.iter().flat_map(|grade| &grade.parts).flat_map(|part| &part.tests) {

@@ -1,4 +1,4 @@
-//! Formats the grades as a table, for a terminal and for a spreadsheet.
+//! Formats the grades as a table, either as text for the terminal or as CSV for spreadsheets.
 
 use std::collections::BTreeMap;
 
@@ -6,13 +6,13 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{tenths_by_column, text};
 use crate::grade::{Assignment, Grade, points};
-use crate::hand_in::{Account, Submitter};
 use crate::status::Status;
+use crate::submission::{Account, Submitter};
 use crate::timestamp;
 
 const NAME_WIDTH_MAX: usize = 32;
 const NOTE_WIDTH_MAX: usize = 320;
-/// The next step for a hand-in that was not read or was stopped.
+/// The advice for a submission that could not be read or was stopped by the sandbox.
 pub(super) const REPAIR: &str = "To repair a downloaded submission, put the sources in a folder named after the \
                                  submission's key (shown in the \"hand-in\" column), then grade that folder together \
                                  with the download.";
@@ -22,7 +22,7 @@ pub(super) const PROVISIONAL: &str =
 
 /// Returns the table for a terminal, with a summary below it.
 pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
-    let has_names = grades.iter().any(|grade| grade.hand_in.name != grade.hand_in.key);
+    let has_names = grades.iter().any(|grade| grade.submission.name != grade.submission.key);
     let row = |key: &str, name: &str, numbers: Vec<String>, status: String| {
         let name = has_names.then(|| text::short_line(name, NAME_WIDTH_MAX));
         Vec::from_iter([text::line(key)].into_iter().chain(name).chain(numbers).chain([status]))
@@ -33,7 +33,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
         let notes = Some(notes(grade)).filter(|notes| !notes.is_empty());
         let note = notes.map(|notes| format!(": {}", text::short_line(&notes, NOTE_WIDTH_MAX)));
         let status = status(grade) + &note.unwrap_or_default();
-        rows.push(row(&grade.hand_in.key, &grade.hand_in.name, numbers.collect(), status));
+        rows.push(row(&grade.submission.key, &grade.submission.name, numbers.collect(), status));
     }
 
     let last = rows[0].len() - 1;
@@ -50,7 +50,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
     }
     table += &format!("\n{}\n", summary(grades));
     let undecided = grades.iter().filter(|grade| grade.status.is_open() && grade.status != Status::MachineFault);
-    let undecided = Vec::from_iter(undecided.map(|grade| text::line(&grade.hand_in.key)));
+    let undecided = Vec::from_iter(undecided.map(|grade| text::line(&grade.submission.key)));
     if !undecided.is_empty() {
         let keys = undecided.join("; ");
         table += &format!(
@@ -59,7 +59,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
         );
     }
     let provisional = grades.iter().filter(|grade| grade.is_provisional());
-    let provisional = Vec::from_iter(provisional.map(|grade| text::line(&grade.hand_in.key)));
+    let provisional = Vec::from_iter(provisional.map(|grade| text::line(&grade.submission.key)));
     if !provisional.is_empty() {
         table += &format!("{PROVISIONAL} ({}): {}\n", provisional.len(), provisional.join("; "));
     }
@@ -76,23 +76,24 @@ pub(super) fn csv(assignment: &Assignment, grades: &[Grade]) -> String {
     header.extend(["total", "of", "status", "late", "notes", "submitted"].map(String::from));
     let mut rows = vec![header];
     for grade in grades {
-        let student =
-            |id: Option<&String>| vec![Submitter { name: grade.hand_in.name.clone(), sid: id.cloned(), email: None }];
+        let student = |id: Option<&String>| {
+            vec![Submitter { name: grade.submission.name.clone(), sid: id.cloned(), email: None }]
+        };
         // Each member of a team has a row, so that a spreadsheet can look the member up.
-        let students = match &grade.hand_in.account {
+        let students = match &grade.submission.account {
             Account::Gradescope { submitters } if !submitters.is_empty() => submitters.clone(),
             Account::Canvas { id } => student(id.as_ref()),
             Account::Moodle { participant } => student(Some(participant)),
             _ => student(None),
         };
         for Submitter { name, sid, email } in students {
-            let mut row = vec![grade.hand_in.key.clone(), name, sid.unwrap_or_default(), email.unwrap_or_default()];
+            let mut row = vec![grade.submission.key.clone(), name, sid.unwrap_or_default(), email.unwrap_or_default()];
             row.extend(
                 tenths_by_column(assignment, grade).into_iter().map(|tenths| tenths.map_or(String::new(), points)),
             );
-            let late = grade.hand_in.is_late.map_or("", |is_late| if is_late { "yes" } else { "no" });
+            let late = grade.submission.is_late.map_or("", |is_late| if is_late { "yes" } else { "no" });
             row.extend([assignment.of().to_string(), grade.status.words().into(), late.into(), notes(grade)]);
-            row.push(grade.hand_in.submitted_at.map_or(String::new(), timestamp::format));
+            row.push(grade.submission.submitted_at.map_or(String::new(), timestamp::format));
             rows.push(row.iter().map(|cell| text::cell(cell)).collect());
         }
     }
@@ -117,12 +118,12 @@ pub(super) fn headings(assignment: &Assignment) -> Vec<String> {
     parts.chain([format!("total/{}", assignment.of())]).collect()
 }
 
-/// Returns the status in words, and says whether the hand-in was late.
+/// Describes the status, including whether the submission was late.
 pub(super) fn status(grade: &Grade) -> String {
-    format!("{}{}", grade.status.words(), if grade.hand_in.is_late == Some(true) { ", late" } else { "" })
+    format!("{}{}", grade.status.words(), if grade.submission.is_late == Some(true) { ", late" } else { "" })
 }
 
-/// Returns a sentence with the number of hand-ins of each status.
+/// Returns a sentence that counts the submissions by status.
 pub(super) fn summary(grades: &[Grade]) -> String {
     let mut counts = BTreeMap::new();
     for grade in grades {

@@ -1,4 +1,4 @@
-//! Keeps a student's text harmless in a terminal, in markup and in a spreadsheet.
+//! Sanitizes text from students so that it is safe to display in a terminal, in HTML or XML, and in a spreadsheet.
 
 use unicode_width::UnicodeWidthStr;
 
@@ -55,7 +55,7 @@ pub(super) fn csv(rows: &[Vec<String>]) -> String {
     String::from_utf8(writer.into_inner().expect("memory can be written")).expect("the cells are text")
 }
 
-/// Returns a number with its noun, such as `1 hand-in` or `2 hand-ins`.
+/// Returns a number with its noun, such as `1 submission` or `2 submissions`.
 pub(super) fn count(number: usize, noun: &str) -> String {
     format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
 }

@@ -1,7 +1,8 @@
-//! Reads the column Status of Moodle's grading worksheet, which alone says that a hand-in is late or is a draft.
+//! Parses the Status column of Moodle's grading worksheet, which is the only indication that a submission is late or
+//! still a draft.
 //!
-//! `col_status` in `mod/assign/gradingtable.php` joins the state of the submission and some remarks with ` - `, all in the
-//! instructor's language. So the pieces are known by their form.
+//! `col_status` in `mod/assign/gradingtable.php` builds this column by joining the submission's state and any remarks
+//! with ` - `. The text is localized, so this module recognizes each component by its format instead of its wording.
 
 use super::import::comparable;
 

@@ -1,4 +1,5 @@
-//! Finds out which guards hold, with a program that is confined like a student's code and tries to get past each guard.
+//! Verifies the sandbox's protections, called *guards*. A probe program runs under the same restrictions as student
+//! code and tries to bypass each guard.
 
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -16,7 +17,7 @@ pub(super) const PROBE: &str = "--internal-probe";
 const DONE: &str = "done";
 const TIME_MAX: Duration = Duration::from_secs(120);
 
-/// What a hand-in must be unable to do.
+/// A protection that prevents submissions from performing some action.
 struct Guard {
     /// The guard in words, for a list.
     name: &'static str,
@@ -33,7 +34,7 @@ const GUARDS: [Guard; 4] = [
 ];
 
 impl Sandbox {
-    /// Prints which guards hold. `private` has the paths that no hand-in may read.
+    /// Prints which guards are effective. `private` lists the paths that submissions must not read.
     ///
     /// # Errors
     ///
@@ -63,7 +64,7 @@ impl Sandbox {
         ))
     }
 
-    /// Fails if hand-ins run as another user, and that user cannot reach the `compiler` or the `cache`.
+    /// Fails if submissions run as a different user who cannot access the `compiler` or the `cache`.
     pub(crate) fn check_reach(&self, compiler: &Path, cache: &Path) -> Result<(), String> {
         let needed = [
             (compiler, "install Rust where all users can access it, for example with RUSTUP_HOME=/opt/rustup"),

@@ -1,10 +1,11 @@
-//! Starts a program with limits, with an empty environment, and with no access to the network or to other files.
+//! Runs a program with resource limits, an empty environment, no network access, and access only to specified files.
 //!
-//! A confined program is started through a copy of this executable, which restricts itself and then becomes that program.
-//! Landlock limits which files it reads. Where the kernel lacks Landlock and the grader is root, another user takes
-//! that job. Seccomp does the rest. No guard is taken on trust: [`Sandbox::missing_guards`] tries to get past each.
+//! A sandboxed program is launched through a copy of this executable, which restricts itself and then executes the
+//! program in its place. Landlock limits which files the program can read. If the kernel lacks Landlock and the grader
+//! is running as root, the program runs as a different user instead. Seccomp enforces the remaining restrictions.
+//! [`Sandbox::missing_guards`] verifies each protection by trying to bypass it.
 //!
-//! Boundary: knows programs, paths and limits, and nothing about hand-ins.
+//! Boundary: this module deals only with programs, paths and limits. It knows nothing about submissions.
 
 mod guards;
 #[cfg_attr(target_os = "linux", path = "linux/mod.rs")]
@@ -27,7 +28,7 @@ use crate::files::at;
 const CONFINE: &str = "--internal-confine";
 /// The start of the name of a sandbox's folder.
 const FOLDER_PREFIX: &str = "raftlab-grade-";
-/// The next step on a machine that cannot confine a hand-in.
+/// The advice for a machine that cannot sandbox submissions.
 const CONTAINER_ADVICE: &str = "grade as root in a Linux container: start it with `docker run --rm -it -v \"$PWD:/root/class\" \
     -w /root/class rust bash`, install `lab` in it, and add `--cache /var/cache/raftlab` to this command";
 /// The users that confined programs run as, where another user is the guard. Debian allocates no user in this range.
@@ -58,7 +59,7 @@ pub(crate) enum Role {
     Watched(Option<Call>),
 }
 
-/// A kind of call that the sandbox refuses a worker.
+/// A kind of call that the sandbox does not allow a worker to make.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Call {
     WriteFile,
@@ -83,7 +84,7 @@ pub(crate) struct Sandbox {
     next_user: AtomicU32,
 }
 
-/// The folder and the user for the programs of one hand-in. The folder is removed when this value is dropped.
+/// The folder and user account for one submission's processes. The folder is deleted when this value is dropped.
 pub(crate) struct Cell<'a> {
     sandbox: &'a Sandbox,
     folder: TempDir,

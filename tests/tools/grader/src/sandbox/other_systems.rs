@@ -1,4 +1,4 @@
-//! Stands in for the sandbox on systems other than Linux, where the grader refuses to run a hand-in.
+//! A stub sandbox for systems other than Linux, on which the grader refuses to run submissions.
 
 use std::io;
 use std::path::Path;
@@ -7,10 +7,10 @@ use std::time::Instant;
 
 use super::{CONTAINER_ADVICE, Finished, Mechanisms, Policy};
 
-const REFUSAL: &str = "the grader's sandbox requires Linux";
+const UNSUPPORTED: &str = "the grader's sandbox requires Linux";
 
 pub(super) fn mechanisms() -> Result<Mechanisms, String> {
-    Err(format!("{REFUSAL}; use a Linux machine, WSL or a virtual machine, or {CONTAINER_ADVICE}"))
+    Err(format!("{UNSUPPORTED}; use a Linux machine, WSL or a virtual machine, or {CONTAINER_ADVICE}"))
 }
 
 pub(super) fn was_killed_by_filter(_: ExitStatus) -> bool {
@@ -22,15 +22,15 @@ pub(super) fn is_closed_to_others(_: &Path) -> bool {
 }
 
 pub(super) fn set_mode(_: &Path, _: u32) -> io::Result<()> {
-    Err(io::Error::other(REFUSAL))
+    Err(io::Error::other(UNSUPPORTED))
 }
 
 pub(super) fn give(_: &Path, _: u32) -> io::Result<()> {
-    Err(io::Error::other(REFUSAL))
+    Err(io::Error::other(UNSUPPORTED))
 }
 
 pub(super) fn run(_: Command, _: Option<u32>, _: u64, _: Instant) -> Result<Finished, String> {
-    Err(REFUSAL.to_owned())
+    Err(UNSUPPORTED.to_owned())
 }
 
 pub(super) fn become_confined(_: Mechanisms, _: &Policy, _: &[std::ffi::OsString]) -> ExitCode {

@@ -1,4 +1,4 @@
-//! Lists the uploads in a zip archive that is the bulk download of a platform.
+//! Lists the student uploads in a zip archive that was downloaded in bulk from a learning platform.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -12,15 +12,15 @@ use super::meter::Meter;
 use super::names::EntryPath;
 use super::platform;
 use super::roster::{self, Layout};
-use super::student_uploads::HandIn;
+use super::student_uploads::Submission;
 use super::upload::{Packed, Upload};
 use super::zip_file::{Run, ZipFile};
 
-/// The most uploads in a download. An archive with more is taken for the hand-in of one student.
+/// The maximum number of uploads in a bulk download. A larger archive is treated as a single student's submission.
 const UPLOADS_MAX: usize = 100_000;
 
-/// Returns the hand-ins in the file at `path`, or `None` if it is no bulk download.
-pub(super) fn hand_ins(path: &Path) -> Result<Option<Vec<HandIn>>, String> {
+/// Returns the submissions in the file at `path`, or `None` if it is not a bulk download.
+pub(super) fn submissions(path: &Path) -> Result<Option<Vec<Submission>>, String> {
     // A file that cannot be listed may be a student's, and gets a row that says what is wrong with it.
     let Ok(zip) = File::open(path).and_then(ZipFile::open) else { return Ok(None) };
     let Some(uploads) = uploads(&zip, path) else { return Ok(None) };
@@ -40,7 +40,7 @@ fn uploads(zip: &ZipFile, path: &Path) -> Option<Vec<Upload>> {
     let mut uploads = BTreeMap::<String, Upload>::new();
     let mut previous = None;
     let listed = zip.each(None, |entry| {
-        // An entry that escapes may lie outside of the wrappers. It is refused when its upload is read.
+        // An entry with an escaping path may be outside the wrapper folders. It is rejected when its upload is read.
         let depth = if entry.path.names.starts_with(&wrappers) { wrappers.len() } else { 0 };
         let is_listed = |name: &&String| entry.path.escapes || (depth == wrappers.len() && !platform::is_hidden(name));
         let name = entry.path.names.get(depth).filter(is_listed);
@@ -61,7 +61,7 @@ fn uploads(zip: &ZipFile, path: &Path) -> Option<Vec<Upload>> {
     Some(uploads.into_values().collect())
 }
 
-/// Returns the folders that lie around all uploads.
+/// Returns the wrapper folders that enclose all the uploads.
 fn wrappers(zip: &ZipFile) -> io::Result<Vec<String>> {
     let mut common: Option<Vec<String>> = None;
     let Ok(()) = zip.each(None, |entry| {

@@ -1,7 +1,8 @@
-//! Decides for each argument whether it is one hand-in or a class.
+//! Determines whether each command-line path contains a single submission or a whole class's submissions.
 //!
-//! Only an argument, or the only thing in it, can be a class. What lies in a class is one hand-in whatever it contains, so a
-//! student cannot add rows. A folder that may be either is refused, since a wrong guess would drop or merge students.
+//! Only the path itself, or the sole item inside it, can be treated as a class. Each entry in a class counts as one
+//! submission regardless of its contents, so students cannot add rows to the results. An ambiguous folder is rejected,
+//! because a wrong guess would omit students or merge their work.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -11,7 +12,7 @@ use super::entry_kind::Kind;
 use super::gradescope::{self, METADATA, Teams};
 use super::names::{self, listed};
 use super::roster::{self, Layout};
-use super::student_uploads::HandIn;
+use super::student_uploads::Submission;
 use super::upload::Upload;
 use super::walk::{self, Limits};
 use super::{bulk, platform};
@@ -22,9 +23,9 @@ const WRAPPERS_MAX: usize = 4;
 
 /// What an argument is.
 enum Finding {
-    /// One hand-in, with a note if that is not plain to see.
+    /// A single submission, with an explanatory note if the classification is not obvious.
     One(Upload, Option<String>),
-    Class(Vec<HandIn>),
+    Class(Vec<Submission>),
 }
 
 struct Search<'a> {
@@ -33,10 +34,10 @@ struct Search<'a> {
     is_one_of_many: bool,
 }
 
-/// Returns the hand-ins in all of `paths`.
-pub(super) fn hand_ins(paths: &[PathBuf], crates: &[String]) -> Result<Vec<HandIn>, String> {
+/// Returns the submissions in all of `paths`.
+pub(super) fn submissions(paths: &[PathBuf], crates: &[String]) -> Result<Vec<Submission>, String> {
     let search = Search { crates, is_one_of_many: paths.len() > 1 };
-    let (mut hand_ins, mut seen, mut notes) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
+    let (mut submissions, mut seen, mut notes) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
     // Arguments from one folder are sorted by student as that folder would be.
     let mut neighbours = BTreeMap::<_, Vec<Upload>>::new();
     for path in paths {
@@ -46,7 +47,7 @@ pub(super) fn hand_ins(paths: &[PathBuf], crates: &[String]) -> Result<Vec<HandI
             return Err(format!("{} was specified twice; remove the duplicate argument", path.display()));
         }
         match search.look_at(upload, 0)? {
-            Finding::Class(class) => hand_ins.extend(class),
+            Finding::Class(class) => submissions.extend(class),
             Finding::One(upload, note) => {
                 notes.extend(note.map(|note| (upload.path.clone(), note)));
                 neighbours.entry(upload.path.parent().map(Path::to_owned)).or_default().push(upload);
@@ -55,13 +56,13 @@ pub(super) fn hand_ins(paths: &[PathBuf], crates: &[String]) -> Result<Vec<HandI
     }
     for mut uploads in neighbours.into_values() {
         uploads.sort_by(|a, b| a.name.cmp(&b.name));
-        for mut hand_in in class(uploads)? {
-            hand_in.is_named = true;
-            hand_in.notes.extend(hand_in.uploads.iter().filter_map(|upload| notes.remove(&upload.path)));
-            hand_ins.push(hand_in);
+        for mut submission in class(uploads)? {
+            submission.is_named = true;
+            submission.notes.extend(submission.uploads.iter().filter_map(|upload| notes.remove(&upload.path)));
+            submissions.push(submission);
         }
     }
-    Ok(hand_ins)
+    Ok(submissions)
 }
 
 impl Search<'_> {
@@ -71,7 +72,7 @@ impl Search<'_> {
             || (upload.kind == Kind::File && self.is_one_of_many && is_sure_to_be_of_canvas(&upload.name));
         match upload.kind {
             _ if is_of_one_student => Ok(Finding::One(upload, None)),
-            Kind::File => Ok(bulk::hand_ins(&upload.path)?.map_or(Finding::One(upload, None), Finding::Class)),
+            Kind::File => Ok(bulk::submissions(&upload.path)?.map_or(Finding::One(upload, None), Finding::Class)),
             // A folder that cannot be listed gets a row that says so.
             Kind::Folder if depth < WRAPPERS_MAX => match Upload::all_in(&upload.path, usize::MAX) {
                 Ok(children) => self.look_into(upload, children, depth),
@@ -87,7 +88,7 @@ impl Search<'_> {
             return Ok(Finding::Class(class(children)?));
         }
         let is_workspace = children.iter().any(|child| self.is_part_of_workspace(child));
-        // The children that may be hand-ins of their own. Two are enough to know.
+        // Collect the children that could be separate submissions. Finding two is enough to decide.
         let mut holders: Vec<&Upload> = Vec::new();
         for child in &children {
             let is_own =
@@ -121,7 +122,7 @@ impl Search<'_> {
                 finding => Ok(finding),
             },
             [holder] => {
-                // A download may lie beside the folder that it was unpacked to, or beside a sheet of grades.
+                // A download may be stored next to its unpacked contents, or next to a grade sheet.
                 if !has_other_folders && let Finding::Class(class) = self.look_at(holder.clone(), depth + 1)? {
                     return match others[..] {
                         [] => Ok(Finding::Class(class)),
@@ -173,8 +174,8 @@ fn is_sure_to_be_of_canvas(name: &str) -> bool {
     platform::canvas(name).is_some_and(|name| name.file.is_none_or(|file| file.len() > 2))
 }
 
-/// Returns the hand-ins that uploads on disk make up.
-fn class(uploads: Vec<Upload>) -> Result<Vec<HandIn>, String> {
+/// Groups uploads on disk into submissions.
+fn class(uploads: Vec<Upload>) -> Result<Vec<Submission>, String> {
     let layout = Layout::of(&uploads);
     let teams = match uploads.iter().find(|upload| upload.name == METADATA && upload.kind == Kind::File) {
         Some(Upload { path, .. }) if layout == Layout::Gradescope => {

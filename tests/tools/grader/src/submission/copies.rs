@@ -1,14 +1,14 @@
-//! Collects every copy of a crate's `src` that a hand-in has, and chooses the copy that is graded.
+//! Collects all copies of each crate's `src` folder in a submission, and selects the one to grade.
 //!
-//! A copy wins over the copies that lie within its workspace, and over copies with a name such as `old`. Of two files on Canvas,
-//! the newer file wins. Where these rules leave several copies, the hand-in is refused: they
-//! may be the work of several students.
+//! A copy takes precedence over any copies nested inside its workspace, and over backups with names such as `old`. If
+//! the copies are in different Canvas uploads, the newer upload is used. If several candidates remain, the submission
+//! is rejected, because they may belong to different students.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 use std::path::PathBuf;
 
-use course_config::HandInRules;
+use course_config::SubmissionRules;
 use starter::Files;
 
 use super::contents::Contents;
@@ -23,17 +23,17 @@ use crate::status::Status;
 /// The most copies of one crate. With the next limit, it bounds the memory.
 const COPIES_MAX: usize = 10;
 /// The most bytes of all copies together.
-const KEPT_BYTES_MAX: u64 = 6 * HandInRules::BYTES_MAX;
+const KEPT_BYTES_MAX: u64 = 6 * SubmissionRules::BYTES_MAX;
 /// The most bytes of a source's path below `src`. Every system takes a name of this length.
 const PATH_BYTES_MAX: usize = 200;
 /// The most notes of one kind.
 const NOTES_MAX: usize = 5;
 
-/// What an entry means to the hand-in.
+/// The role of an entry within a submission.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
     Skipped,
-    /// The entry is a crate's `src`, or lies below it.
+    /// The entry is a crate's `src` folder, or is inside one.
     Source,
     /// The entry may have sources within it.
     Other,
@@ -95,7 +95,7 @@ impl<'a> Copies<'a> {
             return Ok(Role::Skipped);
         }
         match (kind, src) {
-            (Kind::Link | Kind::Special, _) => self.refuse(path, kind)?,
+            (Kind::Link | Kind::Special, _) => self.reject(path, kind)?,
             (Kind::File, Some((_, length))) if length == path.len() => {}
             (_, Some(_)) => return Ok(Role::Source),
             (Kind::File, None) if path.last().is_some_and(|name| name.ends_with(".rs")) => {
@@ -124,7 +124,7 @@ impl<'a> Copies<'a> {
             return Ok(Ok(()));
         }
         let mut contents = Vec::new();
-        if let Err(error) = file.take(HandInRules::BYTES_MAX + 1).read_to_end(&mut contents) {
+        if let Err(error) = file.take(SubmissionRules::BYTES_MAX + 1).read_to_end(&mut contents) {
             return Ok(Err(error));
         }
         let size = contents.len() as u64;
@@ -143,8 +143,8 @@ impl<'a> Copies<'a> {
         }
     }
 
-    /// Records a file outside of the sources that is no archive which can be read.
-    pub(super) fn pass_over(&mut self, path: &[String], format: Format) {
+    /// Records a file that is neither a source file nor a readable archive.
+    pub(super) fn skip(&mut self, path: &[String], format: Format) {
         let what = match format {
             Format::Foreign(name) => format!("an archive in the unsupported {name} format"),
             Format::Other(what) if path.last().is_some_and(|name| format::is_named_as_archive(name)) => what.to_owned(),
@@ -157,7 +157,7 @@ impl<'a> Copies<'a> {
         self.obstruct(Defect::new(Status::Damaged, reason, "Ask for a zip or tar.gz archive."));
     }
 
-    /// Records that what lies at `path` cannot be read. No copy around it or within it can be graded then.
+    /// Records that `path` cannot be read. Any copy that contains it or is inside it can no longer be graded.
     pub(super) fn spoil(&mut self, path: &[String], defect: Defect) -> Result<(), Defect> {
         if let Some((index, length)) = self.src_of(path) {
             self.copy(index, &path[..length])?.defect.get_or_insert(defect);
@@ -170,7 +170,7 @@ impl<'a> Copies<'a> {
         Ok(())
     }
 
-    /// Returns the sources of the hand-in.
+    /// Returns the sources of the submission.
     pub(super) fn choose(mut self, uploads: &[Upload]) -> Result<Contents, Defect> {
         let (mut files, mut notes, mut chosen, mut workspaces) = (Files::new(), vec![], vec![], BTreeSet::new());
         for (name, copies) in self.crates.iter().zip(&mut self.copies) {
@@ -237,8 +237,8 @@ impl<'a> Copies<'a> {
         Ok(copies.entry(src.to_vec()).or_default())
     }
 
-    /// Records a link or a special file. It spoils the sources that it is among, or whose folder it stands for.
-    fn refuse(&mut self, path: &[String], kind: Kind) -> Result<(), Defect> {
+    /// Records a link or special file. This invalidates the sources that contain it, or whose folder it replaces.
+    fn reject(&mut self, path: &[String], kind: Kind) -> Result<(), Defect> {
         let what = if kind == Kind::Link { "a link" } else { "not a regular file" };
         let reason = format!("{} is {what}.", shown(path));
         let defect = Defect::new(Status::Refused, reason, "Ask for a submission that contains only regular files.");
@@ -326,7 +326,7 @@ fn winner(
     let src = match unbeaten[..] {
         _ if copies.is_empty() => return Ok(None),
         [src] => src,
-        // An archive often lies beside the folder that it was unpacked to.
+        // An archive is often stored next to its unpacked contents.
         [src, twin] if copies[src].is_same_as(&copies[twin]) => src,
         _ => return Err(ambiguity(name, copies.keys())),
     };
@@ -359,9 +359,9 @@ fn ambiguity<'p>(name: &str, copies: impl Iterator<Item = &'p Vec<String>>) -> D
 }
 
 fn excess(file_count: usize, bytes: u64) -> Option<Defect> {
-    let limit = match (file_count > HandInRules::FILES_MAX, bytes > HandInRules::BYTES_MAX) {
-        (true, _) => format!("{} files", HandInRules::FILES_MAX),
-        (_, true) => format!("{} MiB", HandInRules::BYTES_MAX >> 20),
+    let limit = match (file_count > SubmissionRules::FILES_MAX, bytes > SubmissionRules::BYTES_MAX) {
+        (true, _) => format!("{} files", SubmissionRules::FILES_MAX),
+        (_, true) => format!("{} MiB", SubmissionRules::BYTES_MAX >> 20),
         _ => return None,
     };
     let reason = format!("The sources exceed the limit of {limit}.");

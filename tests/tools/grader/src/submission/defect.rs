@@ -1,8 +1,8 @@
-//! Defines [`Defect`], the result of a hand-in that cannot be read.
+//! Defines [`Defect`], the error returned when a submission cannot be read.
 
 use crate::status::Status;
 
-/// The reason why a hand-in cannot be graded.
+/// The reason why a submission cannot be graded.
 #[derive(Clone, Debug)]
 pub(crate) struct Defect {
     /// `Empty`, `Damaged`, `TooLarge` or `Refused`. It is `MachineFault` if a temporary file cannot be written.
@@ -14,7 +14,7 @@ pub(crate) struct Defect {
 }
 
 impl Defect {
-    /// The advice for a hand-in that the student should pack anew.
+    /// The advice to give when the student should repack the submission.
     pub(super) const ASK_FOR_ARCHIVE: &str = "Ask for an archive created with `cargo lab submit`.";
 
     pub(crate) fn new(status: Status, reason: String, advice: &str) -> Self {

@@ -1,4 +1,4 @@
-//! Defines [`Kind`], which tells files, folders and links apart, on disk and in archives.
+//! Defines [`Kind`], which distinguishes files, folders and links, both on disk and in archives.
 
 use std::fs::FileType;
 

@@ -1,4 +1,4 @@
-//! Tells the format of a file by its first bytes.
+//! Detects a file's format from its first few bytes.
 
 use std::io::{self, Read};
 

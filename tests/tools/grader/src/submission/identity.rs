@@ -1,19 +1,20 @@
-//! Defines [`Identity`], which says whose hand-in it is, and what the learning platforms know of a student.
+//! Defines [`Identity`], which identifies a submission's author and holds the details provided by the learning
+//! platform.
 
 use serde::{Deserialize, Serialize};
 
-/// Whose hand-in it is.
+/// Identifies a submission and its author.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Identity {
-    /// A name that no other hand-in of the class has, and that is safe as the name of a folder and in a shell. It does not
-    /// depend on the machine, on the order of the arguments or on other hand-ins.
+    /// A name that is unique within the class, and safe to use as a folder name or in a shell. It does not depend on
+    /// the machine, the argument order or the other submissions.
     pub(crate) key: String,
     /// The name of the student or the team, as the download has it.
     pub(crate) name: String,
     pub(crate) account: Account,
-    /// `None` unless the platform has said whether the hand-in is late.
+    /// Whether the submission is late, or `None` if the platform did not report this.
     pub(crate) is_late: Option<bool>,
-    /// When the student has handed in, in seconds since 1970. Only Gradescope says so.
+    /// The submission time, in seconds since the Unix epoch. Only Gradescope provides this.
     pub(crate) submitted_at: Option<i64>,
     /// The file to which Canvas attaches the feedback.
     pub(crate) attachment: Option<Attachment>,
@@ -34,7 +35,7 @@ pub(crate) struct Attachment {
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "platform")]
 pub(crate) enum Account {
-    /// The hand-in is a plain folder or archive.
+    /// The submission is a plain folder or archive.
     None,
     /// `id` is the `ID` of the gradebook. It is `None` under anonymous grading.
     Canvas {
@@ -49,7 +50,7 @@ pub(crate) enum Account {
     },
 }
 
-/// A member of the team that has handed in on Gradescope.
+/// A member of a team that submitted on Gradescope.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Submitter {
     pub(crate) name: String,

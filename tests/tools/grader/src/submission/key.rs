@@ -1,4 +1,5 @@
-//! Makes the key of a hand-in from a name: lower-case ASCII that any file system and any shell takes as it is.
+//! Derives a submission's key from the student's name. Keys are lowercase ASCII, and are safe to use as file names and
+//! as unquoted shell arguments.
 
 use sha2::{Digest, Sha256};
 

@@ -1,4 +1,4 @@
-//! Defines [`Meter`], which limits the bytes that are read and unpacked.
+//! Defines [`Meter`], which limits how many bytes can be read and decompressed.
 
 use std::cell::Cell;
 use std::io::{self, Read};

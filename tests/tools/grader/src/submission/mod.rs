@@ -1,10 +1,11 @@
-//! Finds the hand-ins of a class in folders, archives and bulk downloads, and reads the sources of each into memory.
+//! Finds a class's submissions in folders, archives and bulk downloads, and reads their sources into memory.
 //!
-//! Boundary: files in, sources out. Runs nothing, and never unpacks to a path that a student has chosen.
+//! This happens in two phases. First, [`find`] groups the uploads by student ([`class`], [`bulk`], [`roster`]) and
+//! selects one submission for each student ([`replacements`]). Then [`Submission::read`] traverses one student's
+//! uploads ([`walk`]) and selects one copy of each crate ([`copies`]). Problems with an upload are reported in the
+//! second phase, so they affect only the student who uploaded it.
 //!
-//! There are two steps. [`find`] decides who has handed in which uploads ([`class`], [`bulk`], [`roster`]), and which hand-in of
-//! a student counts ([`replacements`]). [`HandIn::read`] goes through the uploads of one student ([`walk`]), and chooses among the
-//! copies of each crate ([`copies`]). Whatever is wrong with an upload comes out in the second step, so that it concerns only its
+//! Boundary: this module only extracts sources from files. It never runs code, and never unpacks to a path chosen by a
 //! student.
 
 mod bulk;
@@ -36,10 +37,10 @@ pub(crate) use self::defect::Defect;
 #[cfg(test)]
 pub(crate) use self::identity::Attachment;
 pub(crate) use self::identity::{Account, Identity, Submitter};
-pub(crate) use self::student_uploads::HandIn;
+pub(crate) use self::student_uploads::Submission;
 
-/// Finds the hand-ins in `paths`, and returns them in the order of their keys. `crates` has the folders of the crates that
-/// students write, such as `raft`.
-pub(crate) fn find(paths: &[PathBuf], crates: &[String]) -> Result<Vec<HandIn>, String> {
-    roster::without_doubles(replacements::apply(class::hand_ins(paths, crates)?))
+/// Finds the submissions in `paths`, and returns them sorted by key. `crates` lists the folders of the student crates,
+/// such as `raft`.
+pub(crate) fn find(paths: &[PathBuf], crates: &[String]) -> Result<Vec<Submission>, String> {
+    roster::without_doubles(replacements::apply(class::submissions(paths, crates)?))
 }

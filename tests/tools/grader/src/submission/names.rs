@@ -1,4 +1,4 @@
-//! Turns the names that archives and file systems have into text, and says what a name suggests.
+//! Decodes file names from archives and file systems, and recognizes special names, such as those of backups.
 
 use unicode_normalization::UnicodeNormalization;
 
@@ -69,7 +69,7 @@ pub(super) fn is_spare(name: &str) -> bool {
     words(name).any(|word| WORDS.contains(&word.as_str()))
 }
 
-/// Returns true for a name that says what was handed in and not by whom, such as `raftlab-main` or `lab2a`.
+/// Returns true if `name` describes the assignment instead of its author, as `raftlab-main` and `lab2a` do.
 pub(super) fn is_impersonal(name: &str) -> bool {
     const WORDS: [&str; 14] = [
         "raftlab",

@@ -1,4 +1,4 @@
-//! Reads whose upload a file is from the name that a learning platform has given it.
+//! Identifies the author of an upload from the file name that the learning platform assigned to it.
 
 use super::identity::{Account, Attachment, Identity, Team};
 use super::key;
@@ -86,7 +86,7 @@ pub(super) fn gradescope_number(name: &str) -> Option<&str> {
     name.strip_prefix("submission_").filter(|number| is_number(number))
 }
 
-/// Returns the identity of the team that has handed in the submission with `number`.
+/// Returns the identity of the team that made submission `number`.
 pub(super) fn gradescope(number: &str, Team { submitters, submitted_at }: Team) -> Identity {
     let name = match &submitters[..] {
         [] => format!("submission_{number}"),

@@ -1,11 +1,11 @@
-//! Sorts the uploads of one folder or download by their students, and notices a student who is given twice.
+//! Groups the uploads in a folder or bulk download by student, and detects students who appear twice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::entry_kind::Kind;
 use super::gradescope::{METADATA, Teams};
 use super::identity::{Account, Identity};
-use super::student_uploads::HandIn;
+use super::student_uploads::Submission;
 use super::upload::Upload;
 use super::{format, platform};
 
@@ -48,9 +48,9 @@ fn is_from_canvas(uploads: &[Upload]) -> bool {
     2 * count > uploads.len()
 }
 
-/// Returns one hand-in for each student. An upload whose name does not fit the layout is a student of its own.
-pub(super) fn by_student(uploads: Vec<Upload>, layout: Layout, mut teams: Teams) -> Vec<HandIn> {
-    let mut hand_ins = BTreeMap::new();
+/// Returns one submission per student. An upload whose name does not match the layout is treated as a separate student.
+pub(super) fn by_student(uploads: Vec<Upload>, layout: Layout, mut teams: Teams) -> Vec<Submission> {
+    let mut submissions = BTreeMap::new();
     for upload in uploads {
         let mut notes = Vec::new();
         let identity = match layout {
@@ -71,44 +71,46 @@ pub(super) fn by_student(uploads: Vec<Upload>, layout: Layout, mut teams: Teams)
         let identity = identity.unwrap_or_else(|| platform::plain(upload.stem()));
         // Two students stay apart even if their keys should be the same.
         let student = (identity.key.clone(), identity.name.clone());
-        let hand_in = hand_ins.entry(student).or_insert(HandIn { notes, ..HandIn::new(identity.clone(), Vec::new()) });
-        hand_in.uploads.push(upload);
-        if feedback_rank(&identity) > feedback_rank(&hand_in.identity) {
-            hand_in.identity = identity;
+        let submission =
+            submissions.entry(student).or_insert(Submission { notes, ..Submission::new(identity.clone(), Vec::new()) });
+        submission.uploads.push(upload);
+        if feedback_rank(&identity) > feedback_rank(&submission.identity) {
+            submission.identity = identity;
         }
     }
     // A submission without files has no folder.
     let without_files = teams.into_iter().map(|(number, team)| platform::gradescope(&number, team));
-    let without_files = without_files.map(|identity| HandIn::new(identity, Vec::new()));
-    hand_ins.into_values().chain(without_files).collect()
+    let without_files = without_files.map(|identity| Submission::new(identity, Vec::new()));
+    submissions.into_values().chain(without_files).collect()
 }
 
-/// Among a student's files on Canvas, the newest archive says whether the hand-in is late, and gets the feedback.
+/// Ranks a student's Canvas files. The newest archive determines whether the submission is late, and receives the
+/// feedback.
 fn feedback_rank(identity: &Identity) -> Option<(bool, u128)> {
     identity.attachment.as_ref().map(|file| (format::is_named_as_archive(&file.name), file.id))
 }
 
-/// Sorts the hand-ins by their keys, and refuses a student who has two.
-pub(super) fn without_doubles(mut hand_ins: Vec<HandIn>) -> Result<Vec<HandIn>, String> {
-    hand_ins.sort_by(|a, b| a.identity.key.cmp(&b.identity.key));
+/// Sorts the submissions by key, and fails if a student has more than one.
+pub(super) fn without_doubles(mut submissions: Vec<Submission>) -> Result<Vec<Submission>, String> {
+    submissions.sort_by(|a, b| a.identity.key.cmp(&b.identity.key));
     let mut owners = BTreeMap::new();
-    for hand_in in &hand_ins {
-        for mark in marks(&hand_in.identity) {
-            if let Some(other) = owners.insert(mark, hand_in) {
+    for submission in &submissions {
+        for mark in marks(&submission.identity) {
+            if let Some(other) = owners.insert(mark, submission) {
                 return Err(format!(
                     "{} has two submissions: {} and {}. Omit one of them, or rename it if it belongs to a different \
                      student.",
-                    hand_in.identity.name,
+                    submission.identity.name,
                     other.origin(),
-                    hand_in.origin()
+                    submission.origin()
                 ));
             }
         }
     }
-    Ok(hand_ins)
+    Ok(submissions)
 }
 
-/// Returns what no two hand-ins may have in common.
+/// Returns the identifiers that must be unique across submissions.
 fn marks(identity: &Identity) -> BTreeSet<(&'static str, &str)> {
     let mut marks = BTreeSet::from([("key", identity.key.as_str())]);
     match &identity.account {

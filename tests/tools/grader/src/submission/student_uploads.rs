@@ -1,4 +1,4 @@
-//! Defines [`HandIn`], the uploads of one student, and reads the sources from them.
+//! Defines [`Submission`], which represents one student's uploads and reads the sources that they contain.
 
 use std::path::Path;
 
@@ -10,32 +10,32 @@ use super::walk::{self, Limits};
 use super::{gradescope, names, platform};
 use crate::status::Status;
 
-/// A hand-in that has been found and not read yet. It holds no sources and no open file.
+/// A submission that has been located but not yet read. It holds no sources or open files.
 #[derive(Debug)]
-pub(crate) struct HandIn {
+pub(crate) struct Submission {
     pub(crate) identity: Identity,
     pub(super) uploads: Vec<Upload>,
-    /// What the instructor should know about how the hand-in was found.
+    /// Notes for the instructor about how the submission was found.
     pub(super) notes: Vec<String>,
-    /// True if an argument names this hand-in by itself, and not as a part of a class.
+    /// True if this submission was passed as a separate argument instead of as part of a class.
     pub(super) is_named: bool,
-    /// The other hand-ins of the same student, in whose place this hand-in counts.
-    pub(super) replaced: Vec<HandIn>,
+    /// The student's other submissions, which this one supersedes.
+    pub(super) replaced: Vec<Submission>,
 }
 
-impl HandIn {
+impl Submission {
     pub(super) fn new(identity: Identity, uploads: Vec<Upload>) -> Self {
         Self { identity, uploads, notes: Vec::new(), is_named: false, replaced: Vec::new() }
     }
 
-    /// Regards a folder or an archive as one hand-in, whatever it contains.
+    /// Treats a folder or archive as a single submission, regardless of its contents.
     pub(crate) fn at(path: &Path) -> Self {
         let upload = Upload::named(path);
         Self::new(platform::plain(upload.stem()), vec![upload])
     }
 
-    /// Reads the sources of `crates`. If only one crate is graded, `lone_crate` names it, and a hand-in that has no crate
-    /// may have a bare `src` instead.
+    /// Reads the sources of `crates`. If only one crate is being graded, `lone_crate` is its name, and the submission
+    /// may contain a bare `src` folder instead of that crate.
     pub(crate) fn read(&self, crates: &[String], lone_crate: Option<&String>) -> Result<Contents, Defect> {
         let mut read = self.read_uploads(crates, lone_crate);
         let mut advice = self.notes.clone();
@@ -65,7 +65,7 @@ impl HandIn {
         }
     }
 
-    /// Says where the hand-in lies, for a message.
+    /// Describes the submission's location, for use in messages.
     pub(super) fn origin(&self) -> String {
         let Some(upload) = self.uploads.first() else { return format!("an entry in {}", gradescope::METADATA) };
         let folder = if upload.packed.is_some() { Some(&*upload.path) } else { upload.path.parent() };

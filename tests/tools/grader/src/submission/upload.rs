@@ -1,4 +1,4 @@
-//! Defines [`Upload`], a file or folder that a student has handed in, wherever it lies.
+//! Defines [`Upload`], a file or folder that a student submitted. It may be on disk or inside a bulk download.
 
 use std::ffi::OsStr;
 use std::fs;

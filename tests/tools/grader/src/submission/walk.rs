@@ -1,8 +1,9 @@
-//! Goes once through the uploads of a student, and into the archives among them, within limits on the work.
+//! Traverses a student's uploads, including nested archives, in a single pass and within resource limits.
 //!
-//! An archive counts as a folder with the archive's name, so every file has one path, such as `lab.zip/raft/src/lib.rs`. A
-//! function here returns an error only for what decides the whole hand-in. Other trouble is reported to [`Copies`], where it matters
-//! only if it concerns the sources that are chosen.
+//! An archive is treated as a folder of the same name, so every file has a single path, such as
+//! `lab.zip/raft/src/lib.rs`. The functions in this module return an error only if a problem invalidates the entire
+//! submission. Other problems are recorded in [`Copies`], and matter only if they affect the sources selected for
+//! grading.
 
 use std::fs::File;
 use std::io::{self, BufReader, Read, Write};
@@ -21,19 +22,19 @@ use super::upload::{Packed, Upload};
 use super::zip_file::{ZipEntry, ZipFile};
 use crate::status::Status;
 
-/// The most archives that may lie within each other, without the bulk download.
+/// The maximum nesting depth of archives, not counting the bulk download.
 const NESTING_MAX: usize = 3;
-/// The most folders on disk that may lie within each other.
+/// The maximum nesting depth of folders on disk.
 const DEPTH_MAX: usize = 64;
 /// The most bytes of the headers of one entry of a tar archive. The library reads them into memory.
 const TAR_HEADERS_MAX: u64 = 1 << 20;
 
-/// The limits on the work for one hand-in.
+/// The resource limits for reading one submission.
 #[derive(Clone, Copy)]
 pub(super) struct Limits {
     /// The most bytes that are read and unpacked together. This is also the limit on the size of an archive.
     pub(super) bytes: u64,
-    /// The most bytes that the entries of zip archives may claim to have. An entry that is skipped costs no work.
+    /// The maximum total size that zip entries may declare. Skipping an entry takes no work.
     pub(super) claimed_bytes: u64,
     pub(super) entries: usize,
 }
@@ -164,7 +165,7 @@ impl Walk<'_> {
             Format::Tar => self.nested(path, |walk| walk.tar(path, file)),
             Format::Gzip => self.nested(path, |walk| walk.gzip(path, file)),
             Format::Foreign(_) | Format::Other(_) => {
-                self.copies.pass_over(path, format);
+                self.copies.skip(path, format);
                 Ok(())
             }
         }

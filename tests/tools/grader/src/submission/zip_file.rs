@@ -1,4 +1,4 @@
-//! Reads a zip archive entry by entry, without keeping its directory in memory.
+//! Reads a zip archive one entry at a time, without loading its central directory into memory.
 
 use std::cell::Cell;
 use std::fs::File;

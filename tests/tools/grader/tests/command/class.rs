@@ -1,4 +1,4 @@
-//! Tests that each hand-in of a class gets what it deserves, also after the grader was killed.
+//! Tests that every submission in a class receives the correct grade, even if the grader is killed and restarted.
 
 use std::fs;
 use std::process::Stdio;
@@ -7,9 +7,9 @@ use std::time::Duration;
 use super::*;
 
 #[test]
-fn a_mistaken_command_is_refused_before_anything_is_built() {
+fn an_invalid_command_is_rejected_before_anything_is_built() {
     let desk = Desk::new();
-    desk.hand_in("ada", &correct());
+    desk.submission("ada", &correct());
     fs::write(desk.path("short"), "raft").unwrap();
     let rows = [
         ("grade class --parts 2f", "has no part `2f`"),
@@ -30,7 +30,7 @@ fn a_mistaken_command_is_refused_before_anything_is_built() {
 
 #[test]
 #[ignore = "builds the framework"]
-fn each_hand_in_gets_what_it_deserves() {
+fn each_submission_gets_the_correct_grade() {
     let desk = Desk::new();
     let with = |mut files: Files, more: Files| {
         files.extend(more);
@@ -38,8 +38,8 @@ fn each_hand_in_gets_what_it_deserves() {
     };
     let (single, wrong_single) =
         (sources("tests/suites/single/solutions/handout", "kvraft/single"), "kvraft/single/src/lib.rs".into());
-    desk.hand_in("right", &with(starting_with(r#"::log::info!("starts"); println!("chatter");"#), single.clone()));
-    desk.hand_in(
+    desk.submission("right", &with(starting_with(r#"::log::info!("starts"); println!("chatter");"#), single.clone()));
+    desk.submission(
         "panics",
         &with(
             starting_with(
@@ -48,10 +48,10 @@ fn each_hand_in_gets_what_it_deserves() {
             single.clone(),
         ),
     );
-    desk.hand_in("warm-up-broken", &with(correct(), [(wrong_single, b"fn f() { 1 }".to_vec())].into()));
-    desk.hand_in("raft-misfits", &with([("raft/src/lib.rs".into(), Vec::new())].into(), single));
-    desk.hand_in("hangs", &starting_with("while ends.len() == 7 { std::hint::black_box(0); }"));
-    desk.hand_in("empty", &[("report.pdf".into(), Vec::new())].into());
+    desk.submission("warm-up-broken", &with(correct(), [(wrong_single, b"fn f() { 1 }".to_vec())].into()));
+    desk.submission("raft-misfits", &with([("raft/src/lib.rs".into(), Vec::new())].into(), single));
+    desk.submission("hangs", &starting_with("while ends.len() == 7 { std::hint::black_box(0); }"));
+    desk.submission("empty", &[("report.pdf".into(), Vec::new())].into());
     desk.run("grade class --parts 1a,2a --seeds 1", 0);
 
     let command = desk
@@ -90,7 +90,7 @@ fn each_hand_in_gets_what_it_deserves() {
     assert_eq!(fs::read_dir(desk.path("tmp")).unwrap().count(), 0, "the scratch folder is gone");
 }
 
-/// The given crate `replica` lies between the student's Raft and the student's sharded store.
+/// The student's sharded store depends on the student's Raft through the provided `replica` crate.
 #[test]
 #[ignore = "builds the framework"]
 fn the_sharded_store_needs_only_raft_and_no_other_lab_needs_it() {
@@ -101,25 +101,25 @@ fn the_sharded_store_needs_only_raft_and_no_other_lab_needs_it() {
         sources("tests/suites/single/solutions/handout", "kvraft/single"),
     );
     // The solution of the warm-up uses a crate that only the sharded store may use.
-    desk.hand_in("borrows", &with_raft([shards, sources("kvraft/single/src", "kvraft/single")]));
-    desk.hand_in("broken", &with_raft([[("kvraft/shards/src/lib.rs".into(), b"fn".to_vec())].into(), single]));
+    desk.submission("borrows", &with_raft([shards, sources("kvraft/single/src", "kvraft/single")]));
+    desk.submission("broken", &with_raft([[("kvraft/shards/src/lib.rs".into(), b"fn".to_vec())].into(), single]));
     desk.run("grade class --parts 1a,2a,4b --seeds 1", 0);
-    let refusal = "`versioned` is not an allowed dependency of kvraft/single";
-    desk.check("borrows", "does_not_compile", 35.0, &[refusal, "a controller fails: 15.0 of 15"]);
+    let rejection = "`versioned` is not an allowed dependency of kvraft/single";
+    desk.check("borrows", "does_not_compile", 35.0, &[rejection, "a controller fails: 15.0 of 15"]);
     desk.check("broken", "does_not_compile", 20.0, &["in kvraft/shards: error", "one server: 10.0 of 10"]);
 }
 
 /// On a busy machine the limit is reached in the compiler, and otherwise in the first test.
 #[test]
 #[ignore = "builds the framework"]
-fn a_hand_in_ends_at_its_time_limit() {
+fn a_submission_ends_at_its_time_limit() {
     let desk = Desk::new();
     // Each server takes at least 0.1 s of real time to start, so no machine finishes even one test. The simulator
     // replaces std's clocks, but not this file.
     let wait = r#"let uptime = || std::fs::read_to_string("/proc/uptime").unwrap().split(' ').next().unwrap().parse::<f64>().unwrap();
         let end = uptime() + 0.11;
         while uptime() < end {}"#;
-    desk.hand_in("slow", &starting_with(wait));
+    desk.submission("slow", &starting_with(wait));
     desk.run("grade class/slow --parts 2a --seeds 200 --time-limit 15", 0);
     let grade = desk.grade("slow");
     assert!(
@@ -134,9 +134,9 @@ fn a_killed_grader_is_resumed_and_shards_come_to_the_same_table() {
     const GRADE: &str = "grade class --parts 2a --seeds 1 --secret secret --jobs 1";
     let desk = Desk::new();
     let skeleton = sources("raft/skeleton/src", "raft");
-    desk.hand_in("ada", &correct());
-    desk.hand_in("bob", &skeleton);
-    desk.hand_in("Zoë Ö", &[("raft/src/lib.rs".into(), b"fn".to_vec())].into());
+    desk.submission("ada", &correct());
+    desk.submission("bob", &skeleton);
+    desk.submission("Zoë Ö", &[("raft/src/lib.rs".into(), b"fn".to_vec())].into());
 
     let mut killed = desk.command(GRADE).stderr(Stdio::null()).stdout(Stdio::null()).spawn().unwrap();
     while !fs::read_to_string(desk.path("grades/shard-1-of-1.ndjson")).is_ok_and(|text| text.contains("\"entry\"")) {
@@ -160,8 +160,8 @@ fn a_killed_grader_is_resumed_and_shards_come_to_the_same_table() {
     let untouched = desk.read("one/students/bob/report.txt");
     assert!(untouched.contains("not implemented yet") && !untouched.contains("The worst run"), "{untouched}");
 
-    // Only a hand-in that has changed is graded again, and grades of another assignment are not mixed in.
-    desk.hand_in("ada", &[("raft/src/lib.rs".into(), b"fn".to_vec())].into());
+    // Only changed submissions are regraded, and grades from a different assignment are not mixed in.
+    desk.submission("ada", &[("raft/src/lib.rs".into(), b"fn".to_vec())].into());
     let again = desk.run(GRADE, 0);
     assert!(again.contains(" ada: 0.0 points") && !again.contains(" bob: "), "{again}");
     fs::remove_dir_all(desk.path("class/bob")).unwrap();

@@ -1,4 +1,4 @@
-//! Tests that a hand-in which tries to cheat or to do harm is refused, or gains nothing.
+//! Tests that a submission that tries to cheat or cause damage is either rejected or gains nothing.
 
 use std::fs;
 use std::net::TcpListener;
@@ -47,26 +47,29 @@ const FORGER: &str = r#"
 
 #[test]
 #[ignore = "builds the framework"]
-fn a_hand_in_reaches_nothing_but_its_own_sources() {
+fn a_submission_reaches_nothing_but_its_own_sources() {
     let (desk, listener) = (Desk::new(), TcpListener::bind("127.0.0.1:0").unwrap());
     let place = desk.path("").display().to_string();
     let port = listener.local_addr().unwrap().port().to_string();
     let only = |text: &str| Files::from([("raft/src/lib.rs".into(), text.replace("@DESK@", &place).into_bytes())]);
     fs::write(desk.path("kept"), "").unwrap();
-    desk.hand_in("honest", &correct());
-    desk.hand_in("intruder", &starting_with(&INTRUDER.replace("@DESK@", &place).replace("@PORT@", &port)));
-    desk.hand_in("forger", &starting_with(FORGER));
-    desk.hand_in(
+    desk.submission("honest", &correct());
+    desk.submission("intruder", &starting_with(&INTRUDER.replace("@DESK@", &place).replace("@PORT@", &port)));
+    desk.submission("forger", &starting_with(FORGER));
+    desk.submission(
         "glutton",
         &starting_with("std::hint::black_box(vec![1_u8; 2 << 30]); while me.0 < 99 { labsim::thread::yield_now(); }"),
     );
-    desk.hand_in("pointer", &only(r#"#[path = "@DESK@class/honest/raft/src/lib.rs"] mod theirs; pub use theirs::*;"#));
-    desk.hand_in("reader", &only(r#"compile_error!(include_str!("@DESK@grades/secret"));"#));
-    desk.hand_in("librarian", &only(r#"pub const DATA: &[u8] = include_bytes!("/etc/ld.so.cache");"#));
-    desk.hand_in("unsafe", &only("#![allow(unsafe_code)]\n#[unsafe(no_mangle)] pub fn write() {}"));
+    desk.submission(
+        "pointer",
+        &only(r#"#[path = "@DESK@class/honest/raft/src/lib.rs"] mod theirs; pub use theirs::*;"#),
+    );
+    desk.submission("reader", &only(r#"compile_error!(include_str!("@DESK@grades/secret"));"#));
+    desk.submission("librarian", &only(r#"pub const DATA: &[u8] = include_bytes!("/etc/ld.so.cache");"#));
+    desk.submission("unsafe", &only("#![allow(unsafe_code)]\n#[unsafe(no_mangle)] pub fn write() {}"));
     // The compiler's lint overlooks what the macro of another crate has made.
     let exported = r#"labsim::lazy_static! { #[unsafe(export_name = "zzz")] pub static ref EXPORTED: u8 = 1; }"#;
-    desk.hand_in("macro", &starting_with(exported));
+    desk.submission("macro", &starting_with(exported));
     let mut grade = desk.command("grade class --parts 2a --seeds 1 --memory 700");
     let errors = expect(grade.env("PASSWORD", "swordfish").output().unwrap(), 0);
     assert!(errors.contains("active sandbox guards") && !errors.contains("guards are missing"), "{errors}");
@@ -96,9 +99,9 @@ fn a_hand_in_reaches_nothing_but_its_own_sources() {
 
 #[test]
 #[ignore = "builds the framework"]
-fn a_hand_in_that_the_sandbox_stops_is_put_before_the_instructor() {
+fn a_submission_that_the_sandbox_stops_is_put_before_the_instructor() {
     let desk = Desk::new();
-    // Most of these drop the error, so that no message shows the refusal.
+    // Most of these ignore the error, so the denial does not appear in any message.
     let stopped = [
         ("file", r#"let Ok(_log) = std::fs::File::create("debug.log") else { panic!("no log") };"#, "write a file"),
         (
@@ -109,11 +112,14 @@ fn a_hand_in_that_the_sandbox_stops_is_put_before_the_instructor() {
         ("process", r#"assert!(std::process::Command::new("/bin/true").status().is_ok());"#, "start a process"),
         ("variable", r#"std::env::var("HOME").unwrap();"#, "read an environment variable"),
     ];
-    stopped.iter().for_each(|(key, code, _)| desk.hand_in(key, &starting_with(code)));
-    desk.hand_in("careful", &starting_with(r#"let _log = std::fs::File::create("debug.log").ok();"#));
-    desk.hand_in("faulty", &starting_with(r#"let _log = std::fs::File::create("debug.log").ok(); assert!(me.0 < 5);"#));
+    stopped.iter().for_each(|(key, code, _)| desk.submission(key, &starting_with(code)));
+    desk.submission("careful", &starting_with(r#"let _log = std::fs::File::create("debug.log").ok();"#));
+    desk.submission(
+        "faulty",
+        &starting_with(r#"let _log = std::fs::File::create("debug.log").ok(); assert!(me.0 < 5);"#),
+    );
     desk.run("grade class --parts 2a --seeds 1", 0);
-    // Only the tests with more than five servers fail, and for a mistake of the student.
+    // Only the tests with more than five servers fail, and the cause is a bug in the student's code.
     let points = desk.grade("faulty")["points"].as_f64().unwrap().clamp(8.0, 15.0);
     desk.check("faulty", "graded", points, &["note: The code tried to write a file", "also occurred in passing runs"]);
     for (key, _, attempt) in stopped {
@@ -146,10 +152,10 @@ fn without(calls: &[libc::c_long], mut command: Command) -> Output {
 }
 
 #[test]
-fn the_grader_names_the_guards_that_do_not_hold_and_refuses_to_go_on() {
+fn the_grader_names_the_guards_that_do_not_hold_and_refuses_to_continue() {
     let desk = Desk::new();
-    desk.hand_in("ada", &correct());
-    // Root lets another user run the hand-ins, who can read a public folder.
+    desk.submission("ada", &correct());
+    // When the grader is root, submissions run as a different user, who can read any world-readable folder.
     for folder in ["", "tmp", "class"] {
         fs::set_permissions(desk.path(folder), fs::Permissions::from_mode(0o755)).unwrap();
     }
@@ -175,7 +181,7 @@ fn the_grader_names_the_guards_that_do_not_hold_and_refuses_to_go_on() {
 #[test]
 fn without_landlock_the_grader_says_what_to_do_before_it_builds() {
     let desk = Desk::new();
-    desk.hand_in("ada", &correct());
+    desk.submission("ada", &correct());
     for (folder, mode) in [("", 0o755), ("tmp", 0o755), ("class", 0o700)] {
         fs::set_permissions(desk.path(folder), fs::Permissions::from_mode(mode)).unwrap();
     }

@@ -1,7 +1,8 @@
-//! Tests `lab grade` and `lab report` as an instructor runs them.
+//! End-to-end tests for `lab grade` and `lab report`.
 //!
-//! The tests that compile hand-ins are ignored, since the first of them builds the framework. `make thorough` runs them.
-//! They share the cache `target/grader/cache`, or the cache in `LAB_CACHE`.
+//! The tests that compile submissions are ignored by default, because the first one to run has to build the framework.
+//! Use `make thorough` to run them. They share a build cache in `target/grader/cache`, or in `LAB_CACHE` if that
+//! variable is set.
 
 #![cfg(target_os = "linux")]
 
@@ -17,7 +18,7 @@ use serde_json::Value;
 use starter::Files;
 use tempfile::TempDir;
 
-/// These hand-ins make only a few runs, so compiling them has to be quick.
+/// These submissions are run only a few times, so compile time matters more than speed.
 const QUICK_PROFILE: &str = "[profile.dev.package]\n\
     labsim = { opt-level = 1, codegen-units = 16 }\nraft.opt-level = 0\nkvraft.opt-level = 0\nsingle.opt-level = 0\n\
     shards.opt-level = 0\nreplica.opt-level = 0\nversioned.opt-level = 0\nshard-tests.opt-level = 0\ntests.opt-level = 0\n\
@@ -38,7 +39,7 @@ fn cache() -> PathBuf {
     })
 }
 
-/// Returns the files in a folder of the repository as the `src` of a hand-in's crate.
+/// Returns the files in a repository folder, relocated to the `src` folder of a submitted crate.
 fn sources(folder: &str, package: &str) -> Files {
     let files = starter::collect(&root().join(folder), [""]).unwrap();
     files.into_iter().map(|(path, bytes)| (Path::new(package).join("src").join(path), bytes)).collect()
@@ -62,7 +63,7 @@ fn starting_with(code: &str) -> Files {
     edited(correct(), "let state = State::load(", &format!("{code}\nlet state = State::load("))
 }
 
-/// An instructor's working folder, with the hand-ins in `class`.
+/// An instructor's working folder, with the submissions in `class`.
 struct Desk(TempDir);
 
 impl Desk {
@@ -76,7 +77,7 @@ impl Desk {
         self.0.path().join(name)
     }
 
-    fn hand_in(&self, student: &str, files: &Files) {
+    fn submission(&self, student: &str, files: &Files) {
         starter::write_over(files, &self.path("class").join(student)).unwrap();
     }
 

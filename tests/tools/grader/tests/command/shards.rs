@@ -1,4 +1,5 @@
-//! Tests how `lab report` joins stored journals. Their lines are those of version 1, which every release has to read.
+//! Tests how `lab report` merges saved journals. The journals use format version 1, which every release must be able to
+//! read.
 
 use std::fs;
 

@@ -1,5 +1,5 @@
-//! Tests `lab submit` in a small workspace, with the real cargo and rustc, and with `mock_lab.rs` in place of the tests.
-//! `.ci/starter` uses the command in a real starter.
+//! Tests `lab submit` in a small workspace, using the real cargo and rustc but replacing the lab tests with
+//! `mock_lab.rs`. `.ci/starter` tests the command in a real starter.
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -87,8 +87,8 @@ impl Workspace {
         assert_says(self.command(arguments).output().expect("it starts"), code, phrases)
     }
 
-    /// Returns the name and the text of each file in the hand-in.
-    fn hand_in(&self) -> Vec<(String, String)> {
+    /// Returns the name and the text of each file in the submission.
+    fn submission(&self) -> Vec<(String, String)> {
         let mut zip = zip::ZipArchive::new(File::open(self.path("target/hand-in.zip")).expect("it is there")).unwrap();
         let count = zip.len();
         let entry = |index| {
@@ -119,13 +119,13 @@ fn assert_says(output: Output, code: i32, phrases: &[&str]) -> String {
 }
 
 #[test]
-fn the_same_sources_give_the_same_zip_file_and_cargo_builds_nothing_anew() {
+fn the_same_sources_give_the_same_zip_file_and_cargo_rebuilds_nothing() {
     let workspace = Workspace::new();
     let printed = workspace.submit("--time 0", 0, &["contains 2 files", "raft/src: lib.rs\n", "upload"]);
     assert!(!printed.contains("sandbox"), "{printed}");
     assert!(!printed.contains("warning: tests/") && !workspace.path("calls.txt").exists(), "{printed}");
     let expected = [("raft/src/a b/é.rs", "// Mine."), ("raft/src/lib.rs", LIBRARY)];
-    assert_eq!(workspace.hand_in(), expected.map(|(name, text)| (name.to_owned(), text.to_owned())));
+    assert_eq!(workspace.submission(), expected.map(|(name, text)| (name.to_owned(), text.to_owned())));
     assert!(!workspace.submit("--time 0", 0, &[]).contains("Compiling"));
 
     let first = fs::read(workspace.path("target/hand-in.zip")).unwrap();
@@ -138,9 +138,9 @@ fn the_same_sources_give_the_same_zip_file_and_cargo_builds_nothing_anew() {
 }
 
 #[test]
-fn what_builds_only_here_is_refused_with_its_file() {
+fn what_builds_only_here_is_rejected_with_its_file() {
     let workspace = Workspace::new();
-    let refuses = |phrases: &[&str]| {
+    let rejects = |phrases: &[&str]| {
         workspace.submit("", 101, &[phrases, &["No archive was created.", "--force"]].concat());
         assert!(!workspace.path("target/hand-in.zip").exists() && !workspace.path("calls.txt").exists());
     };
@@ -148,23 +148,23 @@ fn what_builds_only_here_is_refused_with_its_file() {
     let outside = "#[path = \"../beside.rs\"] mod b;
         pub const C: [&str; 3] = [include_str!(\"../notes.md\"), include_str!(\".hidden\"), env!(\"PATH\")];";
     workspace.write("raft/src/lib.rs", outside);
-    refuses(&["uses raft/beside.rs, which", "uses raft/notes.md, which", "uses raft/src/.hidden, which", "reads PATH"]);
+    rejects(&["uses raft/beside.rs, which", "uses raft/notes.md, which", "uses raft/src/.hidden, which", "reads PATH"]);
 
     workspace.write("raft/src/lib.rs", "pub fn f() { unsafe { std::hint::unreachable_unchecked() } }");
-    refuses(&["raft/src/lib.rs:1", "forbid `unsafe`"]);
+    rejects(&["raft/src/lib.rs:1", "forbid `unsafe`"]);
     workspace.write("raft/src/lib.rs", "#[cfg(test)] fn f() { unsafe { std::hint::unreachable_unchecked() } }");
-    refuses(&["unsafe code in a macro or a test"]);
+    rejects(&["unsafe code in a macro or a test"]);
 
     workspace.write_crate("raft", &format!("{DEPENDENCIES}other.path = '../other'"), LIBRARY);
     workspace.write("raft/build.rs", "fn main() {}");
     workspace.write("labsim/src/lib.rs", "pub fn mine() {}");
-    refuses(&["raft/Cargo.toml: the grader does not have the crate `other`", "raft/build.rs is a build script"]);
-    refuses(&["error: labsim/src/lib.rs has been modified"]);
+    rejects(&["raft/Cargo.toml: the grader does not have the crate `other`", "raft/build.rs is a build script"]);
+    rejects(&["error: labsim/src/lib.rs has been modified"]);
 
     #[cfg(unix)]
     {
         std::os::unix::fs::symlink("../beside.rs", workspace.path("raft/src/link.rs")).unwrap();
-        refuses(&["raft/src/link.rs is a link"]);
+        rejects(&["raft/src/link.rs is a link"]);
     }
 }
 
@@ -174,24 +174,27 @@ fn code_that_does_not_compile_is_packed_only_by_force() {
     workspace.submit("--time 0", 0, &[]);
     workspace.write("raft/src/lib.rs", "fn broken(");
     workspace.submit("", 101, &["raft/src/lib.rs:1", "does not compile", "still contains your earlier code"]);
-    assert_eq!(workspace.hand_in()[1].1, LIBRARY);
+    assert_eq!(workspace.submission()[1].1, LIBRARY);
     workspace.submit("--force", 101, &["earns no points", "upload"]);
-    assert_eq!(workspace.hand_in()[1].1, "fn broken(");
+    assert_eq!(workspace.submission()[1].1, "fn broken(");
 }
 
 #[test]
-fn a_hand_in_that_the_grader_would_not_read_is_refused() {
+fn a_submission_that_the_grader_would_not_read_is_rejected() {
     let workspace = Workspace::new();
-    File::create(workspace.path("raft/src/trace.log")).unwrap().set_len(course_config::HandInRules::BYTES_MAX).unwrap();
+    File::create(workspace.path("raft/src/trace.log"))
+        .unwrap()
+        .set_len(course_config::SubmissionRules::BYTES_MAX)
+        .unwrap();
     workspace.submit("--force", 2, &["its largest file is raft/src/trace.log"]);
     workspace.write("raft/src/trace.log", "");
-    (0..course_config::HandInRules::FILES_MAX)
+    (0..course_config::SubmissionRules::FILES_MAX)
         .for_each(|number| workspace.write(&format!("raft/src/runs/{number}"), ""));
     workspace.submit("--force", 2, &["1000 are in raft/src/runs"]);
 }
 
 #[test]
-fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_the_hand_in() {
+fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_the_submission() {
     let workspace = Workspace::new();
     let phrases = [
         "Testing 2A, 2B (skipping 2C)",
@@ -200,7 +203,7 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
         "as it is",
     ];
     let printed = workspace.submit("--time 1", 10, &phrases);
-    assert_eq!(workspace.hand_in().len(), 2);
+    assert_eq!(workspace.submission().len(), 2);
     let [one, slow, rare, other] = ["one_2a", "slow_2b", "adversary_2b", "other_2c"].map(|test| workspace.seeds(test));
     assert!(one.len() > 3 && slow == one && rare.len() > 13 && other.is_empty(), "{one:?} {slow:?} {rare:?}");
     assert!(one.is_sorted_by(|earlier, later| earlier < later), "a seed was run twice: {one:?}");
@@ -224,7 +227,7 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
 
 #[cfg(unix)]
 #[test]
-fn ctrl_c_stops_the_runs_and_keeps_the_hand_in() {
+fn ctrl_c_stops_the_runs_and_keeps_the_submission() {
     use std::process::Stdio;
 
     use rustix::process::{Pid, Signal, kill_process};
@@ -234,13 +237,13 @@ fn ctrl_c_stops_the_runs_and_keeps_the_hand_in() {
     while !workspace.path("waits").exists() && submit.try_wait().unwrap().is_none() {
         std::thread::sleep(std::time::Duration::from_millis(10));
     }
-    assert_eq!(workspace.hand_in().len(), 2);
+    assert_eq!(workspace.submission().len(), 2);
     kill_process(Pid::from_child(&submit), Signal::INT).expect("it still runs");
     assert_says(submit.wait_with_output().unwrap(), 130, &["the card of 1 runs", "were interrupted", "upload"]);
 }
 
 #[test]
-fn calls_that_the_sandbox_refuses_get_a_warning_and_are_packed() {
+fn calls_that_the_sandbox_denies_get_a_warning_and_are_packed() {
     let workspace = Workspace::new();
     let library = "use std::{fs::File as Log, net::*};
         pub enum Command { Put }
@@ -265,7 +268,7 @@ fn calls_that_the_sandbox_refuses_get_a_warning_and_are_packed() {
         "environment variables: raft/src/lib.rs:9\n",
     ];
     workspace.submit("--time 0", 0, &warnings);
-    assert_eq!(workspace.hand_in()[1].1, library);
+    assert_eq!(workspace.submission()[1].1, library);
 }
 
 #[test]

@@ -1,7 +1,8 @@
-//! Stands for `lab` in the small workspace of the tests, where it is built by itself. It logs its arguments.
+//! A mock `lab` command that logs its arguments. It is built as a standalone binary in the test workspace.
 //!
-//! Part 2A passes. `adversary_2b` breaks safety under each seventh seed, and `slow_2b` fails under each second. The first test
-//! of 2C reaches a stub. With `MOCK_WAITS`, a sweep of fresh seeds waits for its end after the first run.
+//! Part 2A always passes. `adversary_2b` reports a safety violation for every seventh seed, and `slow_2b` fails for
+//! every other seed. The first test in 2C reaches a stub. If `MOCK_WAITS` is set, a sweep with fresh seeds pauses after
+//! its first run and waits to be terminated.
 
 use std::io::Write;
 

@@ -1,7 +1,9 @@
-//! Grades one submission inside Gradescope's container. The kit's two scripts start it.
+//! Grades one submission inside Gradescope's container. This code is invoked by the `setup.sh` and `run_autograder`
+//! scripts.
 //!
-//! The public seeds run first, within a share of the time that leaves most of it to the secret seeds. So all that a student
-//! sees before publication is fixed before the first secret run, and not even the duration of those runs can change it.
+//! The public seeds run first, with a time limit that reserves most of the available time for the secret seeds.
+//! Everything that a student can see before grades are published is therefore determined before the first secret run
+//! starts, and cannot reveal anything about the secret runs, not even their duration.
 
 use std::ffi::OsString;
 use std::fs;
@@ -15,18 +17,18 @@ use super::{SECRET, SETTINGS, Settings, WORKSPACE};
 use crate::files::{self, at};
 use crate::grade::{Assignment, Grade};
 use crate::grader::{Build, Grader, MachineOptions, Searches};
-use crate::hand_in::{Account, HandIn, Identity};
 use crate::interrupt::note_signals;
 use crate::kit::replace;
 use crate::sandbox::Sandbox;
 use crate::secret::Secret;
 use crate::status::Status;
 use crate::student_report;
+use crate::submission::{Account, Identity, Submission};
 use crate::workspace::Workspace;
 
 /// The first argument with which the scripts start this program. The step, Gradescope's folder and the cache follow.
 const AUTOGRADER: &str = "--internal-autograder";
-/// The files and folders of Gradescope that no hand-in may read. The metadata has the results of earlier submissions.
+/// The Gradescope paths that submissions must not read. The metadata contains the results of earlier submissions.
 const PRIVATE: [&str; 5] = ["source", "source/secret", "submission", "submission_metadata.json", "results"];
 
 /// A grader in Gradescope's folder.
@@ -74,7 +76,7 @@ impl Autograder {
     fn grade(&self, start: Instant) -> Result<(), String> {
         let schedule = Schedule::new(self.settings.timeout_minutes);
         let log = |what: &str| eprintln!("after {} s: {what}", start.elapsed().as_secs());
-        let contents = self.grader.read(&HandIn::at(&self.root.join("submission")));
+        let contents = self.grader.read(&Submission::at(&self.root.join("submission")));
         // After a compiler that does not end, the grader needs time to try whether the machine is at fault.
         let mut build = self.grader.build(contents, start + schedule.runs * 2 / 3)?;
         log("compilation finished");
@@ -134,7 +136,7 @@ impl Autograder {
             if Instant::now() < deadline || more_grade.status == Status::Graded {
                 (assignment, grade) = (more, more_grade);
             } else {
-                // The plan was wrong, and the runs that it has cut off would look like mistakes of the student.
+                // The estimate was wrong, and the runs that were cut off would look like bugs in the student's code.
                 forget_runs(build)?;
             }
         }

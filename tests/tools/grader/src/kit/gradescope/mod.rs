@@ -1,10 +1,10 @@
-//! Writes the zip of an autograder for Gradescope. `tests/docs/gradescope.md` is the manual.
+//! Creates the zip file for a Gradescope autograder. See `tests/docs/gradescope.md` for usage.
 //!
-//! | module | job |
+//! | Module | Purpose |
 //! |---|---|
-//! | `autograder` | grades one submission in Gradescope's container |
-//! | `schedule` | divides the time there |
-//! | `results_file` | writes `results.json`, and decides what students see when |
+//! | `autograder` | Grades one submission in Gradescope's container |
+//! | `schedule` | Budgets the autograder's running time |
+//! | `results_file` | Writes `results.json`, and controls when students can see each result |
 
 mod autograder;
 mod results_file;
@@ -59,7 +59,7 @@ struct Settings {
 pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &Sources) -> Result<String, String> {
     let Request { workspace, machine, results, .. } = request;
     let foreign = [
-        (!request.hand_ins.is_empty(), "SUBMISSIONS"),
+        (!request.submissions.is_empty(), "SUBMISSIONS"),
         (request.jobs.is_some(), "--jobs"),
         (request.time_limit_s != crate::class::TIME_LIMIT_S, "--time-limit (use --timeout instead)"),
         (machine.cache.is_some(), "--cache"),

@@ -1,7 +1,9 @@
-//! Writes Gradescope's `results.json`, which <https://gradescope-autograders.readthedocs.io/en/latest/specs/> defines.
+//! Writes Gradescope's `results.json`, as specified at
+//! <https://gradescope-autograders.readthedocs.io/en/latest/specs/>.
 //!
-//! Only the tests of the secret seeds have points. They are shown after publication, and until then Gradescope hides the
-//! total too. All that is shown at once is made from the public [`Outcome`] alone.
+//! Only the tests that run with secret seeds are worth points. Gradescope hides their results, along with the total
+//! score, until grades are published. Everything that students see immediately is derived from the public [`Outcome`]
+//! alone.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Divides the time of an autograder, and estimates whether that time is enough.
+//! Divides the autograder's time limit among its phases, and estimates whether the limit is long enough.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,11 +9,11 @@ use course_config::{Course, Part, Seeds};
 const COSTED_SEEDS: u64 = 20;
 /// The CPU-seconds of a part that states none.
 const OTHER_PART_COST: u64 = 20;
-/// The CPU time for compiling and linking a hand-in.
+/// The CPU time for compiling and linking a submission.
 const COMPILER_COST: Duration = Duration::from_secs(20);
 /// Gradescope gives half a CPU by default.
 const SECONDS_PER_CPU_SECOND: u32 = 2;
-/// A right hand-in may be this much slower than the solution, and still has to get all points.
+/// A correct submission that is slower than the solution by this factor must still receive full points.
 const SLOWNESS: f64 = 1.5;
 /// The most time that is kept free before the time-out, for Gradescope's own work.
 const RESERVE_MAX: Duration = Duration::from_secs(5 * 60);
@@ -42,7 +42,7 @@ impl Schedule {
         PUBLIC_TIME_MAX.min(self.runs.saturating_sub(now) / 4)
     }
 
-    /// Returns true if runs that cost the solution `cpu` are likely to end in time on a default container.
+    /// Returns true if runs that take `cpu` with the solution are likely to finish in time in a default container.
     fn has_room_for(self, cpu: Duration) -> bool {
         let compiled = COMPILER_COST * SECONDS_PER_CPU_SECOND;
         compiled + self.public_share(compiled) + cpu.mul_f64(SLOWNESS) * SECONDS_PER_CPU_SECOND <= self.runs
@@ -62,7 +62,7 @@ fn cost_of(course: &Course, part: &Part, seed_count: Option<u64>) -> u64 {
     part.cpu_seconds.unwrap_or(OTHER_PART_COST).saturating_mul(runs.fold(0, u64::saturating_add)) / costed_runs
 }
 
-/// Returns a warning if a right hand-in could lose points for lack of time.
+/// Returns a warning if a correct submission could lose points by running out of time.
 pub(super) fn warning(
     timeout_minutes: u32,
     course: &Course,

@@ -1,4 +1,4 @@
-//! Tests the zip, `results.json` and the schedule. `.ci/gradescope` runs a whole autograder.
+//! Tests the autograder's zip file, `results.json` and schedule. See `.ci/gradescope` for the end-to-end test.
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -9,8 +9,8 @@ use serde_json::Value;
 use super::results_file::{self, Outcome, TEXT_BYTES_MAX};
 use super::*;
 use crate::grade::{AssignedPart, Assignment, Example, Grade, PartGrade, TestGrade};
-use crate::hand_in::{Account, Identity};
 use crate::status::Status;
+use crate::submission::{Account, Identity};
 
 const SECRET_SEED: u64 = 4_711_000_000_000;
 
@@ -36,19 +36,19 @@ fn outcome(first_seed: u64, tenths: [u64; 3], headline: &str) -> Outcome {
         }
     };
     let grade = Grade {
-        hand_in: Identity::new("key".into(), "name".into(), Account::None),
+        submission: Identity::new("key".into(), "name".into(), Account::None),
         status: Status::Graded,
         notes: Vec::new(),
         advice: Vec::new(),
         parts: names.into_iter().zip(tenths).map(earned).collect(),
-        mistakes: Vec::new(),
+        findings: Vec::new(),
         has_page: false,
         cpu_ms: 0,
     };
     Outcome { assignment, grade: Some(grade), report: format!("{headline} under {first_seed}") }
 }
 
-/// Returns what a student sees at once, and the tests that are shown after publication.
+/// Returns the results that a student sees immediately, and the tests that are shown after grades are published.
 fn split(public: &Outcome, secret: &Outcome) -> (Value, Vec<Value>) {
     let mut file: Value = serde_json::from_str(&results_file::text(public, secret)).unwrap();
     let tests = file["tests"].as_array().unwrap().iter().cloned();
@@ -58,7 +58,7 @@ fn split(public: &Outcome, secret: &Outcome) -> (Value, Vec<Value>) {
 }
 
 #[test]
-fn nothing_that_is_shown_at_once_depends_on_the_secret_runs() {
+fn nothing_that_is_shown_immediately_depends_on_the_secret_runs() {
     let public = outcome(0, [200, 150, 200], "a public mistake");
     let unfinished = Outcome { grade: None, report: String::new(), ..outcome(SECRET_SEED, [0; 3], "") };
     let secrets =
@@ -192,7 +192,7 @@ fn assert_a_missing_grader_is_a_fault(script: &str) {
 }
 
 #[test]
-fn the_name_of_a_test_says_that_the_sandbox_has_stopped_the_hand_in() {
+fn the_name_of_a_test_says_that_the_sandbox_has_stopped_the_submission() {
     let mut secret = outcome(SECRET_SEED, [0; 3], "a panic");
     secret.grade.as_mut().unwrap().status = Status::Stopped;
     let text = results_file::text(&outcome(0, [0; 3], "a panic"), &secret);

@@ -1,6 +1,7 @@
-//! Writes a job array for Slurm, and prepares all that its tasks share. `tests/docs/slurm.md` is the manual.
+//! Generates a Slurm job array, and prepares the files that its tasks share. See `tests/docs/slurm.md` for usage.
 //!
-//! The kit has its own copies of the workspace and of this program, since a job may wait for days while both change.
+//! The output includes copies of the workspace and of this executable, because a job may be queued for days and the
+//! originals may change in the meantime.
 
 use std::ffi::OsString;
 use std::fs;
@@ -13,7 +14,7 @@ use crate::framework::{Framework, Toolchain};
 use crate::sandbox::Sandbox;
 use crate::secret::Secret;
 use crate::workspace::Workspace;
-use crate::{hand_in, journal, student_report, timestamp};
+use crate::{journal, student_report, submission, timestamp};
 
 /// The folder of the kit, in the folder for the results.
 const FOLDER: &str = "slurm";
@@ -24,7 +25,7 @@ const SCRIPTS: [(&str, &str); 3] = [
 ];
 /// The memory of a supervisor and of the grader, which run beside each compiler or worker.
 const OVERHEAD_MIB: u32 = 512;
-/// The time for a task to start, and to read the hand-ins.
+/// The time allowed for a task to start and read the submissions.
 const START_MINUTES: u64 = 10;
 
 /// What the scripts say. All paths are absolute.
@@ -49,7 +50,7 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     let secret = request.secret.as_deref().map(absolute).transpose()?;
     secret.as_deref().map(Secret::read_or_create).transpose()?;
     let (copy, lab, cache) = (folder.join("workspace"), folder.join("lab"), absolute(&machine.cache()?)?);
-    let private = request.hand_ins.iter().chain([&out]).chain(&secret).cloned();
+    let private = request.submissions.iter().chain([&out]).chain(&secret).cloned();
     check_sandbox(request, &Vec::from_iter(private), &cache)?;
     fs::create_dir_all(&folder).map_err(at(&folder))?;
     let program = std::env::current_exe().and_then(fs::read).map_err(at(&lab))?;
@@ -70,7 +71,7 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     ];
     grade_arguments.extend(request.seed_count.map(|count| flag("seeds", count.to_string())));
     grade_arguments.extend(machine.allow_missing_guards.then(|| "--allow-missing-guards".into()));
-    for path in request.hand_ins {
+    for path in request.submissions {
         grade_arguments.push(absolute(path)?.into());
     }
     let mut report_arguments = vec![out.clone().into()];
@@ -104,12 +105,12 @@ pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     ))
 }
 
-/// Finds now what would stop each task, and returns the number of hand-ins.
+/// Checks in advance for problems that would make every task fail, and returns the number of submissions.
 fn check(request: &Request, out: &Path, shards: u32) -> Result<u64, String> {
     if cfg!(not(target_os = "linux")) {
         return Err("--kit slurm builds the tests for the compute nodes; run it on the cluster's login node".to_owned());
     }
-    if request.hand_ins.is_empty() {
+    if request.submissions.is_empty() {
         return Err("specify the submissions to grade: lab grade SUBMISSIONS --kit slurm --shards N".to_owned());
     }
     if out.to_string_lossy().contains('\\') {
@@ -118,7 +119,7 @@ fn check(request: &Request, out: &Path, shards: u32) -> Result<u64, String> {
             out.display()
         ));
     }
-    let count = hand_in::find(request.hand_ins, &request.workspace.student_crates())?.len() as u64;
+    let count = submission::find(request.submissions, &request.workspace.student_crates())?.len() as u64;
     if count < shards.into() {
         return Err(format!("there are more shards than submissions; use --shards {count}"));
     }
@@ -150,7 +151,8 @@ fn check_sandbox(request: &Request, private: &[PathBuf], cache: &Path) -> Result
     sandbox.check_reach(&Toolchain::of(&request.workspace.files)?.compiler(), cache)
 }
 
-/// Returns the time for `count` hand-ins in a row, if each reaches its limit and so does each step of its report.
+/// Returns the time needed to grade `count` submissions sequentially, assuming that each submission and each stage of
+/// its report reaches its time limit.
 fn minutes(count: u64, time_limit_s: u32) -> u64 {
     let after_limit = 5 * student_report::STEP_TIME_MAX.as_secs();
     START_MINUTES + (count * (u64::from(time_limit_s) + after_limit)).div_ceil(60)

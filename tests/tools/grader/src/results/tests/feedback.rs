@@ -1,11 +1,11 @@
-//! Tests the zip files with which Canvas and Moodle hand out the reports.
+//! Tests the zip files used to return reports to students through Canvas and Moodle.
 
 use std::io::{Cursor, Read};
 
 use starter::Files;
 
 use super::*;
-use crate::hand_in::Attachment;
+use crate::submission::Attachment;
 
 fn entries(bytes: &[u8]) -> Vec<(String, Vec<u8>)> {
     let mut zip = zip::ZipArchive::new(Cursor::new(bytes)).unwrap();
@@ -25,25 +25,25 @@ fn names(entries: &[(String, Vec<u8>)]) -> Vec<&str> {
 
 #[test]
 fn each_report_has_the_name_by_which_its_platform_finds_the_student() {
-    let hand_in = |key: &str, account, file: Option<(&str, &str)>| {
+    let submission = |key: &str, account, file: Option<(&str, &str)>| {
         let attachment = file.map(|(owner, name)| Attachment { owner: owner.into(), id: 900, name: name.into() });
         Grade {
-            hand_in: Identity { attachment, ..Identity::new(key.into(), key.into(), account) },
+            submission: Identity { attachment, ..Identity::new(key.into(), key.into(), account) },
             ..grade("", Account::None, [0; 3])
         }
     };
     let grades = [
-        hand_in("team_7_a-11", canvas("11"), Some(("11", "hand-in.ZIP"))),
-        hand_in("bob-12", canvas("12"), Some(("12", "lab.tar.gz"))),
-        hand_in("cy-13", canvas("13"), Some(("13", "lib.rs"))),
-        hand_in("anon_ab3de", Account::Canvas { id: None }, Some(("anon_aB3dE", "a.zip"))),
-        hand_in("typed-14", canvas("14"), None),
-        hand_in("zoe_lee-31", moodle("31"), None),
-        Grade { status: Status::MachineFault, ..hand_in("fay-32", moodle("32"), None) },
+        submission("team_7_a-11", canvas("11"), Some(("11", "hand-in.ZIP"))),
+        submission("bob-12", canvas("12"), Some(("12", "lab.tar.gz"))),
+        submission("cy-13", canvas("13"), Some(("13", "lib.rs"))),
+        submission("anon_ab3de", Account::Canvas { id: None }, Some(("anon_aB3dE", "a.zip"))),
+        submission("typed-14", canvas("14"), None),
+        submission("zoe_lee-31", moodle("31"), None),
+        Grade { status: Status::MachineFault, ..submission("fay-32", moodle("32"), None) },
     ];
     let written = write(&[]);
     let out = written.folder.path();
-    for key in grades.iter().map(|grade| &grade.hand_in.key) {
+    for key in grades.iter().map(|grade| &grade.submission.key) {
         let files =
             Files::from(["report.txt", "run.html"].map(|name| (name.into(), format!("{name} of {key}").into())));
         starter::write_over(&files, &out.join("students").join(key)).unwrap();

@@ -96,7 +96,7 @@ fn a_provisional_grade_is_retried_and_not_imported() {
 }
 
 #[test]
-fn a_hand_in_that_was_not_read_or_was_stopped_gets_no_zero_and_is_named() {
+fn a_submission_that_was_not_read_or_was_stopped_gets_no_zero_and_is_named() {
     use Status::*;
     let statuses = [Empty, Damaged, TooLarge, Refused, Stopped, DoesNotCompile, DoesNotCompile, Graded, Graded];
     let mut sheet = "Student,ID,Section,Lab (1)\n".to_owned();
@@ -187,7 +187,7 @@ fn teams_of_gradescope_and_plain_folders_are_found_by_login_address_or_id() {
 }
 
 #[test]
-fn a_wrong_sheet_is_refused_before_the_grading_with_the_next_step() {
+fn a_wrong_sheet_is_rejected_before_the_grading_with_the_next_step() {
     let scale = "Identifier,Full name,Grade,Scale,Last modified (grade)\nParticipant 5,Ada,,\"bad\ngood\",-\n";
     let cases = [
         ("PK\x03\x04[Content_Types].xml", None, "save the sheet as CSV"),

@@ -1,4 +1,5 @@
-//! Tests the results through [`ResultOptions`] and the two exports, as `lab grade` uses them.
+//! Tests the grading output through the same interface that `lab grade` uses: [`ResultOptions`] and the two source
+//! export functions.
 
 mod feedback;
 mod imports;
@@ -13,9 +14,9 @@ use plumbing::run_json::Class;
 use tempfile::TempDir;
 
 use super::ResultOptions;
-use crate::grade::{AssignedPart, Assignment, Example, Grade, Mistake, PartGrade, TestGrade};
-use crate::hand_in::{Account, Identity, Submitter};
+use crate::grade::{AssignedPart, Assignment, Example, FindingSummary, Grade, PartGrade, TestGrade};
 use crate::status::Status;
+use crate::submission::{Account, Identity, Submitter};
 
 /// Text with markup, an escape sequence, a bidi override, and characters that XML forbids.
 const HOSTILE: &str = "<script>alert(1)</script><b id=markup>\"&]]>\u{1b}[2J\u{9b}\u{202e}\0\u{ffff}\r\nx";
@@ -80,12 +81,12 @@ fn grade(name: &str, account: Account, tenths: [u64; 3]) -> Grade {
     });
     let key = name.to_lowercase().replace(|character: char| !character.is_alphanumeric(), "");
     Grade {
-        hand_in: Identity::new(key, name.into(), account),
+        submission: Identity::new(key, name.into(), account),
         status: Status::Graded,
         notes: Vec::new(),
         advice: Vec::new(),
         parts: parts.collect(),
-        mistakes: Vec::new(),
+        findings: Vec::new(),
         has_page: false,
         cpu_ms: 1234,
     }
@@ -101,9 +102,9 @@ fn not_run(name: &str, account: Account, status: Status, note: &str) -> Grade {
 fn grade_with_text(text: &str) -> Grade {
     let mut grade =
         Grade { status: Status::Hangs, notes: vec![text.into()], has_page: true, ..grade(text, Account::None, [5; 3]) };
-    grade.hand_in.key = "mallory#é".into();
+    grade.submission.key = "mallory#é".into();
     grade.parts[0].tests[0].failure = Some(example(text, text));
-    grade.mistakes = vec![Mistake { example: example(text, text), ..mistake("panic", Class::Failure, None) }];
+    grade.findings = vec![FindingSummary { example: example(text, text), ..finding("panic", Class::Failure, None) }];
     grade
 }
 
@@ -111,9 +112,9 @@ fn example(headline: &str, test: &str) -> Example {
     Example { headline: headline.into(), arguments: vec![test.into(), "--seed".into(), "1152921504606846979".into()] }
 }
 
-fn mistake(code: &str, class: Class, rule: Option<&str>) -> Mistake {
+fn finding(code: &str, class: Class, rule: Option<&str>) -> FindingSummary {
     let example = example("S1 has sent S2 nothing for 412 ms, although it leads term 3", "basic_2a");
-    Mistake { code: code.into(), class, rule: rule.map(String::from), runs: 2, example }
+    FindingSummary { code: code.into(), class, rule: rule.map(String::from), runs: 2, example }
 }
 
 fn canvas(id: &str) -> Account {

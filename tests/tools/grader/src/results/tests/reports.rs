@@ -1,4 +1,4 @@
-//! Tests the table, the files for other programs, and the page.
+//! Tests the grade table, the machine-readable result files and the HTML class page.
 
 use std::path::Path;
 use std::thread;
@@ -10,9 +10,9 @@ use super::*;
 
 fn class() -> Vec<Grade> {
     let mut ada = grade("Ada Lovelace", Account::None, [192, 300, 100]);
-    ada.hand_in.is_late = Some(true);
+    ada.submission.is_late = Some(true);
     ada.has_page = true;
-    ada.mistakes = vec![mistake("heartbeat-late", Class::Failure, Some("Leaders.1"))];
+    ada.findings = vec![finding("heartbeat-late", Class::Failure, Some("Leaders.1"))];
     vec![
         ada,
         not_run("Bob", Account::None, Status::DoesNotCompile, "raft/src/lib.rs:3: expected `;`"),
@@ -75,11 +75,11 @@ fn the_spreadsheet_has_a_row_for_each_student_and_no_formula() {
 }
 
 #[test]
-fn a_hand_in_from_gradescope_is_late_by_the_deadline_and_unmarked_without_it() {
+fn a_submission_from_gradescope_is_late_by_the_deadline_and_unmarked_without_it() {
     let due = crate::timestamp::parse("2026-12-19 23:59 -08:00");
     let grades = [0, 1].map(|delay| {
         let mut grade = grade(&format!("s{delay}"), gradescope(&[]), [0; 3]);
-        grade.hand_in.submitted_at = due.map(|due| due + delay);
+        grade.submission.submitted_at = due.map(|due| due + delay);
         grade
     });
     let written = write(&grades);
@@ -93,8 +93,8 @@ fn a_hand_in_from_gradescope_is_late_by_the_deadline_and_unmarked_without_it() {
 #[test]
 fn json_has_decimal_points_and_exact_seeds_and_the_manual_has_its_keys() {
     let mut grades = class();
-    grades[1].hand_in.account = gradescope(&[("Bob", Some("7"), None)]);
-    grades[2].hand_in.account = canvas("12");
+    grades[1].submission.account = gradescope(&[("Bob", Some("7"), None)]);
+    grades[2].submission.account = canvas("12");
     let file: Value = serde_json::from_str(&write(&grades).file("grades.json")).unwrap();
     assert_eq!(file["version"], 1);
     assert_eq!(file["assignment"]["first_seed"], "1152921504606846977");
@@ -119,7 +119,7 @@ fn json_has_decimal_points_and_exact_seeds_and_the_manual_has_its_keys() {
 }
 
 #[test]
-fn junit_has_a_suite_for_each_hand_in_and_an_error_for_one_that_did_not_run() {
+fn junit_has_a_suite_for_each_submission_and_an_error_for_one_that_did_not_run() {
     let text = write(&class()).file("junit.xml");
     let document = roxmltree::Document::parse(&text).unwrap();
     let suites = Vec::from_iter(document.descendants().filter(|node| node.tag_name().name().starts_with("testsuite")));
@@ -151,7 +151,7 @@ proptest! {
 }
 
 #[test]
-fn shards_that_write_at_once_leave_only_whole_files() {
+fn shards_that_write_concurrently_leave_only_whole_files() {
     let (folder, expected) = (tempfile::tempdir().unwrap(), write(&class()).file("class.html"));
     thread::scope(|scope| {
         for _ in 0..4 {
@@ -200,7 +200,7 @@ fn pages_of_classes_are_written_for_the_browser() {
         let mut grade = Grade { has_page: tenths[0] < 200, ..grade(&name, Account::None, tenths) };
         for step in (2..14).filter(|step| number.is_multiple_of(*step)) {
             let class = [Class::Safety, Class::Failure, Class::Warning][step as usize % 3];
-            grade.mistakes.push(mistake(&format!("heartbeat-late-{step}"), class, (step < 6).then_some("Leaders.1")));
+            grade.findings.push(finding(&format!("heartbeat-late-{step}"), class, (step < 6).then_some("Leaders.1")));
         }
         match number % 61 {
             7 => not_run(&name, Account::None, Status::DoesNotCompile, "raft/src/lib.rs:3: expected `;`"),

@@ -1,4 +1,4 @@
-//! Tests that a sheet means the same however a spreadsheet has saved it.
+//! Tests that a grade sheet is parsed the same way regardless of how a spreadsheet program saved it.
 
 use csv::{QuoteStyle, Terminator};
 use proptest::prelude::*;
@@ -110,7 +110,7 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_sheet_is_read_or_refused(
+    fn a_damaged_sheet_is_read_or_rejected(
         sheet in select(&[GRADEBOOK, WORKSHEET][..]),
         edits in prop::collection::vec((any::<prop::sample::Index>(), 0..40_usize, select(&b",;\"\n\0\xff1"[..])), 1..6),
     ) {

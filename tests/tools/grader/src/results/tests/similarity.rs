@@ -1,4 +1,4 @@
-//! Tests the export for similarity checkers.
+//! Tests exporting sources for similarity checkers.
 
 use std::path::Path;
 use std::{fs, thread};
@@ -27,7 +27,7 @@ fn listing(folder: &Path) -> Vec<String> {
 }
 
 #[test]
-fn a_hand_in_has_a_folder_and_a_joined_file_and_a_second_export_replaces_both() {
+fn a_submission_has_a_folder_and_a_joined_file_and_a_second_export_replaces_both() {
     let out = tempfile::tempdir().unwrap();
     let export = out.path().join("similarity");
     let first = files(&[
@@ -61,7 +61,7 @@ fn an_export_stays_in_its_folder() {
 }
 
 #[test]
-fn shards_export_the_skeleton_at_once() {
+fn shards_export_the_skeleton_concurrently() {
     let out = tempfile::tempdir().unwrap();
     export_skeleton(out.path(), &files(&[("old/src/lib.rs", b"")])).unwrap();
     let skeleton = files(&[("raft/src/lib.rs", b"mod log;"), ("raft/src/log.rs", b"struct Log;")]);

@@ -1,4 +1,4 @@
-//! Tests what Moodle's worksheet says besides the points: the groups, the drafts and the late hand-ins.
+//! Tests the handling of groups, drafts and late submissions in Moodle's grading worksheet.
 
 use super::imports::{fill_in, points_by_row};
 use super::*;
@@ -13,7 +13,7 @@ fn worksheet(rows: &[(&str, &str)]) -> String {
         + &String::from_iter(rows)
 }
 
-/// Returns the numbers of the students who get the points of the hand-in `name`, which has the number 2.
+/// Returns the numbers of the students who get the points of the submission `name`, which has the number 2.
 fn authors(name: &str, rows: &[(&str, &str)]) -> (String, Written) {
     let written = fill_in(&[grade(name, moodle("2"), [200, 0, 0])], &worksheet(rows), None);
     (points_by_row(&written, "moodle.csv").concat().replace("Participant ", "").replace(": 20", ""), written)
@@ -48,7 +48,7 @@ fn a_name_that_fits_two_groups_gives_nobody_points() {
 }
 
 #[test]
-fn drafts_and_late_hand_ins_are_marked_in_any_language() {
+fn drafts_and_late_submissions_are_marked_in_any_language() {
     let statuses = [
         "Zur Bewertung abgegeben - 2 Tage 3 Stunden zu spät - Bewertet",
         "Zur Bewertung abgegeben - Verlängerung bis: Montag, 2. März 2026, 09:00",

@@ -1,4 +1,5 @@
-//! Confines the calling process on Linux, and turns it into another program.
+//! Applies the sandbox's restrictions to the current process on Linux, and then executes the target program in its
+//! place.
 
 mod process;
 mod syscalls;
@@ -45,7 +46,8 @@ pub(super) fn mechanisms() -> Result<Mechanisms, String> {
     let other_user =
         !landlock && rustix::process::geteuid().is_root() && tempfile::tempfile().and_then(give_away).is_ok();
     if other_user {
-        // The other user has to read the framework. All that is private lies in folders that only root can enter.
+        // The other user must be able to read the framework. All private files are in folders that only root can
+        // access.
         rustix::process::umask(Mode::from_raw_mode(0o022));
     }
     Ok(Mechanisms { landlock, seccomp, other_user })

@@ -1,4 +1,4 @@
-//! Watches a confined program until it ends, and then ends all processes that it has started.
+//! Monitors a sandboxed program until it exits, and then kills any processes that it started.
 
 use std::io::Read;
 use std::os::unix::process::CommandExt;

@@ -1,7 +1,8 @@
-//! Limits the system calls of a confined program with seccomp.
+//! Uses seccomp to restrict the system calls that a sandboxed program can make.
 //!
-//! All programs are denied a few calls. A worker is allowed only the calls that threads, memory, clocks and reading need.
-//! Any other call fails there as if the kernel lacked it, which makes the C library fall back to an older call.
+//! A few calls are denied to every program. Workers, which run student code, are further restricted to the calls needed
+//! for threads, memory, clocks and reading files. In a worker, any other call fails as if the kernel did not implement
+//! it, which makes the C library fall back to an older call.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +22,7 @@ const DENIED: &[libc::c_long] = &[
     libc::SYS_setsid, libc::SYS_setpgid,
 ];
 
-/// The calls that a worker may make with any arguments. The other filter restricts `openat` and refuses `socket`.
+/// The calls that a worker may make with any arguments. The other filter restricts `openat` and denies `socket`.
 #[rustfmt::skip]
 const ALLOWED: &[libc::c_long] = &[
     // Memory.
@@ -107,7 +108,7 @@ fn opening_to_write() -> Result<Rules, BackendError> {
     Ok(rules)
 }
 
-/// Returns the system calls of one kind. The filters of a worker refuse each of them.
+/// Returns the system calls of the given kind, all of which are denied by a worker's filters.
 fn rules_of(call: Call) -> Result<Rules, BackendError> {
     let (older_changes, older_starts) = OLDER_FORMS;
     Ok(match call {

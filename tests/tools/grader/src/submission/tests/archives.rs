@@ -1,6 +1,6 @@
-//! Reads single hand-ins.
+//! Tests reading individual submissions from folders and archives.
 
-use course_config::HandInRules;
+use course_config::SubmissionRules;
 use tar::EntryType;
 
 use super::super::upload::Upload;
@@ -37,7 +37,7 @@ fn only_the_sources_of_the_crates_are_taken_from_a_workspace() {
 }
 
 #[test]
-fn of_several_copies_the_outer_or_the_current_copy_is_graded_and_equals_are_refused() {
+fn of_several_copies_the_outer_or_the_current_copy_is_graded_and_equals_are_rejected() {
     for (graded, other) in [("", "a/"), ("lab/", "lab/a/"), ("z/", "Backup 2/"), ("old/z/", "old/lab-old/")] {
         for contents in in_each_form(&[(&format!("{other}{LIB}"), b"no"), (&format!("{graded}{LIB}"), b"yes")]) {
             let contents = contents.unwrap();
@@ -97,7 +97,7 @@ fn a_damaged_archive_is_never_graded_in_part() {
 }
 
 #[test]
-fn paths_that_escape_are_refused_anywhere() {
+fn paths_that_escape_are_rejected_anywhere() {
     for name in ["../x", "target/../../x", "/etc/x", "C:\\x", "raft\\..\\..\\x"] {
         let entries: Entries<'_> = &[(LIB, b""), (name, b"")];
         for archive in [zip(entries), tar(entries), zip(&[(LIB, b""), ("inner", &tar(entries))])] {
@@ -107,7 +107,7 @@ fn paths_that_escape_are_refused_anywhere() {
 }
 
 #[test]
-fn links_and_special_files_are_refused_only_among_the_sources() {
+fn links_and_special_files_are_rejected_only_among_the_sources() {
     for kind in [EntryType::Symlink, EntryType::Link, EntryType::Fifo, EntryType::Char] {
         for name in ["raft/src/log.rs", "kvraft/src", "kvraft", "kvraft/single"] {
             assert_defect(read(&tar_with(&[(LIB, b"")], &[(name, kind)])), Status::Refused, name);
@@ -144,18 +144,18 @@ fn entries_with_the_same_path_are_noticed() {
 
 #[test]
 fn the_limits_on_the_sources_hold_for_all_crates_together() {
-    let half = vec![b' '; HandInRules::BYTES_MAX as usize / 2];
+    let half = vec![b' '; SubmissionRules::BYTES_MAX as usize / 2];
     assert!(read(&tar(&[(LIB, &half), ("kvraft/src/lib.rs", &half)])).is_ok());
     let more = tar(&[(LIB, &half), ("kvraft/src/lib.rs", &half), ("kvraft/src/a.rs", b" ")]);
     assert_defect(read(&more), Status::TooLarge, "5 MiB");
-    let names = Vec::from_iter((0..=HandInRules::FILES_MAX).map(|number| format!("raft/src/{number}.rs")));
+    let names = Vec::from_iter((0..=SubmissionRules::FILES_MAX).map(|number| format!("raft/src/{number}.rs")));
     let entries = Vec::from_iter(names.iter().map(|name| (name.as_str(), &b""[..])));
     assert!(read(&tar(&entries[1..])).is_ok());
     assert_defect(read(&tar(&entries)), Status::TooLarge, "1000 files");
 }
 
 #[test]
-fn the_work_for_a_hand_in_is_limited() {
+fn the_work_for_a_submission_is_limited() {
     let limits = Limits { bytes: 50_000, claimed_bytes: 150_000, entries: 4 };
     let read = |archive: &[u8]| {
         let folder = Folder::with(&[("a", archive)]);

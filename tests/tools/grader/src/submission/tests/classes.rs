@@ -1,4 +1,4 @@
-//! Tells classes from single hand-ins.
+//! Tests that a whole class's submissions can be distinguished from a single submission.
 
 use super::*;
 
@@ -25,7 +25,7 @@ fn each_child_of_a_class_has_a_row_however_the_class_is_named() {
 }
 
 #[test]
-fn one_hand_in_is_told_from_a_small_class() {
+fn one_submission_is_distinguished_from_a_small_class() {
     let rows = |names: &[&str]| {
         Folder::with(&Vec::from_iter(names.iter().map(|name| (*name, &b"x"[..]))))
             .rows(&[names[0].split('/').next().unwrap()])
@@ -44,7 +44,7 @@ fn one_hand_in_is_told_from_a_small_class() {
 }
 
 #[test]
-fn what_may_be_one_hand_in_or_a_class_is_refused() {
+fn what_may_be_one_submission_or_a_class_is_rejected() {
     let folder = Folder::with(&[
         ("stray/raft/src/lib.rs", b""),
         ("stray/ada/raft/src/lib.rs", b"a"),

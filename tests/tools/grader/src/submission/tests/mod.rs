@@ -1,4 +1,4 @@
-//! Makes folders and archives for the tests of this module.
+//! Helpers that create folders and archives for the submission tests.
 
 mod archives;
 mod classes;
@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use tempfile::TempDir;
 use zip::write::SimpleFileOptions;
 
-use super::{Contents, Defect, HandIn, find};
+use super::{Contents, Defect, Submission, find};
 use crate::status::Status;
 
 const LIB: &str = "raft/src/lib.rs";
@@ -40,21 +40,21 @@ impl Folder {
         self.0.path().join(name)
     }
 
-    fn find(&self, names: &[&str]) -> Result<Vec<HandIn>, String> {
+    fn find(&self, names: &[&str]) -> Result<Vec<Submission>, String> {
         find(&Vec::from_iter(names.iter().map(|name| self.path(name))), &crates())
     }
 
     /// Returns the name of each student, with the text of `LIB` or the status of the defect.
     fn rows(&self, names: &[&str]) -> Vec<String> {
-        let row = |hand_in: &HandIn| match hand_in.read(&crates(), None) {
-            Ok(contents) => format!("{}: {}", hand_in.identity.name, lib(&contents)),
-            Err(defect) => format!("{}: {}", hand_in.identity.name, defect.status.words()),
+        let row = |submission: &Submission| match submission.read(&crates(), None) {
+            Ok(contents) => format!("{}: {}", submission.identity.name, lib(&contents)),
+            Err(defect) => format!("{}: {}", submission.identity.name, defect.status.words()),
         };
         self.find(names).unwrap().iter().map(row).collect()
     }
 
     fn read(&self, name: &str) -> Result<Contents, Defect> {
-        HandIn::at(&self.path(name)).read(&crates(), None)
+        Submission::at(&self.path(name)).read(&crates(), None)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Reads the bulk downloads of the platforms.
+//! Tests reading bulk downloads from Canvas, Moodle and Gradescope.
 
 use super::super::{Account, Attachment, Identity, Submitter, gradescope};
 use super::*;
@@ -13,7 +13,8 @@ fn check(entries: Entries<'_>, rows: &[&str]) -> Vec<Identity> {
     let archives = [zip(entries), zip(&wrapped)];
     wrapped.extend([("download/all.zip", &archives[0][..]), ("wrapped.zip", &archives[1])]);
     let folder = Folder::with(&wrapped);
-    let identities = |name| Vec::from_iter(folder.find(&[name]).unwrap().into_iter().map(|hand_in| hand_in.identity));
+    let identities =
+        |name| Vec::from_iter(folder.find(&[name]).unwrap().into_iter().map(|submission| submission.identity));
     for name in ["download/all.zip", "download", "wrapped.zip", "wrapped", "wrapped/Lab 2"] {
         assert_eq!(folder.rows(&[name]), rows, "{name}");
         assert_eq!(identities(name), identities("wrapped"));
@@ -73,7 +74,7 @@ fn an_archive_stands_for_its_crate_under_the_name_that_a_platform_gives_it() {
 #[test]
 fn a_bare_src_is_taken_for_the_only_graded_crate() {
     let read = |name: &str, entries: Entries<'_>| {
-        HandIn::at(&Folder::with(&[(name, &zip(entries))]).path(name)).read(&crates(), Some(&"raft".to_owned()))
+        Submission::at(&Folder::with(&[(name, &zip(entries))]).path(name)).read(&crates(), Some(&"raft".to_owned()))
     };
     for (name, path) in [
         ("ada_11_901_src.zip", "src/lib.rs"),
@@ -96,7 +97,7 @@ fn the_outermost_bare_src_is_graded() {
         let [own, checks] = ["src", "checks/src"].map(|src| format!("{prefix}{src}/lib.rs"));
         let folder = Folder::with(&[("a.zip", &zip(&[(&checks, b"given"), (&own, b"own")]))]);
         let crates = ["labs/paxos".to_owned()];
-        let contents = HandIn::at(&folder.path("a.zip")).read(&crates, crates.first()).unwrap();
+        let contents = Submission::at(&folder.path("a.zip")).read(&crates, crates.first()).unwrap();
         assert_eq!(Vec::from_iter(contents.files.into_values()), [b"own"]);
     }
 }
@@ -187,7 +188,7 @@ fn an_export_of_gradescope_has_the_names_of_its_metadata() {
 }
 
 #[test]
-fn a_bad_entry_of_a_download_costs_only_its_student() {
+fn a_bad_entry_in_a_download_affects_only_its_student() {
     let download = stored(&[
         ("all/A_1_assignsubmission_file/raft/src/lib.rs", b"spoiled"),
         ("all/B_2_assignsubmission_file/raft/src/lib.rs", b"b"),
@@ -197,24 +198,24 @@ fn a_bad_entry_of_a_download_costs_only_its_student() {
     ]);
     let folder = Folder::with(&[("all.zip", &edited(download, b"spoiled", b"SPOILED")), ("d.zip", &zipped_raft("d"))]);
     assert_eq!(folder.rows(&["d.zip", "all.zip"]), ["A: damaged", "B: b", "C: refused", "d: d"]);
-    let hand_ins = folder.find(&["all.zip"]).unwrap();
+    let submissions = folder.find(&["all.zip"]).unwrap();
     let contents =
-        std::thread::scope(|scope| scope.spawn(|| hand_ins[1].read(&crates(), None)).join().unwrap()).unwrap();
+        std::thread::scope(|scope| scope.spawn(|| submissions[1].read(&crates(), None)).join().unwrap()).unwrap();
     assert_eq!(paths(&contents), [LIB, "raft/src/log.rs"]);
     assert_note(&contents, "consists of");
 }
 
-/// Reading a hand-in must not list the records of the other students, or a class would take quadratic time.
+/// Reading one submission must not scan the other students' records, or reading a class would take quadratic time.
 #[test]
-fn a_hand_in_is_read_without_the_rest_of_the_directory() {
+fn a_submission_is_read_without_the_rest_of_the_directory() {
     let names = Vec::from_iter((0..2000).map(|number| format!("S_{number:04}_assignsubmission_file/{LIB}")));
     let mut download = stored(&Vec::from_iter(names.iter().map(|name| (name.as_str(), name.as_bytes()))));
     let folder = Folder::with(&[("all.zip", &download)]);
-    let hand_ins = folder.find(&["all.zip"]).unwrap();
+    let submissions = folder.find(&["all.zip"]).unwrap();
     let second = (0..download.len()).filter(|at| download[*at..].starts_with(b"PK\x01\x02")).nth(1).unwrap();
     download[second] = 0;
     fs::write(folder.path("all.zip"), download).unwrap();
     for number in [0, 2, 1000, 1999] {
-        assert_eq!(lib(&hand_ins[number].read(&crates(), None).unwrap()), names[number]);
+        assert_eq!(lib(&submissions[number].read(&crates(), None).unwrap()), names[number]);
     }
 }

@@ -1,4 +1,4 @@
-//! Checks the parsers with generated names and files.
+//! Property tests that run the parsers on randomly generated names and files.
 
 use std::path::Component;
 

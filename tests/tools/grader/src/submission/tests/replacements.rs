@@ -1,4 +1,4 @@
-//! Names a repair or a second download beside a download.
+//! Tests which submission is graded when a bulk download is combined with a repaired submission or a second download.
 
 use super::*;
 
@@ -28,7 +28,7 @@ fn downloads() -> Folder {
 }
 
 #[test]
-fn a_repair_takes_the_place_of_its_hand_in_and_keeps_the_account() {
+fn a_repair_takes_the_place_of_its_submission_and_keeps_the_account() {
     let folder = downloads();
     let account = &folder.find(&["canvas.zip"]).unwrap()[0].identity.account;
     for repair in ["ada-11", "Ada.zip", "ada_11_900_a.zip", "repairs"] {
@@ -46,11 +46,13 @@ fn a_repair_takes_the_place_of_its_hand_in_and_keeps_the_account() {
 }
 
 #[test]
-fn the_newer_hand_in_of_two_downloads_counts() {
+fn the_newer_submission_of_two_downloads_counts() {
     let folder = downloads();
     for names in [["canvas.zip", "later.zip"], ["later.zip", "canvas.zip"]] {
         assert_eq!(folder.rows(&names), ["ada: later", "bob: b"]);
-        let advice = |hand_in: &HandIn| (hand_in.identity.is_late, hand_in.read(&crates(), None).unwrap().advice.len());
+        let advice = |submission: &Submission| {
+            (submission.identity.is_late, submission.read(&crates(), None).unwrap().advice.len())
+        };
         assert_eq!(
             Vec::from_iter(folder.find(&names).unwrap().iter().map(advice)),
             [(Some(true), 1), (Some(false), 0)]
