@@ -1,22 +1,22 @@
-//! An example that shows which messages and disk writes survive the crash of a node.
+//! An example that shows which messages and disk writes survive a node crash.
 //!
-//! A session on a server sends `hello`, writes to its disk, and says `goodbye` when it is dropped.
-//! The server runs once to the end of the session, and once it crashes before that and is
-//! restarted. Messages that arrived before the crash stay, and so does what was synced. Messages
-//! from destructors of the crashed server do not arrive.
+//! A session on a server sends `hello`, writes to the disk, and sends `goodbye` when it is dropped. The first time, the
+//! session runs to completion. The second time, the server crashes partway through and is restarted. Synced data and
+//! messages that arrived before the crash survive. Messages sent by the crashed server's destructors never arrive.
 //!
-//! Try: a second `sync`, after the second `append`. A crash after 20 ms. A clone of
-//! `tx` that `run` keeps: the second `recv` is a deadlock then, and not an error.
-//! `server.spawn` between `crash` and `restart`: the thread never begins.
+//! Things to try:
+//! - Call `sync` again after the second `append`, or delay the crash until 20 ms.
+//! - Keep a clone of `tx` in `run`. The second `recv` then deadlocks instead of returning an error.
+//! - Call `server.spawn` between `crash` and `restart`. The thread never starts.
 //!
-//! What the destructors of a dead node may do is in `unwinding`.
+//! See the `unwinding` example for what a crashed node's destructors can do.
 
 use labsim::channel::{Sender, unbounded};
 use labsim::node::Node;
 use labsim::time::Duration;
 use labsim::{Config, note, simulate, thread};
 
-/// Says goodbye when it is dropped.
+/// Sends `goodbye` when it is dropped.
 struct Session(Sender<&'static str>);
 
 impl Drop for Session {

@@ -1,15 +1,15 @@
-//! An example with one small buggy program for each way in which a simulation fails. It prints their reports.
+//! An example that runs one small buggy program for each way a simulation can fail, and prints the reports.
 //!
-//! `docs/failures.md` explains what each report means, with this program's
-//! output. All runs have seed 1. The first group ends in an orderly way: every
-//! thread is unwound. The second leaves the simulation's OS thread behind, asleep
-//! or spinning (`Outcome::abandoned`), which is why it comes last.
+//! `docs/failures.md` quotes and explains each report. All runs use seed 1. The first group of programs shuts down
+//! cleanly, with every thread unwound. The second group runs last because it leaves the simulation's OS thread sleeping
+//! or spinning (`Outcome::abandoned`).
 //!
-//! Try: `-- NAME` for one of them. `stacks: true` among the limits in `run`. A `Mutex` of labsim's
-//! in `std_lock`. Without `interpose!`, `std_sleep` and `std_thread` are green,
-//! take real time, and their order does not depend on the seed.
+//! Things to try:
+//! - Pass `-- NAME` to run a single program, or add `stacks: true` to the configuration in `run`.
+//! - Use labsim's `Mutex` in `std_lock`.
+//! - Remove `interpose!`. `std_sleep` and `std_thread` then pass, but run in real time, outside the seed's control.
 //!
-//! Bugs of algorithms are in `lost_update`.
+//! See the `lost_update` example for a logic bug.
 
 use std::process::ExitCode;
 
@@ -24,7 +24,7 @@ labsim::interpose!();
 const MS: Duration = Duration::from_millis(1);
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The bad programs with their names, in the order in which they are run.
+/// The buggy programs and their names, in the order in which they are run.
 const PROGRAMS: [(&str, fn()); 20] = [
     ("panic", panics),
     ("deadlock", deadlock),
@@ -48,7 +48,7 @@ const PROGRAMS: [(&str, fn()); 20] = [
     ("process_exit", process_exit),
 ];
 
-/// Runs `work` on a node beside a heartbeat thread, so that a stuck `work` is not reported as a deadlock.
+/// Runs `work` on a node alongside a heartbeat thread, so that a stuck `work` is not reported as a deadlock.
 fn server(work: impl FnOnce() + Send + 'static) {
     let server = Node::new("S1");
     server.spawn("heartbeat", || {
@@ -97,7 +97,7 @@ fn lost_wake_up() {
         let theirs = Arc::clone(&queue);
         thread::spawn("producer", move || {
             thread::sleep(SECOND);
-            theirs.0.lock().push(7); // Without a notification.
+            theirs.0.lock().push(7); // The bug: the waiting thread is never notified.
         });
         let (items, grown) = &*queue;
         grown.wait_while(&mut items.lock(), |items| items.is_empty());
@@ -120,7 +120,7 @@ fn time_limit() {
 
 fn step_limit() {
     loop {
-        thread::sleep(MS); // Idle for a moment: no busy loop, and no end.
+        thread::sleep(MS); // The loop never ends, but sleeping keeps it from counting as a busy loop.
     }
 }
 
@@ -194,16 +194,16 @@ fn lock_order() {
     let accounts = Arc::new([Mutex::new(10), Mutex::new(10)]);
     let theirs = Arc::clone(&accounts);
     let back = Node::new("bank").spawn("back", move || {
-        thread::sleep(MS); // They never overlap.
+        thread::sleep(MS); // Ensures that the two transfers never overlap.
         transfer(&theirs[1], &theirs[0]);
     });
     transfer(&accounts[0], &accounts[1]);
     let _ = back.join();
 }
 
-/// Runs one bad program, and prints its report.
+/// Runs one buggy program and prints its report.
 fn run(name: &str, program: fn()) {
-    // Lower than usual, to be reached sooner.
+    // Use lower limits than usual, so that the programs reach them sooner.
     let limits = Config { busy_limit: 50_000, step_limit: 100_000, channel_limit: 1000, ..Config::seed(1) };
     let limits = Config { lock_order: true, ..limits };
     let outcome = simulate(limits, program);
@@ -220,7 +220,7 @@ fn run(name: &str, program: fn()) {
     }
     println!();
     if outcome.fatal {
-        labsim::exit(0); // A simulated thread ends the process: say with which code.
+        labsim::exit(0); // A simulated thread is terminating the process, so choose the exit code here.
     }
 }
 

@@ -1,7 +1,7 @@
 //! An example of a buggy program that relies on a `Condvar` waking its waiters in their order of arrival.
 //!
-//! Three customers queue up at a condition, a millisecond apart, and are called one by one. Nothing promises that they
-//! are served in that order. `docs/scheduler.md` changes the scheduler so that they are.
+//! Three customers start waiting on a condition variable, 1 ms apart, and are notified one by one. They may be served
+//! in any order. `docs/scheduler.md` shows how to change the scheduler so that it serves them in arrival order.
 
 use labsim::sync::{Condvar, Mutex};
 use labsim::time::Duration;

@@ -1,18 +1,18 @@
 //! An example that follows a lost-update bug from the first failing seed to the fix.
 //!
-//! Two threads add 1 to a counter. The careless way takes the lock twice, once
-//! to read and once to write, so that the other thread may come between. The
-//! program shows in this order:
+//! Two threads each add 1 to a counter. The buggy version acquires the lock twice, once to read and once to write, so
+//! the other thread can run in between. The program shows:
 //!
-//! 1. how many of 1000 seeds lose an update, at each preemption rate;
-//! 2. one of those seeds, run twice: the same steps, the same hash, and the notes that show how it
-//!    happened;
-//! 3. the careful way, under the same seeds.
+//! 1. How many out of 1000 seeds lose an update at each preemption rate.
+//! 2. Two runs of one failing seed, with the same operation count and hash, and notes that show what went wrong.
+//! 3. The results of the correct version with the same seeds.
 //!
-//! Try: `-- --seed N` for another run. Another number of `ADDERS`. A `thread::yield_now()` between
-//! reading and writing. `notes` without the lock around them, to see them in the wrong order.
+//! Things to try:
+//! - Pass `-- --seed N` to replay a different run, or change `ADDERS`.
+//! - Call `thread::yield_now()` between the read and the write.
+//! - Move the `note!` calls outside the lock, and watch the notes appear in the wrong order.
 //!
-//! Nodes and links are in labrpc's `echo`.
+//! See labrpc's `echo` example for nodes and links.
 
 use std::process::ExitCode;
 
@@ -24,24 +24,24 @@ const ADDERS: u32 = 2;
 
 const USAGE: &str = "usage: lost_update [--seed N]    N: the seed to replay; default: the first that fails";
 
-/// A function with which the threads add 1 to the counter.
+/// A function that the threads call to increment the counter.
 type Add = fn(&Mutex<u32>);
 
-/// Adds 1 in two critical sections. Each is correct by itself.
+/// Increments the counter using two critical sections, each of which is correct in isolation.
 fn add_carelessly(counter: &Mutex<u32>) {
-    let seen = read(&counter.lock()); // The lock is released at the semicolon,
-    write(&mut counter.lock(), seen + 1); // and `seen` may be out of date here.
+    let seen = read(&counter.lock()); // The lock is released at the end of this statement.
+    write(&mut counter.lock(), seen + 1); // By now, `seen` may be out of date.
 }
 
-/// Adds 1 in one critical section: no other thread can come between.
+/// Increments the counter in a single critical section, so no other thread can interfere.
 fn add_carefully(counter: &Mutex<u32>) {
     let mut counter = counter.lock();
     let seen = read(&counter);
     write(&mut counter, seen + 1);
 }
 
-/// Returns the counter's value, and logs it with `note!`. The caller holds the lock, so the log is in the true order.
-/// Logging takes no virtual time and no scheduling step.
+/// Returns the counter's value and logs it with `note!`. The caller holds the lock, so the log shows the actual order
+/// of accesses. Logging takes no virtual time and does not count as a simulator operation.
 fn read(counter: &u32) -> u32 {
     note!("read", "{counter}");
     *counter
@@ -53,7 +53,7 @@ fn write(counter: &mut u32, sum: u32) {
 }
 
 /// Runs one simulation in which each thread adds 1 to a shared counter by calling `add`. `rate` is how often threads
-/// are preempted, and None lets the seed decide. The run's result is the final sum.
+/// are preempted, and `None` lets the seed decide. The run's result is the final sum.
 fn run(seed: u64, rate: Option<Preemption>, add: Add) -> Outcome<u32> {
     let config = Config { preemption: rate, ..Config::seed(seed) };
     simulate(config, move || {
@@ -83,7 +83,7 @@ fn sweep(rate: Option<Preemption>, add: Add) -> (usize, Option<u64>) {
 }
 
 /// Prints how many seeds lose an update at each preemption rate. Returns the first seed that fails when the rate is
-/// drawn from the seed, because that seed alone replays the run.
+/// derived from the seed, because such a run can be replayed from the seed alone.
 fn compare_rates() -> Option<u64> {
     println!("1. Seeds (out of {SEEDS}) that lose an update, by preemption rate");
     let fixed = Preemption::ALL.into_iter().rev().map(Some);
@@ -104,7 +104,7 @@ fn label(rate: Option<Preemption>) -> String {
     }
 }
 
-/// Runs one seed twice to show that the runs are the same, and prints the notes of the run.
+/// Runs one seed twice to show that the runs are identical, and prints the run's notes.
 fn replay(seed: u64) {
     println!("\n2. Seed {seed}, twice");
     let runs = [(); 2].map(|()| run(seed, None, add_carelessly));

@@ -1,18 +1,18 @@
-//! An example that shows why each step of a thread costs virtual time. The cost lets a polled clock advance, and lets
-//! timers fire between two lines of code.
+//! An example that shows why every simulator operation takes virtual time. This cost lets the clock advance while a
+//! thread polls it, and lets timers expire between two lines of code.
 //!
-//! 1. A thread reads the clock until 10 ms have passed, and says how far two
-//!    readings lie apart; alone, and beside another one that does the same.
-//! 2. A thread has five lines of work, a step each, and meanwhile a timer comes due.
-//!    After how many of the lines, and when does the thread run that it wakes? Of
-//!    1000 seeds, at three preemption rates. Were steps free, all five would be
-//!    done at one instant, before the timer, and all seeds in the last column.
-//! 3. A thread polls for a message that never comes, until the run reaches its time limit.
+//! 1. A thread polls the clock for 10 ms and reports the gaps between readings, first alone and then alongside a second
+//!    polling thread.
+//! 2. A timer expires while a thread is executing five lines of code, each of which is one operation. For 1000 seeds
+//!    and three preemption rates, a table shows how many lines had run when the timer expired and when the woken thread
+//!    ran. If operations took no time, all five would finish before the timer expired, forevery seed.
+//! 3. A thread polls for a signal that never comes, until the run reaches its time limit.
 //!
-//! Try: `-- --seed N`, for 1 and 3. Another time in `ALARM`. A sleep in place of
-//! `yield_now`: then the limit comes after a few steps.
+//! Things to try:
+//! - Pass `-- --seed N` to vary parts 1 and 3, or change `ALARM`.
+//! - Replace `yield_now` with a sleep. The run then reaches its time limit after only a few operations.
 //!
-//! Clocks that go wrong are in `docs/machines.md`.
+//! See `docs/machines.md` for clock drift.
 
 use std::process::ExitCode;
 use std::sync::atomic::Ordering;
@@ -23,13 +23,13 @@ use labsim::time::{Duration, Instant};
 use labsim::{Config, Preemption, simulate, thread};
 
 const LINES: usize = 5;
-/// How long the example's second thread ("alarm") sleeps. It is chosen so that the sleep ends in the middle of the main
-/// thread's work, at about the third of its five steps.
+/// How long the "alarm" thread sleeps. The value is chosen so that the sleep ends in the middle of the main thread's
+/// work, around the third of its five operations.
 const ALARM: Duration = Duration::from_micros(7);
 const SEEDS: u64 = 1000;
 
-/// Reads the clock until 10 ms have passed. Returns the number of readings, and the smallest and largest gap between
-/// two.
+/// Polls the clock until 10 ms have passed. Returns the number of readings, and the smallest and largest gaps between
+/// consecutive readings.
 fn poll() -> (u32, Duration, Duration) {
     let begun = Instant::now();
     let (mut rounds, mut last, mut least, mut most) = (0, begun, Duration::MAX, Duration::ZERO);
@@ -52,18 +52,18 @@ fn print_polling(seed: u64, pollers: usize) {
     }
 }
 
-/// Runs a thread that does five small operations while a second thread ("alarm") sleeps briefly. Returns how many
-/// operations are done when that sleep ends, and how many when the alarm thread gets to run.
+/// Runs a thread that performs five operations while the "alarm" thread sleeps briefly. Returns how many operations had
+/// completed when the sleep ended, and how many had completed when the alarm thread actually ran.
 fn lines_before_alarm(seed: u64, preemption: Option<Preemption>) -> (usize, usize) {
     let outcome = simulate(Config { preemption, ..Config::seed(seed) }, || {
         let done = Arc::new(AtomicUsize::new(0));
         let seen = Arc::clone(&done);
         let alarm = thread::spawn("alarm", move || {
-            let due = labsim::elapsed() + ALARM; // Costs no step.
+            let due = labsim::elapsed() + ALARM; // `elapsed` does not count as an operation.
             thread::sleep(ALARM);
             (due, seen.load(Ordering::SeqCst))
         });
-        thread::sleep(Duration::from_micros(5)); // The alarm is set meanwhile.
+        thread::sleep(Duration::from_micros(5)); // Let the alarm thread start its sleep.
         let ends: Vec<_> = (0..LINES)
             .map(|_| {
                 done.fetch_add(1, Ordering::SeqCst);
@@ -93,7 +93,7 @@ fn print_alarms() {
             heard[heard_after] += 1;
         }
         if nth == 0 {
-            row("the timer expires", due); // The same at each rate.
+            row("the timer expires", due); // This row is the same forevery rate.
         }
         row(label, heard);
     }

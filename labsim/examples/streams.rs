@@ -1,15 +1,15 @@
 //! An example of independent random streams: if one message is removed, the others keep their delays.
 //!
-//! 1. Five messages go from a to b, each right after one from c to d. How long do a's take, with
-//!    c's messages and without? Once as links draw it, and once from a single generator, which is
-//!    what the simulator does not have.
-//! 2. The dice of a node in two lives: alone; with another node that rolls in between; and with
-//!    more rolls in the first life. The second life is always the same, as each life has a stream
-//!    of its own.
+//! 1. Five messages are sent from a to b, each right after a message from c to d. The program prints the delays of a's
+//!    messages with and without c's messages, first using labsim's streams and then, for comparison, a single
+//!    generator.
+//! 2. A node rolls dice before and after a restart: alone, with another node rolling in between, and with extra rolls
+//!    before the restart. The rolls after the restart never change, because each incarnation has its own stream.
 //!
-//! Try: `-- --seed N`. Two generators in `from_one_generator`, one for a and one for c: then c's
-//! messages do not matter. A second thread on a that rolls at the same time: they share a stream,
-//! and the scheduler decides which thread gets which number.
+//! Things to try:
+//! - Pass `-- --seed N`.
+//! - Give a and c separate generators in `from_one_generator`. Then c's messages no longer affect a's delays.
+//! - Roll on two of a's threads concurrently. They share a stream, so the scheduler decides which gets which number.
 
 use std::process::ExitCode;
 
@@ -22,8 +22,8 @@ use labsim::{Config, simulate};
 const MESSAGES: usize = 5;
 const TRAVEL: std::ops::Range<Duration> = Duration::ZERO..Duration::from_millis(20);
 
-/// Returns the delays of five messages from node a, as labsim draws them: from a separate random stream for each link
-/// and message number. With `with_c`, node c sends unrelated messages in between.
+/// Returns the delays of five messages from node a. labsim draws them from a separate random stream for each link and
+/// message number. If `with_c` is true, node c sends unrelated messages in between.
 fn from_streams(seed: u64, with_c: bool) -> String {
     let outcome = simulate(Config::seed(seed), move || {
         let [a, b, c, d] = ["a", "b", "c", "d"].map(Node::new);
@@ -44,8 +44,8 @@ fn from_streams(seed: u64, with_c: bool) -> String {
     outcome.result.expect("nothing here fails a run")
 }
 
-/// Returns the delays that five messages from node a would have if all messages shared one random generator. With
-/// `with_c`, node c's unrelated messages draw from it in between.
+/// Returns the delays that five messages from node a would have if all messages shared one random generator. If
+/// `with_c` is true, node c's unrelated messages draw from the generator in between.
 fn from_one_generator(seed: u64, with_c: bool) -> String {
     let mut all = Stream::new(seed, "all", 0, 0);
     let mut message = || {
@@ -57,8 +57,8 @@ fn from_one_generator(seed: u64, with_c: bool) -> String {
     row((0..MESSAGES).map(|_| message()))
 }
 
-/// Returns the dice that node a rolls: `in_first` rolls before a crash and restart, and five rolls after it. With
-/// `with_b`, node b also rolls before each of them.
+/// Returns node a's dice rolls: `in_first` rolls before a crash and restart, and five rolls afterward. If `with_b` is
+/// true, node b also rolls before each of a's rolls.
 fn rolls(seed: u64, in_first: usize, with_b: bool) -> [String; 2] {
     let outcome = simulate(Config::seed(seed), move || {
         let (a, b) = (Node::new("a"), Node::new("b"));

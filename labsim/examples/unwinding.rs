@@ -1,21 +1,21 @@
-//! An example that shows how a thread of a crashed node ends: its stack is unwound, and destructors run.
+//! An example that shows what happens to a crashed node's threads: their stacks are unwound and their destructors run.
 //!
-//! Each part has a node of its own, which crashes while its threads are at work.
-//! What they do from then on is in a log: memory behind a lock, which destructors
-//! may use. Notes of dead threads are dropped.
+//! Each part creates a node and crashes it while its threads are running. Notes from killed threads are discarded, so
+//! the threads write to an in-memory log instead. The log is protected by a lock, which destructors are allowed to use.
 //!
-//! 1. Youngest first. But the youngest wants a lock that the oldest holds, so the
-//!    oldest goes in between. Within a thread Rust's own order holds: last made,
-//!    first dropped.
-//! 2. A destructor has no effect on others, and does not wait.
-//! 3. and 4. `catch_unwind` gets the unwinding, and again at the next call into labsim.
-//!    A thread that goes on like that is given up, and its run with it.
+//! 1. Threads are unwound from youngest to oldest. Here the youngest needs a lock that the oldest holds, so the oldest
+//!    is unwound early. Within a thread, values are dropped in reverse order of declaration, as usual.
+//! 2. A destructor cannot affect other threads, and does not block.
+//! 3. `catch_unwind` can catch the unwind, but the next call into labsim starts unwinding again.
+//! 4. If a thread keeps catching the unwind, the simulator abandons both the thread and the run.
 //!
-//! Try: no `_held` in the oldest. A `thread::sleep` in place of `yield_now`: with a
-//! lock held, that fails the run. `let _log = log.lock();` in `crash`, before the
-//! crash: a destructor must not wait for the living.
+//! Things to try:
+//! - Remove `_held` from the oldest thread.
+//! - Replace `yield_now` with `thread::sleep`. The run fails, because the thread sleeps while holding a lock.
+//! - In `crash`, add `let _log = log.lock();` before the node crashes. This shows that a killed thread's destructor
+//!   must not wait for a thread that is still alive.
 //!
-//! What a node loses with them is in `crash`.
+//! See the `crash` example for the data that a node loses when it crashes.
 
 use std::panic::catch_unwind;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -30,7 +30,7 @@ const HOUR: Duration = Duration::from_secs(3600);
 
 type Log = Arc<Mutex<Vec<String>>>;
 
-/// Runs `prepare`, which starts threads on a node, and crashes the node 1 ms later. The result is the threads' log.
+/// Runs `prepare`, which starts threads on a node, and crashes the node 1 ms later. Returns the threads' log.
 fn crash(prepare: impl FnOnce(Node, Log) + Send + 'static) -> Outcome<Vec<String>> {
     simulate(Config::seed(1), move || {
         let (server, log) = (Node::new("server"), Log::default());
@@ -100,15 +100,15 @@ fn try_all(tx: &Sender<&str>, rx: &Receiver<&str>, other: Node, log: &Log) {
     log.lock().extend(tries);
 }
 
-/// Spawns a thread that survives its node's crash `times` times with `catch_unwind`, and counts each catch in `caught`.
-/// The counter is std's atomic, because after a crash only destructors may use labsim's.
+/// Spawns a thread that catches its node's crash with `catch_unwind` up to `times` times, counting each catch in
+/// `caught`. The counter is a std atomic, because after a crash only destructors may use labsim's atomics.
 fn catches(server: Node, times: u32, caught: Arc<AtomicU32>) {
     server.spawn("survivor", move || {
         while caught.load(Ordering::Relaxed) < times {
             let slept = catch_unwind(|| thread::sleep(HOUR));
             caught.fetch_add(u32::from(slept.is_err()), Ordering::Relaxed);
         }
-        thread::sleep(HOUR); // Unwound once more, and not caught.
+        thread::sleep(HOUR); // This call unwinds again, and this time nothing catches it.
         caught.store(0, Ordering::Relaxed);
     });
 }
@@ -118,7 +118,7 @@ fn print(outcome: Outcome<Vec<String>>) {
         Ok(log) => log.iter().for_each(|line| println!("   {line}")),
         Err(failure) => println!("{failure}"),
     }
-    outcome.notes.iter().for_each(|note| println!("{note}")); // There are none.
+    outcome.notes.iter().for_each(|note| println!("{note}")); // Prints nothing, since the notes were discarded.
 }
 
 fn main() {

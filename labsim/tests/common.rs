@@ -1,4 +1,4 @@
-//! Helps the two test binaries, `main.rs` and `interposed.rs`, to run a test in a process of its own.
+//! Helpers for running a test in its own process, shared by the `main.rs` and `interposed.rs` test binaries.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::{Command, Output};
@@ -17,11 +17,11 @@ pub(crate) fn in_own_process() -> Option<Output> {
     })
 }
 
-/// Runs `scenario`, the body of the calling test, in a process of its own.
+/// Runs `scenario`, the body of the calling test, in its own process.
 ///
-/// This is for a scenario that leaves its process unusable or a thread spinning, or that touches the panic hook. A panic
-/// in a destructor leaves an OS thread parked within the hook, so that libtest would wait for ever to take its
-/// own hook back.
+/// Use this for a scenario that leaves the process unusable, leaves a thread spinning, or involves the panic hook. For
+/// example, a panic in a destructor leaves an OS thread parked inside the hook, so libtest would hang when it tried to
+/// restore its own hook.
 pub(crate) fn alone(scenario: impl FnOnce()) {
     const PASSED: i32 = 99;
     let Some(inner) = in_own_process() else {

@@ -1,13 +1,13 @@
 //! Tests that the documentation quotes real program output, real code and existing source locations.
 //!
-//! A block of text below a line `<!-- prints: EXAMPLE -->` is output of that example. It consists
-//! of paragraphs, and each must be one of those that the example prints; the page as a whole must
-//! quote all of them. `..` in a quoted line matches any text, and a line `..` matches any lines.
+//! A text block that follows `<!-- prints: EXAMPLE -->` quotes that example's output. Each paragraph in the block must
+//! match a paragraph that the example prints, and the page as a whole must quote every printed paragraph. Within a
+//! line, `..` matches any text. On a line by itself, it matches any number of lines.
 //!
-//! A block of code below a line `<!-- from: FILE -->` is a part of that file.
+//! A code block that follows `<!-- from: FILE -->` must be an excerpt from that file.
 //!
-//! A line `FUNCTION at FILE:LINE`, as in a stack, must name the function that this
-//! line of the file is in. Of any other `FILE:LINE` the file must have that line.
+//! A stack trace line of the form `FUNCTION at FILE:LINE` must name the function that contains that source line. Any
+//! other `FILE:LINE` must refer to a line that exists.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -50,7 +50,7 @@ fn page(name: &str) -> String {
 fn paragraphs_of(package: &str, example: &str) -> Vec<String> {
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["run", "-q", "--offline", "-p", package, "--example", example]).current_dir(workspace());
-    // The tester's own settings would change the output.
+    // Clear the environment variables that would change the output.
     let output = cargo.env_remove("RUST_BACKTRACE").env_remove("LAB_WATCHDOG").output().expect("cargo starts");
     assert!(output.status.success(), "{example}: {}", String::from_utf8_lossy(&output.stderr));
     paragraphs(&String::from_utf8(output.stdout).expect("an example prints text"))
@@ -121,7 +121,7 @@ fn check_quotes(is_selected: fn(&str) -> bool) {
     for name in PAGES {
         for (example, quoted) in quotes(&page(name)) {
             if example == "failures" && !cfg!(all(target_os = "linux", target_env = "gnu")) {
-                continue; // Some reports are shorter there: see `systems.md`.
+                continue; // Some reports are shorter on other platforms. See `systems.md`.
             }
             let package = examples.get(&*example).unwrap_or_else(|| panic!("{name}: `{example}` is not in the list"));
             let Some(printed) = printed_by.get(&*example) else { continue };
@@ -175,14 +175,14 @@ fn two_dots_match_any_text() {
 
 /// A source location (`FILE:LINE`) that a documentation page mentions.
 struct Named<'a> {
-    /// The part of the documentation's line that comes before the source location. In a quoted stack trace, this is the
-    /// function's name and the word `at`.
+    /// The text that precedes the source location on the same line. In a quoted stack trace, this is the function name
+    /// followed by `at`.
     before: &'a str,
     file: PathBuf,
     line: usize,
 }
 
-/// Returns the source locations in a line of text that refer to files of the workspace.
+/// Finds the source locations in a line of text that refer to files in the workspace.
 fn places(line: &str) -> Vec<Named<'_>> {
     let mut places = Vec::new();
     for (at, _) in line.match_indices(".rs:") {
@@ -216,7 +216,7 @@ fn function(before: &str) -> Option<String> {
     }
     let path = plain.split_whitespace().last()?;
     let name = path.split("::").filter(|part| !part.is_empty()).last()?;
-    // Stacks of a release build give a name without its path, and nothing else in the line.
+    // In a release build's stack trace, the function name appears on its own, without a module path.
     let is_name = (path.contains("::") || path == plain.trim())
         && name.chars().all(|letter| letter.is_alphanumeric() || letter == '_');
     is_name.then(|| name.to_owned())

@@ -1,9 +1,8 @@
-//! Tests that seeds keep their meaning: a fixed program must give known run hashes, under one seed for each scheduler.
+//! Tests that seeds stay reproducible. A fixed program must produce known run hashes, with one seed per scheduler.
 //!
-//! Seeds are published, in reports and in grades. Debug and release builds on every machine must
-//! produce these numbers. They change whenever a step of the simulator changes: then check that
-//! this was intended, and replace them. The program uses nothing of Raft, so a student's edit does
-//! not change them.
+//! Seeds appear in reports and grades, so debug and release builds must produce these hashes on every machine. The
+//! hashes change whenever a simulator operation changes. If that happens, confirm that the change was intended and
+//! update them. The program does not use Raft, so a student's edits cannot affect the hashes.
 
 use std::time::Duration;
 
@@ -43,7 +42,7 @@ fn program() -> u64 {
     let waiter = Arc::clone(&shared);
     thread::spawn("waiter", move || waiter.1.wait_while(&mut waiter.0.lock(), |sum| *sum < 50));
 
-    // Several threads wait for one thing, so that the choice among waiters counts.
+    // Make several threads wait on one channel, so that the choice of which one to wake affects the hash.
     let (turn_tx, turns) = channel::unbounded();
     for _ in 0..4 {
         let turns = turns.clone();

@@ -1,3 +1,3 @@
-//! The root of the package that holds labsim's integration tests, each in a file or folder here.
+//! The root of the package that contains labsim's integration tests.
 //!
-//! They are a package of their own, so that they can be compiled without optimisation.
+//! The tests are in a separate package so that they can be compiled without optimization.

@@ -1,7 +1,7 @@
-//! Tests that opposite lock orders are reported even if no deadlock happens, and are not reported if none can.
+//! Tests that inconsistent lock ordering is reported whenever it could cause a deadlock, even if none occurs, and is
+//! not reported otherwise.
 //!
-//! The threads of these scenarios run some milliseconds apart, so that they never wait for each
-//! other.
+//! The threads in these scenarios run a few milliseconds apart, so they never actually block each other.
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex, RwLock};
@@ -17,7 +17,7 @@ fn watched(seed: u64) -> Config {
     Config { lock_order: true, ..Config::seed(seed) }
 }
 
-/// Runs each function in `scenarios` on a thread of its own, one after the other, with the same set of locks.
+/// Runs each function in `scenarios` on its own thread, one after the other, with the same set of locks.
 fn one_after_another<L: Clone + Default + Send + 'static>(scenarios: &[fn(&L)]) {
     let locks = L::default();
     for (number, scenario) in scenarios.iter().enumerate() {
@@ -30,8 +30,8 @@ fn one_after_another<L: Clone + Default + Send + 'static>(scenarios: &[fn(&L)]) 
     thread::sleep(10 * MS);
 }
 
-/// Asserts that `scenario` is reported as a deadlock under every seed with `Config::lock_order`, and under none
-/// without.
+/// Asserts that `scenario` is reported as a deadlock forevery seed when `Config::lock_order` is enabled, and never
+/// when it is disabled.
 #[track_caller]
 fn assert_reported(scenario: fn()) -> Failure {
     let mut found = None;
@@ -140,7 +140,7 @@ fn one_thread_alone_is_not_reported() {
             take(&locks[1], &locks[0]);
         }]);
     });
-    // A deadlock would take three threads at the same time.
+    // This cycle could deadlock only if three different threads were involved.
     assert_not_reported(|| {
         one_after_another::<Locks>(&[
             |locks| {
@@ -184,7 +184,7 @@ fn a_thread_started_later_is_not_reported() {
         take(&locks[0], &locks[1]);
         spawn_with("later", &locks, move |locks| take(&locks[1], &locks[0])).join().unwrap();
     });
-    // Now the first thread takes them again while the second one exists.
+    // This time, the first thread acquires the locks again after spawning the second thread.
     assert_reported(|| {
         let locks = Locks::default();
         take(&locks[0], &locks[1]);
@@ -259,7 +259,7 @@ fn readers_do_not_block_each_other() {
     assert_reported(|| {
         one_after_another::<Shared>(&[|locks| reads_and_writes(locks, 0, 1), |locks| reads_and_writes(locks, 1, 0)])
     });
-    // Reading one lock twice makes no difference.
+    // Acquiring the same read lock twice does not change the result.
     assert_not_reported(|| {
         one_after_another::<Shared>(&[
             |locks| {
@@ -294,9 +294,9 @@ fn a_guard_lock_that_both_read_does_not_count() {
     });
 }
 
-/// Shows that the lock-order check does not ignore a repeat of a known lock order. The main thread takes two locks
-/// before it spawns a thread that uses the opposite order, which cannot deadlock. Then it takes them again, which can,
-/// and is reported.
+/// Shows that the lock-order check does not ignore repeated acquisitions. The main thread first acquires two locks
+/// before spawning a thread that uses the opposite order, so no deadlock is possible. It then acquires them again after
+/// the spawn, which could deadlock and is reported.
 #[test]
 fn a_repeated_acquisition_counts_again() {
     assert_reported(|| {
@@ -311,8 +311,8 @@ fn a_repeated_acquisition_counts_again() {
     });
 }
 
-/// Shows that the lock-order check remembers several recent acquisitions of a pair of locks. So it finds a cycle with
-/// an earlier one, even if the latest is harmless because a third lock guards it.
+/// Shows that the lock-order check remembers several recent acquisitions of each pair of locks. It finds a cycle
+/// involving an earlier acquisition even if the latest one is harmless because a third lock guards it.
 #[test]
 fn the_latest_acquisitions_are_remembered() {
     assert_reported(|| {

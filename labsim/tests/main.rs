@@ -1,4 +1,4 @@
-//! The tests of labsim that share one process. `interposed.rs` has the tests that need `interpose!`.
+//! The labsim tests that share one process. Tests that need `interpose!` are in `interposed.rs`.
 
 mod check;
 mod common;
@@ -42,7 +42,7 @@ fn join_all<T>(threads: impl IntoIterator<Item = JoinHandle<T>>) -> Vec<T> {
     threads.into_iter().map(|thread| thread.join().unwrap()).collect()
 }
 
-/// Spawns a thread of `node` that shares a value with the caller.
+/// Spawns a thread on `node` that shares a value with the caller.
 #[track_caller]
 fn spawn_on<S: Send + Sync + 'static, T: Send + 'static>(
     node: Node,

@@ -1,7 +1,7 @@
 //! Tests nested simulations: the outer one is suspended, and is unaffected by how the inner one ends.
 //!
-//! This program uses `interpose!`, so std's clock, threads and randomness are simulated inside a simulation. They are
-//! the real ones while one simulation waits for another.
+//! This test binary uses `interpose!`, so std's clock, threads and randomness are simulated inside a simulation. The
+//! real implementations are used while one simulation waits for another.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -44,9 +44,8 @@ fn an_inner_run_equals_the_same_run_alone() {
     }
 }
 
-/// Returns a program for an outer simulation that calls `inner`, which may start a nested simulation, from three
-/// places. They are a callback on each disk sync and a callback on each unlock during twenty writes, and the main
-/// thread.
+/// Returns the body of an outer simulation that performs twenty writes. It calls `inner`, which may start a nested
+/// simulation, from three places: a disk sync observer, an unlock observer and the main thread.
 fn outer(inner: fn()) -> impl FnOnce() -> (Vec<u32>, Duration) {
     move || {
         let node = Node::new("S");
@@ -74,7 +73,7 @@ fn outer(inner: fn()) -> impl FnOnce() -> (Vec<u32>, Duration) {
     }
 }
 
-/// A case of a nested simulation: the expected kind of failure, if any, and a function that runs it.
+/// A nested simulation test case: the expected kind of failure, if any, and a function that runs the simulation.
 type Inner = (Option<FailureKind>, fn() -> Outcome<()>);
 
 /// Nested simulations that end in different ways, each with its expected kind of failure.
@@ -178,7 +177,7 @@ fn cpu_time_of_an_inner_run_counts_for_the_outer_one() {
         watch::subscribe(|_, (): &()| one_after_the_other());
         drop(sync::Mutex::observed((), |(): &(), watch| watch.publish(|| ())).lock());
     }
-    // A thread obeys and stops. An observer can't stop, and is left behind.
+    // An ordinary thread stops when the CPU limit is reached. An observer cannot be stopped, so its run is abandoned.
     for (body, abandoned) in [(one_after_the_other as fn(), false), (observed, true)] {
         let endless = simulate(Config { cpu_limit: 300 * MS, ..Config::seed(1) }, body);
         let failure = endless.result.unwrap_err();

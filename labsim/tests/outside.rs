@@ -1,7 +1,7 @@
 //! Tests how labsim reports programs that bypass it by calling std or the OS, or by looping without a labsim call.
 //!
-//! Each gets a report that names the thread and the place, and the process goes
-//! on: these tests share one, and run at the same time.
+//! Each program gets a report that names the thread and the source location. The process must survive, because these
+//! tests run concurrently in one process.
 //!
 //! Programs that end the process are tested through the `lab` command.
 
@@ -18,8 +18,8 @@ use labsim::{Config, Failure, FailureKind, Outcome, simulate, thread};
 
 use crate::common::{alone, in_own_process};
 
-/// Returns a configuration that reports a stalled thread after only 300 ms. The limit counts the thread's own CPU time,
-/// so a busy machine causes no false alarm.
+/// Returns a configuration that reports a stalled thread after only 300 ms. The limit applies to the thread's own CPU
+/// time, so a busy machine does not cause false alarms.
 fn short_stall_limit(seed: u64) -> Config {
     Config { stall_limit: Duration::from_millis(300), ..Config::seed(seed) }
 }
@@ -40,7 +40,7 @@ fn assert_names(failure: &Failure, kind: FailureKind, part: &str) {
     assert!(place.contains("tests/outside.rs"), "{place}: {failure}");
 }
 
-/// Simulates `program` on the thread `culprit` of node S1, next to a thread that only sleeps.
+/// Simulates `program` in a thread named `culprit` on node S1, alongside a thread that only sleeps.
 fn run(config: Config, program: impl FnOnce() + Send + 'static) -> Outcome<()> {
     simulate(config, move || {
         let node = Node::new("S1");
@@ -79,7 +79,7 @@ fn an_abort_is_named_and_survived() {
     assert_names(&failure, FailureKind::Panic, "aborted the program");
 }
 
-/// A value whose destructor loops for ever. It calls into labsim in the loop if the flag is true.
+/// A value whose destructor loops forever. It calls into labsim in the loop if the flag is true.
 struct SpinsInDrop(bool);
 impl Drop for SpinsInDrop {
     fn drop(&mut self) {
@@ -105,7 +105,7 @@ fn waits_for_std_are_distinguished() {
     }
 }
 
-/// Where the system reports nothing about a thread, as on macOS, the watchdog still distinguishes a loop from a wait.
+/// The watchdog distinguishes a loop from a wait even on systems that provide no per-thread statistics, such as macOS.
 #[test]
 fn a_loop_and_a_wait_are_distinguished_without_the_figures_of_linux() {
     if std::env::var_os("LAB_WATCHDOG").is_none() {
@@ -119,12 +119,12 @@ fn a_loop_and_a_wait_are_distinguished_without_the_figures_of_linux() {
         std::hint::black_box(());
     };
     let looping = failure(run(config(), spins));
-    // The limit is on the machine's clock, so a very busy machine may leave the loop too little of it.
+    // The limit is in wall-clock time, so on a very busy machine the loop may get too little CPU time to be recognized.
     if looping.kind != FailureKind::BusyLoop {
         let used = cpu_time::ProcessTime::now().as_duration();
         assert!(used < Duration::from_millis(600), "after {used:?} of CPU time: {looping}");
     }
-    // The abandoned loop still uses the CPU time of this process.
+    // The wait must be recognized even though the abandoned loop is still using CPU time in this process.
     assert_names(&failure(run(config(), receives_for_ever)), FailureKind::OutsideWorld, "a std::sync::mpsc channel");
 }
 
@@ -142,7 +142,7 @@ fn initialises_recursively() {
     println!("{}", *TWICE);
 }
 
-/// If a destructor loops for ever while a crash unwinds its thread, the report still names that thread.
+/// If a destructor loops forever while a crash unwinds its thread, the report still names that thread.
 #[test]
 fn a_destructor_that_spins_while_its_thread_is_crashed_is_named() {
     alone(|| {
@@ -185,7 +185,7 @@ fn a_panic_in_a_destructor_of_a_dying_thread_is_named_and_survived() {
     let failure = failure(outcome);
     assert_eq!(failure.kind, FailureKind::Panic, "{failure}");
     assert!(failure.message.contains("in a destructor"), "{failure}");
-    // The test runner does this when it ends: it must not wait for ever.
+    // The test runner takes the panic hook when it exits, so check that doing so does not hang.
     let hook = std::panic::take_hook();
     std::panic::set_hook(hook);
 }
@@ -215,7 +215,8 @@ fn a_panic_that_a_destructor_catches_is_no_abort() {
     assert!(outcome.result.unwrap_err().message.contains("the cause"));
 }
 
-/// A loop that never calls labsim is reported as a busy loop. The little memory that it holds is no memory failure.
+/// A loop that never calls labsim is reported as a busy loop. Holding a small amount of memory does not turn this into
+/// a memory failure.
 #[test]
 fn a_loop_without_a_call_is_named() {
     alone(|| {
@@ -230,7 +231,7 @@ fn a_loop_without_a_call_is_named() {
 
 #[test]
 fn an_async_runtime_is_named_in_place_of_its_condvar() {
-    /// Waits as the runtime of that name does.
+    /// A stand-in for tokio that blocks the same way as the real runtime.
     mod tokio {
         #[inline(never)]
         pub(super) fn block_on() {
@@ -368,7 +369,7 @@ fn a_loop_that_takes_memory_is_named_and_fatal() {
             let (mut kept, mut number) = (Vec::new(), 0_usize);
             while std::hint::black_box(true) {
                 number += 1;
-                // So that it is little when the test is over.
+                // Allocate slowly and with a cap, so that memory use is still modest when the test ends.
                 if number.is_multiple_of(10_000) && kept.len() < 400 {
                     kept.push(vec![1_u8; 1 << 20]);
                 }
@@ -382,8 +383,8 @@ fn a_loop_that_takes_memory_is_named_and_fatal() {
     });
 }
 
-/// Simulates a slow program: an endless loop that computes `work` iterations and then sleeps for a millisecond. All
-/// computing is on one source line, so that stack samples point to it.
+/// A slow program that loops forever, computing for `work` iterations and then sleeping for a millisecond. All the
+/// computation is on one source line, so that stack samples point to that line.
 fn works_slowly(work: u64) {
     loop {
         (0..work).for_each(|number| _ = std::hint::black_box(number));
@@ -430,14 +431,15 @@ fn destructors_that_are_too_slow_are_given_up() {
     struct SlowInDrop;
     impl Drop for SlowInDrop {
         fn drop(&mut self) {
-            // Less than the calls that a destructor may make.
+            // Stay below the limit on the number of labsim calls that a destructor may make.
             for _ in 0..40_000 {
                 (0..5_000_000).for_each(|number: u64| _ = std::hint::black_box(number));
                 drop(labsim::sync::Mutex::new(()).lock());
             }
         }
     }
-    // A run cannot obey in a destructor; and it may have obeyed before.
+    // A run cannot be stopped while it is in a destructor. This includes a destructor that is running because the run
+    // was already told to stop.
     let config = || Config { cpu_limit: Duration::from_millis(300), ..Config::seed(1) };
     let dies = failure(run(config(), || {
         let _slow = SlowInDrop;
@@ -453,7 +455,7 @@ fn destructors_that_are_too_slow_are_given_up() {
     assert_eq!(obeys.kind, FailureKind::CpuLimit, "{obeys}");
 }
 
-/// A thread that blocks in the OS again and again is reported, although each wait stays below the stall limit.
+/// A thread that repeatedly blocks in the OS is reported, even though each wait stays below the stall limit.
 #[test]
 #[cfg(target_os = "linux")]
 fn repeated_waits_for_the_machine_are_named() {
@@ -491,7 +493,7 @@ fn a_thread_local_whose_destructor_does_not_end_is_named() {
     let named = outcome.result.unwrap_err();
     assert_eq!(named.kind, FailureKind::Stuck, "{named}");
     assert!(named.message.contains("a thread-local value"), "{named}");
-    // An earlier failure is the one that is reported.
+    // If the run has already failed, the earlier failure is reported.
     let broken = simulate(hurry(), || {
         WAITS.with(|waits| *waits.borrow_mut() = Some(Waits));
         panic!("the cause");
@@ -499,7 +501,7 @@ fn a_thread_local_whose_destructor_does_not_end_is_named() {
     assert!(broken.abandoned && broken.result.unwrap_err().message.contains("the cause"));
 }
 
-/// A run that stays just within its CPU limit passes, although labsim already samples its stacks for a report.
+/// A run that stays just within its CPU limit passes, even though labsim has started sampling its stacks for a report.
 #[test]
 fn a_run_within_its_cpu_limit_passes() {
     let outcome = run(Config { cpu_limit: Duration::from_secs(2), ..Config::seed(1) }, || {
@@ -535,17 +537,18 @@ mod faults {
     fn unmapped_memory_is_named() {
         is_named("was killed by SIGSEGV", || {
             let nobodys = std::hint::black_box(8_usize) as *mut u8;
-            // SAFETY: it is not safe, and must not look so to the compiler.
+            // SAFETY: This is deliberately unsound, in order to trigger a fault. `black_box` hides the invalid address
+            // from the compiler.
             unsafe { nobodys.write_volatile(1) };
         });
     }
 
-    /// A write to a non-canonical address is reported too, although the processor signals it in another way.
+    /// A write to a non-canonical address is also reported, even though the processor raises a different kind of fault.
     #[test]
     fn an_invalid_address_is_named() {
         is_named("was killed by SIG", || {
             let nowhere = std::hint::black_box(0x8000_0000_0000_0000_usize) as *mut u8;
-            // SAFETY: as above.
+            // SAFETY: This deliberately triggers a fault, as above.
             unsafe { nowhere.write_volatile(1) };
         });
     }
@@ -554,7 +557,7 @@ mod faults {
     fn an_illegal_instruction_is_named() {
         is_named("was killed by SIGILL", || {
             println!("what follows is no instruction");
-            // SAFETY: as above.
+            // SAFETY: This deliberately triggers a fault, as above.
             unsafe {
                 #[cfg(target_arch = "x86_64")]
                 std::arch::asm!("ud2");
@@ -568,27 +571,27 @@ mod faults {
     #[test]
     fn a_division_by_zero_is_named() {
         is_named("was killed by SIGFPE", || {
-            // SAFETY: as above.
+            // SAFETY: This deliberately triggers a fault, as above.
             unsafe { std::arch::asm!("idiv {0:e}", in(reg) 0, inout("eax") 1 => _, inout("edx") 0 => _) };
         });
     }
 
-    /// A segmentation fault on an OS thread that runs no simulation ends the process as usual.
+    /// A segmentation fault on an OS thread that is not running a simulation terminates the process as usual.
     #[test]
     #[cfg(target_os = "linux")]
     fn a_fault_of_another_os_thread_ends_the_process() {
         let Some(std::process::Output { status, .. }) = in_own_process() else {
             simulate(Config::seed(1), || ()).result.unwrap();
             let nobodys = std::hint::black_box(8_usize) as *mut u8;
-            // SAFETY: as above.
+            // SAFETY: This deliberately triggers a fault, as above.
             return unsafe { nobodys.write_volatile(1) };
         };
         assert_eq!(std::os::unix::process::ExitStatusExt::signal(&status), Some(11), "{status:?}");
     }
 }
 
-/// The test binary does not require the symbol `gettid`, which glibc has only since 2.30, so it starts on older
-/// systems. std's own reference to it is a weak symbol.
+/// The test binary must start on older systems, so it cannot require `gettid`, which was added in glibc 2.30. std
+/// refers to that function only through a weak symbol.
 #[test]
 fn no_recent_function_of_glibc_is_needed() {
     let program = std::env::current_exe().expect("it runs");
@@ -598,12 +601,12 @@ fn no_recent_function_of_glibc_is_needed() {
     assert_eq!(needed, None);
 }
 
-/// labsim resets `static` variables between seeds in a statically linked, position-independent executable too. The
-/// kernel puts its heap far from them. Needs the static C library.
+/// labsim also resets statics between seeds in a statically linked, position-independent executable, where the kernel
+/// places the heap far from the statics. This test requires the static C library.
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn statics_are_reset_in_a_static_pie() {
-    // The flag goes to this one crate, so nothing else is compiled again.
+    // `cargo rustc` passes the flag only to this crate, so the dependencies are not rebuilt.
     let built = Command::new(env!("CARGO"))
         .args(["rustc", "--offline", "--package", "labsim-tests", "--test", "static_pie"])
         .args(["--message-format", "json-render-diagnostics", "--", "-C", "target-feature=+crt-static"])

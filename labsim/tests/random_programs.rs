@@ -1,9 +1,9 @@
 //! Tests that the same seed gives the same run, with random programs that mix all features of labsim.
 //!
-//! Each program is drawn from its seed. Threads of three nodes and of none lock, wait, select,
-//! scope, sleep, write to disks and send over links, while others crash, restart and pause nodes
-//! and change their clocks; and destructors do some of it again. Most of these programs fail, which
-//! is no problem: each must end, and twice in the same way.
+//! Each program is generated from its seed. Its threads run on three nodes or on no node. They lock, wait, select, open
+//! scopes, sleep, write to disks and send over links, while other threads crash, restart and pause the nodes and change
+//! their clocks. Destructors perform some of these operations too. Most of the programs fail, which is expected. The
+//! test requires only that each one terminates, with the same outcome both times it is run.
 //!
 //! `LABSIM_MIXTURE_SEEDS` sets the number of programs. With `--nocapture` the test prints a digest of all outcomes,
 //! which must be the same in a debug and a release build.
@@ -121,7 +121,7 @@ fn act(shared: &Arc<Shared>, depth: u32) {
                 node.spawn("reborn", move || live(&shared, depth + 1));
             }
         }
-        // A thread of a node could not resume itself.
+        // Only an off-node thread pauses nodes, since a thread that paused its own node could not resume it.
         13 if here.is_none() => {
             node.pause();
             thread::sleep(some_time());

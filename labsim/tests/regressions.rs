@@ -144,7 +144,7 @@ fn a_panic_that_the_hook_does_not_see_fails_the_run() {
     for result in [simulate(Config::seed(1), quiet).result, run_real(Config::seed(1), quiet).result] {
         let failure = result.unwrap_err();
         assert!(failure.message.starts_with(&spawned), "{failure}");
-        // It is not known where the panic began: no place is better than a wrong one.
+        // The panic's location is unknown, and omitting it is better than reporting a wrong one.
         assert_eq!((failure.thread.as_str(), failure.place), ("quiet", None));
     }
 
@@ -164,7 +164,8 @@ fn a_notification_outlives_the_thread_it_was_meant_for() {
             let (first, second) = (waiter(doomed), waiter(living));
             thread::sleep(MS);
 
-            // Chosen or not, the doomed one can't have the lock before it dies.
+            // Hold the lock, so that the doomed thread cannot reacquire it before the crash even if it is the one
+            // woken.
             let guard = shared.0.lock();
             shared.1.notify_one();
             doomed.crash();

@@ -1,5 +1,5 @@
 //! Tests that labsim reports programs that run but make no progress, and accepts correct ones that are busy or idle.
-//! The bugs are locks that are never released, lost wake-ups and polling loops.
+//! The bugs are locks that are never released, lost wakeups and polling loops.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -29,7 +29,7 @@ fn heartbeat() {
     });
 }
 
-/// Simulates `body` on a node for one virtual minute, next to a thread that keeps a timer pending.
+/// Simulates `body` on a node for one virtual minute, alongside a thread that keeps a timer pending.
 fn beside_heartbeat(config: Config, body: impl Fn() + Send + 'static) -> Outcome<()> {
     simulate(config, move || {
         heartbeat();
@@ -88,7 +88,7 @@ fn queue_of(notifies: bool) -> impl Fn() + Send + 'static {
         let mut items = items.lock();
         grown.wait_while(&mut items, |items| items.is_empty());
         items.pop();
-        // From now on it is idle, which is no error.
+        // The consumer is idle from here on, which is not an error.
         grown.wait_while(&mut items, |items| items.is_empty());
     }
 }
@@ -112,7 +112,7 @@ fn an_idle_thread_is_not_reported() {
 
 #[test]
 fn a_late_notification_is_accepted() {
-    // The condition comes true while the waiter is checked again and again, and the notification
+    // The awaited state is reached while the simulator is periodically checking the waiter, and the notification
     // follows a moment later.
     for seed in 0..200 {
         let outcome = simulate(Config::seed(seed), move || {
@@ -132,8 +132,8 @@ fn a_late_notification_is_accepted() {
 
 #[test]
 fn a_condition_holds_when_its_wait_ends() {
-    // It comes true without a notification, is checked, and is false again before a notification
-    // comes.
+    // The awaited state is reached without a notification and is seen by the simulator's check, but it is reverted
+    // before a notification arrives.
     for seed in 0..200 {
         let outcome = simulate(Config::seed(seed), || {
             heartbeat();
@@ -158,8 +158,8 @@ fn a_condition_holds_when_its_wait_ends() {
 
 #[test]
 fn a_check_loses_no_notification() {
-    // The only timer is that of the changes. So all waiters are checked just when a change is due,
-    // and each notification must arrive at once.
+    // The only timer belongs to the thread that makes the changes, so the simulator checks all waiters just when a
+    // change is due. Every notification must still arrive immediately.
     for seed in 0..200 {
         let outcome = simulate(Config::seed(seed), || {
             let shared = Arc::new((Mutex::new(0), Condvar::new()));
@@ -194,7 +194,7 @@ fn a_flickering_condition_is_not_reported() {
         spawn_with("flicker", &shared, move |shared| {
             for _ in 0..2000 {
                 thread::sleep(5 * MS);
-                *shared.0.lock() ^= 1; // True and false again, without a notification.
+                *shared.0.lock() ^= 1; // Toggle the condition without sending a notification.
             }
             *shared.0.lock() = 2;
             shared.1.notify_all();
@@ -270,7 +270,7 @@ fn every_loop_that_polls_is_named() {
 
 #[test]
 fn a_thread_busy_in_many_places_is_no_loop() {
-    // As busy as a loop, and for as long, but on a dozen different lines.
+    // This thread stays as busy as a polling loop, but its operations are spread over a dozen source lines.
     let config = Config { busy_limit: 100_000, ..Config::seed(1) };
     let outcome = simulate(config, || {
         let lock = Mutex::new(0);
@@ -297,7 +297,7 @@ fn a_thread_busy_in_many_places_is_no_loop() {
 fn a_failure_has_every_stack_on_request() {
     #[inline(never)]
     fn waits_here(rx: &channel::Receiver<()>) {
-        std::hint::black_box(rx.recv().is_ok()); // Not a tail call, which leaves no frame.
+        std::hint::black_box(rx.recv().is_ok()); // Prevent a tail call, which would remove this stack frame.
     }
     let program = || {
         let (tx, rx) = channel::unbounded();

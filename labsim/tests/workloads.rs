@@ -1,13 +1,12 @@
-//! Benchmarks the CPU cost of the simulator's steps, timers, spawns, locks and Raft-like heartbeats.
+//! Benchmarks the CPU cost of simulator operations, timers, spawns, locks and Raft-like heartbeats.
 //!
-//! `cargo bench -p labsim-tests` prints nanoseconds of CPU time for one operation, the
-//! median of several runs, and operations per CPU-second. CPU time and medians,
-//! because wall time on a shared machine says little. Words after `--` choose
-//! workloads by part of their name.
+//! `cargo bench -p labsim-tests` prints the CPU time per operation in nanoseconds (the median of several runs) and the
+//! number of operations per CPU-second. It uses CPU time and medians because wall-clock time is unreliable on a shared
+//! machine. Arguments after `--` select workloads by substring.
 //!
-//! The heartbeat workload is that of an idle Raft: three nodes, and every 10 ms a request from each
-//! to each other one, in a thread of the sender, answered in a thread of the receiver, with a
-//! random delay on either way and the bytes encoded and decoded at both ends.
+//! The heartbeat workload models an idle three-node Raft cluster. Every 10 ms, each node sends a request to every other
+//! node. Each request uses one thread on the sender and one on the receiver. Both the request and the reply are
+//! encoded, randomly delayed and decoded.
 
 use std::hint::black_box;
 use std::sync::Arc;
@@ -65,16 +64,16 @@ fn main() {
     bench("crash and restart, 3 blocked threads", &crashes);
 }
 
-/// Measures the CPU time of 10,000 simulations, which `make` runs when it is called with that count. Returns the count
-/// and the time. The time is that of the whole process, since each simulation uses two OS threads.
+/// Calls `make` to run 10,000 simulations, and returns that count and the CPU time used. CPU time is measured for the
+/// whole process, since each simulation uses two OS threads.
 fn runs(make: fn(u64)) -> (u64, Duration) {
     let begun = cpu_time::ProcessTime::now();
     make(10_000);
     (10_000, begun.elapsed())
 }
 
-/// Runs one benchmark simulation of `body` with the preemption `rate`. Returns how many operations it performed, which
-/// the closure `operations` computes from the outcome, and its CPU time.
+/// Runs one benchmark simulation of `body` with the given preemption rate. Returns the operation count, which
+/// `operations` computes from the outcome, and the CPU time used.
 fn measure<T: Send + 'static>(
     rate: Preemption,
     operations: impl FnOnce(&Outcome<T>) -> u64,

@@ -2,7 +2,7 @@
 
 use super::Receiver;
 
-/// A blocking iterator over a channel's messages, which [`Receiver::iter`] returns.
+/// A blocking iterator over a channel's messages, created by [`Receiver::iter`].
 #[derive(Debug)]
 pub struct Iter<'a, T> {
     pub(super) receiver: &'a Receiver<T>,
@@ -16,7 +16,7 @@ impl<T> Iterator for Iter<'_, T> {
     }
 }
 
-/// A non-blocking iterator over a channel's queued messages, which [`Receiver::try_iter`] returns.
+/// A non-blocking iterator over a channel's queued messages, created by [`Receiver::try_iter`].
 #[derive(Debug)]
 pub struct TryIter<'a, T> {
     pub(super) receiver: &'a Receiver<T>,
@@ -30,7 +30,7 @@ impl<T> Iterator for TryIter<'_, T> {
     }
 }
 
-/// A blocking iterator over a channel's messages that owns its receiver.
+/// An owning, blocking iterator over a channel's messages.
 #[derive(Debug)]
 pub struct IntoIter<T> {
     receiver: Receiver<T>,

@@ -1,26 +1,25 @@
-//! Defines the macros `select!` and `select_biased!`, which wait for several channel operations at once.
+//! Defines the `select!` and `select_biased!` macros, which wait on multiple channel operations.
 //!
-//! It reads one arm after the other into a list, and then expands the list three times: to name the
-//! ends, to add them, and to finish the operation that was selected. Macro hygiene keeps the names
-//! of different arms apart, though they are spelled alike, because each arm is read by its own
-//! expansion.
+//! `select!` parses its arms into a list, one at a time, and then expands the list three times: to bind the channel
+//! ends to variables, to add them to a `Select`, and to complete the selected operation. All arms use the same variable
+//! names, but each arm is parsed in a separate expansion, so macro hygiene keeps them distinct.
 //!
-//! What it calls is in `select.rs`.
+//! The generated code calls into `select.rs`.
 
-/// Waits for several sends and receives, and executes the first that is ready. The seed picks among several ready ones.
+/// Waits on multiple sends and receives, and executes the first one that becomes ready. If several are ready, the seed
+/// determines which one is executed.
 ///
-/// It reads as crossbeam's:
+/// The syntax is the same as in crossbeam:
 ///
-/// - `recv(rx) -> result => body` receives, and `result` is what
-///   [`Receiver::recv`](crate::channel::Receiver::recv) would return;
-/// - `send(tx, message) -> result => body` sends. The message is made only if
-///   this arm is taken;
-/// - `default => body` if no other arm is ready now;
-/// - `default(timeout) => body` if none was within a
+/// - `recv(rx) -> result => body` receives a message. `result` is what
+///   [`Receiver::recv`](crate::channel::Receiver::recv) would return.
+/// - `send(tx, message) -> result => body` sends a message. `message` is evaluated only if this arm is selected.
+/// - `default => body` runs if no other arm is immediately ready.
+/// - `default(timeout) => body` runs if no other arm becomes ready within the given
 ///   [`Duration`](crate::time::Duration).
 ///
-/// The bodies have one type. An arm whose channel has lost its other end is ready: it fails. In a
-/// simulation, a selection that may wait with a lock held fails the run.
+/// All bodies must have the same type. An operation on a disconnected channel counts as ready and returns an error. In
+/// a simulation, using a `select!` that may block while holding a lock fails the run.
 ///
 /// ```
 /// use labsim::channel::{bounded, tick, unbounded};
@@ -49,7 +48,7 @@
 ///     }
 ///     select! {
 ///         send(done, ()) -> sent => sent.unwrap(),
-///         recv(votes) -> _ => done.send(()).unwrap(), // The voter may have gone.
+///         recv(votes) -> _ => done.send(()).unwrap(), // The voter may have exited.
 ///     }
 ///     heartbeats
 /// });
@@ -57,7 +56,7 @@
 /// ```
 #[macro_export]
 macro_rules! select {
-    // The default arm.
+    // Parse the `default` arm.
     (@read $new:ident [$($arms:tt)*] [] default $(())? => $($rest:tt)*) => {
         $crate::select!(@body $new [$($arms)*] [] [default try_select ()] $($rest)*)
     };
@@ -68,7 +67,7 @@ macro_rules! select {
         ::core::compile_error!("there can be only one `default` arm in a `select!`")
     };
 
-    // An operation.
+    // Parse a `recv` or `send` arm.
     (@read $new:ident [$($arms:tt)*] [$($default:tt)*] recv($rx:expr $(,)?) -> $result:pat => $($rest:tt)*) => {
         $crate::select!(@body $new [$($arms)*] [$($default)*] [recv Receiver end index ($rx) () ($result)] $($rest)*)
     };
@@ -82,8 +81,8 @@ macro_rules! select {
         )
     };
 
-    // Its body: a block needs no comma after it, and the last arm neither.
-    // (One with a comma is matched first: as an expression, its braces would be called unnecessary.)
+    // Parse an arm's body. The trailing comma is optional after a block and after the last arm. A block followed by a
+    // comma is matched first, because matching it as an expression would trigger the `unused_braces` lint.
     (@body $new:ident [$($arms:tt)*] [$($default:tt)*] [$($arm:tt)*] $body:block, $($rest:tt)*) => {
         $crate::select!(@keep $new [$($arms)*] [$($default)*] [$($arm)* ($body)] $($rest)*)
     };
@@ -104,14 +103,14 @@ macro_rules! select {
         $crate::select!(@read $new [$($arms)* [$($arm)*]] [$($default)*] $($rest)*)
     };
 
-    // How long to wait.
+    // Select an operation. The `default` arm, if there is one, determines how long to wait.
     (@selected $select:ident $ends:tt ($($selected:tt)*) []) => {{
         let selected = { $select }.select();
         $crate::select!(@finish selected $ends $($selected)*)
     }};
     (@selected $select:ident $ends:tt ($($selected:tt)*) [$method:ident ($($timeout:expr)?) ($default:expr)]) => {{
         let selected = { $select }.$method($($timeout)?);
-        // A `match` would keep the result, which borrows the ends, alive during the default arm.
+        // The result borrows the channel ends, and a `match` would keep it alive while the `default` arm runs.
         if selected.is_ok() {
             let selected = selected.unwrap();
             $crate::select!(@finish selected $ends $($selected)*)
@@ -135,16 +134,16 @@ macro_rules! select {
         }
     };
 
-    // All arms are read.
+    // All arms have been parsed, so generate the code.
     (@read $new:ident
         [$([$kind:ident $type:ident $end:ident $index:ident ($expr:expr) $message:tt $result:tt $body:tt])*]
         $default:tt
     ) => {
-        // The selection works on clones, so that any other part of the macro call can borrow the owner of an end
-        // mutably. The clones are dropped before an arm runs, so that the arm can close a channel.
+        // Select on clones of the channel ends, so that the rest of the macro invocation can mutably borrow whatever
+        // owns the originals. The clones are dropped before an arm's body runs, so that the body can close a channel.
         match ($(<$crate::channel::$type<_> as ::core::clone::Clone>::clone(&$expr),)*) {
             ($($end,)*) => {
-                #[allow(unused_mut)] // There may be no arm but `default`.
+                #[allow(unused_mut)] // `default` may be the only arm.
                 let mut select = $crate::channel::Select::$new();
                 $(let $index = select.$kind(&$end);)*
                 $crate::select!(@selected select ($($end,)*)
@@ -163,7 +162,7 @@ macro_rules! select {
     };
 }
 
-/// Selects as [`select!`](crate::select) does, but takes the first arm if several are ready.
+/// Like [`select!`](crate::select), but if several arms are ready, executes the one listed first.
 #[macro_export]
 macro_rules! select_biased {
     ($($arms:tt)+) => {

@@ -1,24 +1,23 @@
-//! Channels, with the names, signatures and errors of crossbeam-channel 0.5.
+//! Channels with the same names, signatures and error types as crossbeam-channel 0.5.
 //!
-//! A channel belongs to the world in which it was made. In a simulation each
-//! send and receive is a step, and which of several waiting threads is woken is
-//! chosen by the seed; elsewhere the channel is crossbeam's own.
+//! A channel belongs to the world in which it was created. In a simulation, every send and receive is a simulator
+//! operation, and the seed determines which of several waiting threads is woken. Outside a simulation, these types wrap
+//! real crossbeam channels.
 //!
-//! [`bounded(0)`](bounded) hands each message over from thread to thread.
-//! [`after`], [`at`], [`tick`] and [`never()`] are receivers without a sender.
-//! A [`Timer`] has such a receiver, and can be reset and stopped.
-//! [`select!`](crate::select) and [`Select`] wait for several ends at once.
+//! [`bounded(0)`](bounded) passes each message directly from a sender to a receiver. [`after`], [`at`], [`tick`] and
+//! [`never()`] return receivers that have no sender. A [`Timer`] provides a similar receiver, but can also be reset and
+//! stopped. [`select!`](crate::select) and [`Select`] wait on multiple channels.
 //!
-//! When the last receiver goes, an [`unbounded`] channel drops its unread messages. A [`bounded`] channel keeps them
-//! until its last sender is gone too, as crossbeam's does. So a thread that has put the sender of a reply into a
-//! bounded channel, and still has its own sender, waits for that reply for ever.
+//! When its last receiver is dropped, an [`unbounded`] channel drops its unread messages. As in crossbeam, a
+//! [`bounded`] channel keeps them until its last sender is dropped too. This matters if an unread request contains the
+//! sender for a reply channel: as long as the requesting thread keeps its sender for the bounded channel, the reply
+//! channel is never disconnected, and the thread waits forever.
 //!
-//! A thread that dies drops its ends of its channels like any other value, so
-//! the other side sees the channel disconnected. A send out of a destructor of
-//! a dying thread fails, as if no receiver were left.
+//! A killed thread drops its senders and receivers like any other values, so the other side sees the channel
+//! disconnect. A send from one of its destructors fails as if no receivers were left.
 //!
-//! Boundary: messages between threads of one world. Messages between nodes take
-//! [`links`](crate::links), and are bytes.
+//! Boundary: channels carry messages between the threads of one world. Messages between nodes are sent as bytes over
+//! [`links`](crate::links).
 
 use std::collections::VecDeque;
 use std::mem::ManuallyDrop;
@@ -56,7 +55,7 @@ pub use self::select::{
 };
 pub use self::timers::{Timer, after, at, never, tick};
 
-/// Creates a channel that holds any number of messages, so that `send` never waits.
+/// Creates a channel of unlimited capacity, on which `send` never blocks.
 ///
 /// ```
 /// use labsim::{channel, thread};
@@ -75,10 +74,10 @@ pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
     }
 }
 
-/// Creates a channel that holds at most `capacity` messages. `send` waits while it is full.
+/// Creates a channel that holds at most `capacity` messages. `send` blocks while the channel is full.
 ///
-/// With a capacity of 0 each message is handed over: `send` returns when a receiver
-/// has taken it, and `try_send` fails unless a receiver waits now.
+/// A zero-capacity channel hands each message directly to a receiver. `send` returns once a receiver has taken the
+/// message, and `try_send` fails unless a receiver is already waiting.
 ///
 /// ```
 /// use labsim::{channel, thread};
@@ -124,16 +123,16 @@ fn real_ends<T>(
     (Sender(SenderKind::Real(tx, gate.clone())), Receiver(ReceiverKind::Real(rx, gate)))
 }
 
-/// Drops messages, the oldest first. If a destructor panics the others are leaked, as in crossbeam and in std: a second
-/// panic would abort the process.
+/// Drops the messages, oldest first. As in crossbeam and std, if a destructor panics, the remaining messages are
+/// leaked, because a second panic would abort the process.
 fn drop_unread<T>(messages: VecDeque<T>) {
     let mut messages = ManuallyDrop::new(messages);
     while messages.pop_front().is_some() {}
     drop(ManuallyDrop::into_inner(messages));
 }
 
-/// Returns whether the calling thread is in a real-time run or in no run. Panics in a simulation, which must not use a
-/// channel that was created outside of it.
+/// Returns the calling thread's mode, which is either `Real` or `Outside`. Panics in a simulation, because a simulation
+/// must not use a channel that was created outside it.
 #[track_caller]
 fn mode_outside() -> Mode {
     let mode = mode();
@@ -146,12 +145,12 @@ const MADE_OUTSIDE: &str = "this simulation used a channel that was created outs
 
 /// The sending end of a channel. Clones send into the same channel.
 ///
-/// Each way to send fails if every receiver is gone. The message comes back in the error.
+/// All send methods fail once every receiver has been dropped. The error contains the unsent message.
 pub struct Sender<T>(SenderKind<T>);
 
 /// The receiving end of a channel. Clones share the channel, and each message goes to one of them.
 ///
-/// Each way to receive fails if there is no message, and every sender is gone.
+/// All receive methods fail once the channel is empty and every sender has been dropped.
 pub struct Receiver<T>(ReceiverKind<T>);
 
 enum SenderKind<T> {
@@ -163,7 +162,7 @@ enum ReceiverKind<T> {
     Simulated(Arc<Channel<T>>),
     Real(crossbeam_channel::Receiver<T>, Option<Arc<Gate>>),
     /// The receiver of a crossbeam timer channel on OS threads. The function converts each tick to the message type
-    /// `T`, which is always `Instant`, although generic code cannot know that.
+    /// `T`. `T` is always `Instant` here, but the compiler cannot know that in generic code.
     RealTimer(crossbeam_channel::Receiver<std::time::Instant>, fn(Instant) -> T),
     /// The receiver of a resettable [`Timer`] on OS threads. The function converts each tick to the message type `T`,
     /// which is always `Instant`.
@@ -173,7 +172,7 @@ enum ReceiverKind<T> {
 }
 
 impl<T> Sender<T> {
-    /// Sends, waiting for room if the channel is bounded and full.
+    /// Sends a message, blocking while the channel is full.
     #[track_caller]
     pub fn send(&self, message: T) -> Result<(), SendError<T>> {
         self.send_within(message, Timeout::Never).map_err(|error| SendError(error.into_inner()))
@@ -188,13 +187,13 @@ impl<T> Sender<T> {
         })
     }
 
-    /// Sends a message, and fails if the channel stays full for `timeout`.
+    /// Sends a message, waiting up to `timeout` for space in the channel.
     #[track_caller]
     pub fn send_timeout(&self, message: T, timeout: Duration) -> Result<(), SendTimeoutError<T>> {
         self.send_within(message, Timeout::After(timeout))
     }
 
-    /// Sends a message, and waits for room until `deadline` at most. See [`send_timeout`](Self::send_timeout).
+    /// Like [`send_timeout`](Self::send_timeout), but takes a deadline instead of a timeout.
     #[track_caller]
     pub fn send_deadline(&self, message: T, deadline: Instant) -> Result<(), SendTimeoutError<T>> {
         self.send_timeout(message, deadline.saturating_duration_since(Instant::now()))
@@ -215,7 +214,7 @@ impl<T> Sender<T> {
         }
     }
 
-    /// How many messages wait to be received.
+    /// Returns the number of messages in the channel.
     #[track_caller]
     pub fn len(&self) -> usize {
         dispatch::begin_operation(Location::caller());
@@ -225,19 +224,19 @@ impl<T> Sender<T> {
         }
     }
 
-    /// True if no message waits to be received.
+    /// Returns true if the channel is empty.
     #[track_caller]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// True if `send` would wait.
+    /// Returns true if the channel is full.
     #[track_caller]
     pub fn is_full(&self) -> bool {
         self.capacity() == Some(self.len())
     }
 
-    /// Returns the most messages that the channel can hold, or None if it is unbounded.
+    /// Returns the channel's capacity, or `None` if it is unbounded.
     pub fn capacity(&self) -> Option<usize> {
         match &self.0 {
             SenderKind::Simulated(channel) => channel.capacity,
@@ -245,7 +244,7 @@ impl<T> Sender<T> {
         }
     }
 
-    /// True if both send into the same channel.
+    /// Returns true if both senders belong to the same channel.
     pub fn same_channel(&self, other: &Sender<T>) -> bool {
         match (&self.0, &other.0) {
             (SenderKind::Simulated(a), SenderKind::Simulated(b)) => Arc::ptr_eq(a, b),
@@ -256,13 +255,13 @@ impl<T> Sender<T> {
 }
 
 impl<T> Receiver<T> {
-    /// Takes the oldest message, waiting for one if there is none.
+    /// Receives the oldest message, blocking while the channel is empty.
     #[track_caller]
     pub fn recv(&self) -> Result<T, RecvError> {
         self.receive(Timeout::Never).map_err(|_| RecvError)
     }
 
-    /// Takes the oldest message without waiting. Fails if there is none.
+    /// Receives the oldest message without blocking. Fails if the channel is empty.
     #[track_caller]
     pub fn try_recv(&self) -> Result<T, TryRecvError> {
         self.receive(Timeout::Zero).map_err(|error| match error {
@@ -271,13 +270,13 @@ impl<T> Receiver<T> {
         })
     }
 
-    /// Takes the oldest message, and fails if none comes within `timeout`.
+    /// Receives the oldest message, waiting up to `timeout` for one to arrive.
     #[track_caller]
     pub fn recv_timeout(&self, timeout: Duration) -> Result<T, RecvTimeoutError> {
         self.receive(Timeout::After(timeout))
     }
 
-    /// Receives a message, and waits for one until `deadline` at most. See [`recv_timeout`](Self::recv_timeout).
+    /// Like [`recv_timeout`](Self::recv_timeout), but takes a deadline instead of a timeout.
     #[track_caller]
     pub fn recv_deadline(&self, deadline: Instant) -> Result<T, RecvTimeoutError> {
         self.recv_timeout(deadline.saturating_duration_since(Instant::now()))
@@ -303,7 +302,7 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// How many messages wait to be received.
+    /// Returns the number of messages in the channel.
     #[track_caller]
     pub fn len(&self) -> usize {
         dispatch::begin_operation(Location::caller());
@@ -316,19 +315,19 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// True if no message waits to be received.
+    /// Returns true if the channel is empty.
     #[track_caller]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// True if a bounded channel holds all that it can.
+    /// Returns true if the channel is full.
     #[track_caller]
     pub fn is_full(&self) -> bool {
         self.capacity() == Some(self.len())
     }
 
-    /// Returns the most messages that the channel can hold, or None if it is unbounded.
+    /// Returns the channel's capacity, or `None` if it is unbounded.
     pub fn capacity(&self) -> Option<usize> {
         match &self.0 {
             ReceiverKind::Simulated(channel) => channel.capacity,
@@ -339,7 +338,7 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// True if both take from the same channel.
+    /// Returns true if both receivers belong to the same channel.
     pub fn same_channel(&self, other: &Receiver<T>) -> bool {
         match (&self.0, &other.0) {
             (ReceiverKind::Simulated(a), ReceiverKind::Simulated(b)) => Arc::ptr_eq(a, b),
@@ -351,18 +350,18 @@ impl<T> Receiver<T> {
         }
     }
 
-    /// Returns an iterator that waits for each message, and ends when every sender is gone.
+    /// Returns an iterator that waits for each message, and ends once the channel is empty and disconnected.
     pub fn iter(&self) -> Iter<'_, T> {
         Iter { receiver: self }
     }
 
-    /// Returns an iterator over the queued messages, which does not wait for more.
+    /// Returns a non-blocking iterator over the queued messages.
     pub fn try_iter(&self) -> TryIter<'_, T> {
         TryIter { receiver: self }
     }
 }
 
-/// Waits for the tick of a resettable timer on an OS thread.
+/// Blocks an OS thread until a resettable timer expires.
 #[track_caller]
 fn receive_alarm(alarm: &Arc<Alarm>, timeout: Timeout) -> Result<Instant, RecvTimeoutError> {
     mode_outside();
@@ -421,7 +420,7 @@ impl<T> Drop for Receiver<T> {
     }
 }
 
-// As crossbeam's: no panic leaves a channel half changed.
+// As in crossbeam, a panic cannot leave a channel in an inconsistent state.
 impl<T> UnwindSafe for Sender<T> {}
 impl<T> RefUnwindSafe for Sender<T> {}
 impl<T> UnwindSafe for Receiver<T> {}

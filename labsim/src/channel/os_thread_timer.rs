@@ -1,10 +1,10 @@
-//! The implementation of a [`Timer`](super::Timer) for OS threads, outside of simulations.
+//! The implementation of a [`Timer`](super::Timer) for OS threads, outside simulations.
 //!
-//! No thread sends its tick. The alarm stores only when the tick is due, and a thread that waits for it wakes by itself
-//! at that moment. A reset wakes a waiting thread with a *nudge*, so that the thread reads the new moment. A nudge is
-//! no tick: only the stored moment says whether there is one, so no tick is left over from before a reset.
+//! No thread sends the tick. An `Alarm` stores only a deadline, and a waiting thread sleeps until that deadline.
+//! Resetting the timer sends a *nudge*, which wakes a waiting thread so that it reads the new deadline. Only the stored
+//! deadline determines whether a tick is available, so a stale tick can never be received after a reset.
 //!
-//! The waiting is in `select.rs`.
+//! The wait loop is in `select.rs`.
 
 use std::time::Duration;
 
@@ -15,11 +15,11 @@ use crate::real;
 use crate::time::Instant;
 
 pub(super) struct Alarm {
-    /// When the tick is due, on the clock of the node. None if the timer is stopped, or its tick was received.
+    /// The time on the node's clock when the tick is due. `None` if the timer is stopped or its tick has been received.
     due: Mutex<Option<Instant>>,
     nudge: Sender<()>,
-    /// The channel that a thread waits on while it waits for this timer. A message on it is no tick: it only tells the
-    /// thread to check the timer again, for example after a reset.
+    /// The channel that a thread blocks on while waiting for this timer. A message on it does not mean that the timer
+    /// has expired, only that the thread should check the timer again, for example after a reset.
     pub(super) nudges: Receiver<()>,
 }
 
@@ -29,14 +29,14 @@ impl Alarm {
         Self { due: Mutex::new(None), nudge, nudges }
     }
 
-    /// Sets when the tick is due, or stops the timer with None. Returns whether an earlier tick was still pending.
+    /// Sets the deadline, or stops the timer if `due` is `None`. Returns whether an earlier tick was still pending.
     pub(super) fn set(&self, due: Option<Instant>) -> bool {
         let before = std::mem::replace(&mut *self.due.lock(), due);
         self.nudge();
         before.is_some()
     }
 
-    /// Wakes one of the threads that wait for this timer, so that it reads the expiry time again. One is enough, since
+    /// Wakes one thread that is waiting for this timer, so that it rereads the deadline. Waking one is enough, because
     /// each thread wakes the next when it stops waiting.
     pub(super) fn nudge(&self) {
         let _ = self.nudge.try_send(());
@@ -52,9 +52,9 @@ impl Alarm {
         self.time_left().is_zero()
     }
 
-    /// If the timer has expired, stops it and returns the time at which it expired. Otherwise returns None.
+    /// If the timer has expired, stops it and returns the time at which it expired. Otherwise returns `None`.
     pub(super) fn take(&self) -> Option<Instant> {
-        let now = Instant::now(); // Read before the lock is taken: a paused thread stops there.
+        let now = Instant::now(); // Read the clock before locking, because this call blocks a paused thread.
         self.due.lock().take_if(|due| *due <= now)
     }
 }

@@ -1,6 +1,6 @@
-//! Sends and receives on crossbeam's channels, which labsim uses on OS threads, outside of simulations.
+//! Implements sending and receiving outside simulations, where labsim uses crossbeam channels and OS threads.
 //!
-//! In a real-time run, a waiting thread must notice when it is killed, so it also waits for its cancellation.
+//! In a real-time run, a blocked thread must notice when it is killed, so it also waits on a cancellation channel.
 //!
 //! The public channel types are in `mod.rs`.
 

@@ -1,18 +1,18 @@
-//! The simulated channel of capacity 0, in which a sender hands each message directly to a receiver.
+//! The simulated zero-capacity channel, in which a sender hands each message directly to a receiver.
 //!
-//! A sender and a receiver meet. The first to come waits, and the second calls one of the threads
-//! that wait. A call is binding: a thread that waits in a selection is called to this channel and
-//! no other. A sender that finds no receiver offers its message, and any receiver may take it.
+//! Whichever side arrives first blocks. When the other side arrives, it picks one of the blocked threads as its
+//! partner, and a `Meeting` records the pairing. The pairing is binding: if the partner is blocked in a `select`, it
+//! must select this channel. A sender that finds no receiver leaves an *offer*, which any receiver may accept.
 //!
-//! **When a message counts as received.** When a running receiver takes it out of the meeting; the
-//! send does not return earlier. It is not enough that a receiver was called: it may be killed
-//! before it takes a step, and the sender would believe that the message was received. So a sender,
-//! even in `try_send`, waits for the few steps until the receiver that it called runs. If that one
-//! is killed instead, the message comes back and goes to another receiver. Between taking the
-//! message and the receiver's own code there is no step at which the receiver could be killed. If
-//! it is killed later, it had the message: a sender must be prepared for that with any channel.
+//! A message counts as received only when a running receiver takes it out of the `Meeting`, and the send does not
+//! return until then. Being paired is not enough, because the receiver could be killed before it runs, and the sender
+//! would wrongly believe that the message had been received. Even `try_send` therefore waits briefly for the paired
+//! receiver to run. If that receiver is killed first, the sender gets the message back and tries another receiver.
 //!
-//! Selections are in `simulated_select.rs`.
+//! A receiver cannot be killed between taking the message and returning to its own code, because there is no preemption
+//! point in between. It can still be killed afterward, but a sender has to allow for that with any channel.
+//!
+//! `select` is implemented in `simulated_select.rs`.
 
 use crossbeam_channel::SendTimeoutError;
 
@@ -23,17 +23,16 @@ use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, WaitKind, Waiter};
 use crate::sync::Timeout;
 
-/// The passing of one message from a sender to a receiver, on a channel of capacity 0. It exists until the receiver
-/// takes the message.
+/// A message handoff in progress on a zero-capacity channel. It exists until the receiver takes the message.
 pub(super) struct Meeting<T> {
     ticket: u64,
-    /// The blocked thread that was picked as the partner for this message, and whether it sends or receives. None means
-    /// that the sender offers its message to any receiver.
+    /// The blocked thread that was picked as the partner for this message, and whether it sends or receives. `None`
+    /// means that the sender offers its message to any receiver.
     called: Option<(Side, Waiter)>,
-    /// The message that passes from the sender to the receiver. It is `None` at first if the sender is in a `select`,
-    /// which builds the message only after it has chosen this channel.
+    /// The message being handed off. This is initially `None` if the sender is in a `select`, which evaluates the
+    /// message only after choosing this channel.
     message: Option<T>,
-    /// The sender or the receiver, whichever is blocked until the other one acts.
+    /// The thread, either the sender or the receiver, that is currently blocked waiting for its partner.
     waiting: Option<Waiter>,
 }
 
@@ -48,7 +47,7 @@ impl<T> Queue<T> {
     }
 
     /// Checks whether a thread at the channel's other end has picked the blocked thread `waiter` as its partner. If so,
-    /// returns the id of their `Meeting`, and whether the sender has supplied the message yet.
+    /// returns the ID of their `Meeting`, and whether the sender has supplied the message yet.
     fn calling(&self, side: Side, waiter: Waiter) -> Option<(u64, bool)> {
         let meeting = self.meetings.iter().find(|meeting| meeting.called == Some((side, waiter)))?;
         Some((meeting.ticket, meeting.message.is_some()))
@@ -61,7 +60,7 @@ impl<T> Queue<T> {
 }
 
 impl<T> Channel<T> {
-    /// Sends `message` on a channel of capacity 0. Blocks until a receiver takes it, or until `timeout` runs out.
+    /// Sends `message` on a zero-capacity channel. Blocks until a receiver takes it or `timeout` expires.
     pub(super) fn send_rendezvous(
         &self,
         core: &Core,
@@ -77,13 +76,13 @@ impl<T> Channel<T> {
             if core.is_dying() || self.queue.lock().receivers == 0 {
                 return Err(SendTimeoutError::Disconnected(message));
             }
-            // Handing over takes two threads, and no other can run if this one must not switch.
+            // A handoff needs the receiver to run, which is impossible while thread switches are not allowed.
             let is_alone = timeout == Timeout::Zero && core.must_not_switch();
             let called = if is_alone { None } else { self.receivers_waiting.call_one(core) };
             if called.is_none() && until.is_some_and(|until| core.clock_now() >= until) {
                 return Err(SendTimeoutError::Timeout(message));
             }
-            // A receiver that was called is ready to run: the time-out does not apply to it.
+            // Once a receiver has been picked, it is ready to run, so the timeout no longer applies.
             let until = if called.is_some() { None } else { until };
             let ticket = self.meet(called.map(|waiter| (Side::Receive, waiter)), Some(message));
             self.onlookers.wake_all(core);
@@ -100,7 +99,7 @@ impl<T> Channel<T> {
             Side::Send => queue.receivers == 0,
             Side::Receive => queue.senders == 0 || queue.open_offers().next().is_some(),
         };
-        drop(queue); // `has_waiter` borrows the table of threads.
+        drop(queue); // Unlock first, because `has_waiter` borrows the thread table.
         is_ready || (!core.must_not_switch() && self.list(side.other()).has_waiter(core))
     }
 
@@ -118,15 +117,15 @@ impl<T> Channel<T> {
         }
     }
 
-    /// Checks whether a thread at the other end of this channel of capacity 0 has picked the blocked thread `waiter` as
-    /// its partner. If so, returns the operation that `waiter` must now finish.
+    /// Checks whether a thread at the other end of this zero-capacity channel has picked the blocked thread `waiter` as
+    /// its partner. If so, returns the operation that `waiter` must now complete.
     pub(super) fn called_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim> {
         let (ticket, is_made) = self.queue.lock().calling(side, waiter)?;
         Some(if is_made { self.take_offer(core, ticket) } else { Claim::Meeting(ticket) })
     }
 
-    /// Releases the thread that has picked `waiter` as its partner on this channel of capacity 0, because `waiter` is
-    /// being killed. That thread must then find another partner.
+    /// Unblocks the thread that picked `waiter` as its partner, so that it can find a new one. Called when `waiter` is
+    /// being killed.
     pub(super) fn pass_on_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) {
         let called = self.queue.lock().calling(side, waiter);
         if let Some((ticket, _)) = called {
@@ -134,13 +133,13 @@ impl<T> Channel<T> {
         }
     }
 
-    /// Accepts the message of a blocked sender on a channel of capacity 0: sets it aside for the calling receiver, and
-    /// wakes the sender. `ticket` identifies the sender's offer.
+    /// Accepts the offer identified by `ticket`. Reserves its message for the calling receiver and wakes the blocked
+    /// sender.
     fn take_offer(&self, core: &Core, ticket: u64) -> Claim {
         let mut queue = self.queue.lock();
         let meeting = queue.remove_meeting(ticket).expect("the meeting was found a moment ago");
         queue.claimed.push((ticket, meeting.message.expect("the message is made")));
-        drop(queue); // Waking borrows the table of threads.
+        drop(queue); // Unlock first, because waking a thread borrows the thread table.
         meeting.waiting.map(|sender| core.wake(sender));
         Claim::Taken(ticket)
     }
@@ -152,35 +151,34 @@ impl<T> Channel<T> {
         ticket
     }
 
-    /// Blocks a sender on a channel of capacity 0 until a receiver has taken its message, which `ticket` identifies.
-    /// Returns None on success. Returns the message if the deadline `until` passes, the chosen receiver was killed, or
-    /// every receiver is gone.
+    /// Blocks the sender until a receiver has taken the message identified by `ticket`. Returns `None` on success.
+    /// Gives the message back if the deadline `until` passes, the paired receiver is killed, or all receivers are
+    /// dropped.
     fn hand_over(&self, core: &Core, ticket: u64, until: Option<u64>, place: CallSite) -> Option<T> {
         self.wait_for_the_other(core, ticket, Side::Send, until, place);
         self.queue.lock().remove_meeting(ticket).and_then(|meeting| meeting.message)
     }
 
-    /// Finishes a send that a `select` has chosen on a channel of capacity 0: gives `message` to the paired receiver,
-    /// and waits until it is taken. `ticket` identifies the pair. Returns the message as the error if that receiver was
-    /// killed.
+    /// Completes a send that a `select` has chosen. Gives `message` to the receiver of the meeting identified by
+    /// `ticket`, and waits until the receiver takes it. Returns `Err(message)` if that receiver was killed.
     pub(super) fn fill_meeting(&self, core: &Core, ticket: u64, message: T, place: CallSite) -> Result<(), T> {
         let mut queue = self.queue.lock();
         let Some(meeting) = queue.meeting(ticket) else { return Err(message) };
         meeting.message = Some(message);
         let receiver = meeting.waiting.take();
-        drop(queue); // Waking borrows the table of threads.
+        drop(queue); // Unlock first, because waking a thread borrows the thread table.
         receiver.map(|receiver| core.wake(receiver));
         self.hand_over(core, ticket, None, place).map_or(Ok(()), Err)
     }
 
-    /// Finishes a receive on a channel of capacity 0 whose paired sender is in a `select`: waits until that sender has
-    /// built its message, and takes it. `ticket` identifies the pair. Returns `None` if the sender was killed.
+    /// Completes a receive whose paired sender is in a `select`. Waits until the sender supplies the message for the
+    /// meeting identified by `ticket`, and returns the message. Returns `None` if the sender was killed.
     pub(super) fn collect_meeting(&self, core: &Core, ticket: u64, place: CallSite) -> Option<T> {
         loop {
             let mut queue = self.queue.lock();
             if queue.meeting(ticket)?.message.is_some() {
                 let meeting = queue.remove_meeting(ticket)?;
-                drop(queue); // Waking borrows the table of threads.
+                drop(queue); // Unlock first, because waking a thread borrows the thread table.
                 meeting.waiting.map(|sender| core.wake(sender));
                 return meeting.message;
             }
@@ -199,25 +197,25 @@ impl<T> Channel<T> {
         unwound.cancel();
     }
 
-    /// Takes a thread that is being unwound out of a send or receive (`side`) on a channel of capacity 0, and wakes its
-    /// partner. `ticket` identifies the pair. The partner finds the operation cancelled or, if it is the sender, may
-    /// find its message still untaken.
+    /// Withdraws an unwinding thread from the meeting identified by `ticket`, and wakes its partner. `side` is the
+    /// unwinding thread's side. The meeting is canceled, unless the partner is a sender that needs to retrieve its
+    /// message.
     pub(super) fn leave(&self, core: &Core, ticket: u64, side: Side) {
         let mut queue = self.queue.lock();
         let Some(meeting) = queue.meeting(ticket) else { return };
         let other = meeting.waiting.take();
         let mut gone = None;
         if side == Side::Receive && meeting.message.is_some() {
-            meeting.called = None; // The message is its sender's, which is alive.
+            meeting.called = None; // Keep the message, which still belongs to the surviving sender.
         } else {
             gone = queue.remove_meeting(ticket);
         }
-        drop(queue); // A message may own anything: it is dropped when nothing is locked.
+        drop(queue); // Unlock before dropping the message, whose destructor can run arbitrary code.
         other.map(|other| core.wake(other));
         drop(gone);
     }
 
-    /// Wakes the senders that are blocked on this channel of capacity 0, so that they notice that the last receiver is
+    /// Wakes the senders that are blocked on this zero-capacity channel, so that they notice that the last receiver is
     /// gone.
     pub(super) fn wake_offering(&self, core: &Core) {
         let offering: Vec<Waiter> = self.queue.lock().meetings.iter().filter_map(|meeting| meeting.waiting).collect();

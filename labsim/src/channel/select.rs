@@ -1,7 +1,8 @@
-//! The `Select` type, which waits for several sends and receives, and takes the first that is ready.
+//! The `Select` type, which waits on multiple sends and receives and picks the first one that becomes ready.
 //!
-//! [`Select`] is the list of operations, [`SelectedOperation`] the one that was claimed for the
-//! thread, which has to finish it. In a simulation `simulated_select.rs` claims; outside, crossbeam does.
+//! A [`Select`] holds the list of operations. Selecting reserves one of them and returns it as a [`SelectedOperation`],
+//! which the caller must complete. The choice is made by `simulated_select.rs` in a simulation, and by crossbeam
+//! otherwise.
 
 use std::panic::Location;
 use std::time::Duration;
@@ -27,12 +28,11 @@ const CHECK_EVERY: Duration = Duration::from_millis(10);
 
 const EMPTY: &str = "no operations have been added to `Select`";
 
-/// A list of sends and receives to wait for, of which the first that is ready is taken.
+/// Waits on a list of sends and receives, and selects the first one that becomes ready.
 ///
-/// As `crossbeam_channel::Select`; [`select!`](crate::select) is easier where
-/// the list is known beforehand. An operation is ready too if it would fail
-/// because the other end is gone. Selecting panics if a channel of the list
-/// belongs to another world.
+/// This works like `crossbeam_channel::Select`. If the list is known at compile time, [`select!`](crate::select) is
+/// more convenient. An operation also counts as ready if it would fail because the channel is disconnected. Selecting
+/// panics if any of the channels belongs to another world.
 ///
 /// ```
 /// use labsim::channel::{self, Select};
@@ -70,18 +70,17 @@ pub struct Select<'a> {
 }
 
 impl<'a> Select<'a> {
-    /// Creates a selection without operations.
+    /// Creates an empty list of operations.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Creates an empty selection that takes the first operation if several are ready.
+    /// Creates an empty list of operations. If several are ready, the one that was added first is selected.
     pub fn new_biased() -> Self {
         Self { machine: crossbeam_channel::Select::new_biased(), is_biased: true, ..Self::default() }
     }
 
-    /// Adds the sending of a message. Returns its index: 0 for the first
-    /// operation, and so on.
+    /// Adds a send operation and returns its index. Operations are numbered from 0 in the order they are added.
     pub fn send<T>(&mut self, tx: &'a Sender<T>) -> usize {
         match &tx.0 {
             SenderKind::Simulated(channel) => {
@@ -92,7 +91,7 @@ impl<'a> Select<'a> {
         self.add(address(tx))
     }
 
-    /// Adds the receiving of a message. Returns its index.
+    /// Adds a receive operation and returns its index.
     pub fn recv<T>(&mut self, rx: &'a Receiver<T>) -> usize {
         match &rx.0 {
             ReceiverKind::Simulated(channel) => {
@@ -118,11 +117,11 @@ impl<'a> Select<'a> {
         self.added - 1
     }
 
-    /// Takes an operation out of the list. The others keep their indexes.
+    /// Removes an operation from the list. The remaining operations keep their indexes.
     ///
     /// # Panics
     ///
-    /// If there is none under `index`.
+    /// Panics if no operation has this index.
     pub fn remove(&mut self, index: usize) {
         if self.disabled.contains(&index) {
             return self.disabled.retain(|other| *other != index);
@@ -140,12 +139,11 @@ impl<'a> Select<'a> {
         self.run(Timeout::Zero, Location::caller()).ok_or(TrySelectError)
     }
 
-    /// Takes an operation that is ready, waiting for one if none is. In a
-    /// simulation no lock may be held meanwhile.
+    /// Blocks until an operation is ready, and selects it. In a simulation, the caller must not hold a lock.
     ///
     /// # Panics
     ///
-    /// If the list is empty.
+    /// Panics if the list is empty.
     #[track_caller]
     pub fn select(&mut self) -> SelectedOperation<'a> {
         assert!(self.ends.len() + self.disabled.len() > 0, "{EMPTY}");
@@ -164,14 +162,14 @@ impl<'a> Select<'a> {
         self.select_timeout(deadline.saturating_duration_since(Instant::now()))
     }
 
-    /// Returns the index of a ready operation, or fails if there is none. It reserves nothing, so another thread may
-    /// come first.
+    /// Returns the index of a ready operation, or fails if there is none. The operation is not reserved, so it may no
+    /// longer be ready by the time the caller attempts it.
     #[track_caller]
     pub fn try_ready(&mut self) -> Result<usize, TryReadyError> {
         self.find_ready(Timeout::Zero).ok_or(TryReadyError)
     }
 
-    /// Waits until an operation is ready, and returns its index without claiming it. Panics if the list is empty.
+    /// Waits until an operation is ready, and returns its index without reserving it. Panics if the list is empty.
     #[track_caller]
     pub fn ready(&mut self) -> usize {
         assert!(self.ends.len() + self.disabled.len() > 0, "{EMPTY}");
@@ -257,9 +255,9 @@ impl<'a> Select<'a> {
         alarm.take().map_or(Waited::Nudged, |moment| Waited::Ready((index, State::Tick(alarm, moment))))
     }
 
-    /// The wait loop of a `Select` on OS threads. It calls `wait` with short time limits until an operation is ready,
-    /// and returns None after `timeout`. In a destructor of a killed thread every operation fails, so it returns `Err`
-    /// with the first operation's index.
+    /// The wait loop of a `Select` on OS threads. Calls `wait` repeatedly until an operation is ready, or returns
+    /// `None` after `timeout`. In a killed thread's destructor, where every operation fails, returns `Err` with the
+    /// index of the first operation.
     fn on_machine<R>(
         &mut self,
         timeout: Timeout,
@@ -269,7 +267,8 @@ impl<'a> Select<'a> {
         let (begun, time) = (std::time::Instant::now(), timeout.in_machine_time());
         let at_once = if mode() == Mode::Real { CHECK_EVERY } else { Duration::MAX };
         let alarms = self.alarms.clone();
-        // This thread may have taken the nudge of a reset. Another thread that waits must learn of that reset too.
+        // This thread may consume the nudge that announces a timer reset. Nudge again on exit, so that other waiting
+        // threads also notice the reset.
         let _pass_on = OnDrop(|| alarms.iter().for_each(|(_, alarm)| alarm.nudge()));
         loop {
             real::check();
@@ -280,7 +279,7 @@ impl<'a> Select<'a> {
             let mut this_time = left.min(at_once);
             for (_, alarm) in &alarms {
                 match alarm.time_left() {
-                    Duration::ZERO => alarm.nudge(), // Now crossbeam finds the timer ready.
+                    Duration::ZERO => alarm.nudge(), // The timer has expired, so make its channel ready.
                     time_left => this_time = this_time.min(time_left),
                 }
             }
@@ -302,17 +301,16 @@ enum Waited<R> {
     TimedOut,
 }
 
-/// An operation that a `Select` has chosen, and that the caller must finish. Call [`send`](Self::send) or
-/// [`recv`](Self::recv) with the channel end that was added to the `Select`. Any other end panics, and so does dropping
-/// the operation.
+/// An operation chosen by a `Select`. The caller must complete it by calling [`send`](Self::send) or
+/// [`recv`](Self::recv) with the same channel end that was added to the `Select`. Passing a different end, or dropping
+/// the operation without completing it, causes a panic.
 ///
-/// No other thread can take the message or the room away meanwhile. In a
-/// simulation, a thread that is killed before it finishes an operation has received
-/// that message, but has sent none.
+/// The message or buffer slot stays reserved until the operation is completed. If a simulated thread is killed before
+/// then, a selected receive still consumes its message, while a selected send sends nothing.
 #[must_use = "an operation that was selected must be finished"]
 pub struct SelectedOperation<'a> {
     index: usize,
-    /// The send or receive that the `Select` has chosen, or None once the caller has finished it.
+    /// The send or receive that the `Select` has chosen, or `None` once the caller has finished it.
     state: Option<State<'a>>,
 }
 
@@ -324,22 +322,22 @@ enum State<'a> {
     /// The chosen operation is a receive from a `Timer` on OS threads. The `Instant` is the tick, which was already
     /// taken from the timer.
     Tick(&'a Alarm, Instant),
-    /// The selecting thread is being killed, so the chosen send or receive fails at once.
+    /// The selecting thread is being killed, so the chosen send or receive fails immediately.
     Dead,
 }
 
 const FINISHED: &str = "a selected operation can only be completed once";
 
 impl SelectedOperation<'_> {
-    /// Returns the index that the operation got when it was added to the `Select`.
+    /// Returns the index that was assigned to the operation when it was added to the `Select`.
     pub fn index(&self) -> usize {
         self.index
     }
 
-    /// Finishes the selected send. Fails if every receiver is gone, as [`Sender::send`] does.
+    /// Completes the selected send. Like [`Sender::send`], this fails if all receivers have been dropped.
     ///
-    /// In a channel of capacity 0, the receiver that waits may be killed first.
-    /// Then this waits for another one.
+    /// On a zero-capacity channel, the paired receiver may be killed before it takes the message. In that case, this
+    /// method waits for another receiver.
     #[track_caller]
     pub fn send<T>(mut self, tx: &Sender<T>, message: T) -> Result<(), SendError<T>> {
         match (self.state.take().expect(FINISHED), &tx.0) {
@@ -360,11 +358,11 @@ impl SelectedOperation<'_> {
         }
     }
 
-    /// Finishes the selected receive. Fails if the channel is empty and every sender is gone, as [`Receiver::recv`]
-    /// does.
+    /// Completes the selected receive. Like [`Receiver::recv`], this fails if the channel is empty and all senders have
+    /// been dropped.
     ///
-    /// In a channel of capacity 0, a sender that selects may be killed before it
-    /// has made its message. Then this waits for another one.
+    /// On a zero-capacity channel, a paired sender that is itself in a `select` may be killed before it supplies its
+    /// message. In that case, this method waits for another sender.
     #[track_caller]
     pub fn recv<T>(mut self, rx: &Receiver<T>) -> Result<T, RecvError> {
         match (self.state.take().expect(FINISHED), &rx.0) {
@@ -405,7 +403,7 @@ impl Drop for SelectedOperation<'_> {
             State::Simulated(_, Operation { target, side }, claim) => {
                 _ = dispatch::in_simulation(|core| target.unclaim(core, side, claim))
             }
-            // Crossbeam's own would panic, and a second panic is an abort.
+            // Dropping crossbeam's `SelectedOperation` would also panic, and a double panic aborts the process.
             State::Outside(ready, _finishing) => std::mem::forget(ready),
             State::Tick(..) => {}
             State::Dead => return,

@@ -1,4 +1,4 @@
-//! Implements a channel inside a simulation: a queue of messages, and the threads that wait to send or receive.
+//! Implements a simulated channel, which consists of a message queue and lists of blocked senders and receivers.
 
 use std::collections::VecDeque;
 use std::panic::Location;
@@ -24,24 +24,24 @@ pub(super) struct Channel<T> {
     pub(super) owner: Owner,
     /// The source location at which the channel was created, for failure reports.
     pub(super) made: CallSite,
-    /// The most messages that the channel can hold, or None if it is unbounded.
+    /// The channel's capacity, or `None` if it is unbounded.
     pub(super) capacity: Option<usize>,
     unread: Unread,
-    /// The channel's messages and other mutable state. The lock is never contended, since one OS thread runs a
-    /// simulation.
+    /// The channel's messages and other mutable state. The lock is never contended, since a simulation runs on a single
+    /// OS thread.
     pub(super) queue: Mutex<Queue<T>>,
     pub(super) receivers_waiting: WaitList,
     pub(super) senders_waiting: WaitList,
-    /// The threads that wait in `Select::ready` for this channel, without sending or receiving yet. Every change of the
-    /// channel wakes them all.
+    /// The threads that are waiting for this channel in `Select::ready`, which does not send or receive anything. They
+    /// are all woken whenever the channel's state changes.
     pub(super) onlookers: WaitList,
 }
 
-/// When a channel drops the messages that were not received.
+/// Determines when a channel drops its unread messages.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Unread {
-    /// Unread messages are dropped as soon as the last receiver is dropped, as in all channels of std and in
-    /// crossbeam's unbounded one.
+    /// Unread messages are dropped as soon as the last receiver is dropped, as in std's channels and crossbeam's
+    /// unbounded channel.
     GoWithReceivers,
     /// Unread messages are dropped when all receivers and senders are gone, as in crossbeam's bounded channel.
     GoWithLastEnd,
@@ -51,21 +51,21 @@ pub(super) struct Queue<T> {
     pub(super) messages: VecDeque<T>,
     pub(super) senders: usize,
     pub(super) receivers: usize,
-    // Set aside by selections that are not finished yet.
+    // The messages and buffer slots reserved by selected operations that have not been completed yet.
     pub(super) claimed: Vec<(u64, T)>,
     pub(super) rooms_claimed: usize,
-    /// The schedule of the ticks, if the channel is a timer.
+    /// The tick schedule, if the channel is a timer.
     clock: Option<Clock<T>>,
-    /// The messages that are passing from a sender to a receiver just now. Only a channel of capacity 0 has any.
+    /// The message handoffs currently in progress. Used only by zero-capacity channels.
     pub(super) meetings: Vec<Meeting<T>>,
     pub(super) tickets: u64,
 }
 
-/// The schedule of a timer channel's ticks. No thread sends them: a waiting receiver wakes by itself when one is due.
+/// A timer channel's tick schedule. No thread sends the ticks. Instead, a receiver sleeps until the next one is due.
 pub(super) struct Clock<T> {
-    /// The virtual time of the next tick, in nanoseconds, or None if there is none.
+    /// The virtual time of the next tick, in nanoseconds, or `None` if there is none.
     pub(super) due: Option<u64>,
-    /// The interval between ticks, or None if the timer fires only once.
+    /// The interval between ticks, or `None` if the timer fires only once.
     pub(super) period: Option<Duration>,
     pub(super) as_message: fn(Instant) -> T,
 }
@@ -89,9 +89,9 @@ impl<T> Queue<T> {
         self.clock.as_ref()?.due
     }
 
-    /// Takes the oldest message from the queue or, if the channel is a timer that has expired, its tick. A periodic
-    /// timer then fires again one period after this tick, or after `since` (the start of the receiver's wait) if that
-    /// is later.
+    /// Takes the oldest message from the queue, or the pending tick if the channel is an expired timer. A periodic
+    /// timer's next tick is scheduled one period after this tick or after `since` (when the receiver began waiting),
+    /// whichever is later.
     fn pop(&mut self, core: &Core, since: u64) -> Option<T> {
         let Some(clock) = &mut self.clock else { return self.messages.pop_front().inspect(|_| core.did_work()) };
         let due = clock.due.take_if(|due| *due <= core.clock_now())?;
@@ -102,7 +102,7 @@ impl<T> Queue<T> {
 }
 
 impl<T> Channel<T> {
-    /// Creates a simulated channel whose counts of senders and receivers both start at 1.
+    /// Creates a simulated channel with one sender and one receiver.
     #[track_caller]
     pub(super) fn new(capacity: Option<usize>, unread: Unread, clock: Option<Clock<T>>) -> Arc<Self> {
         let (owner, made) = (Owner::new(), Location::caller());
@@ -130,8 +130,8 @@ impl<T> Channel<T> {
         })
     }
 
-    /// Wakes one blocked sender or receiver (`side`), because the channel has gained free space or a message. Also
-    /// wakes all threads that wait in `Select::ready`.
+    /// Wakes one thread blocked on `side` after a buffer slot or a message has become available. Also wakes all threads
+    /// waiting in `Select::ready`.
     #[inline]
     fn became_ready(&self, core: &Core, side: Side) {
         self.list(side).wake_one(core);
@@ -141,13 +141,14 @@ impl<T> Channel<T> {
     /// Sets the time of a timer's next tick. Returns whether an earlier tick was still pending.
     pub(super) fn set_due(&self, core: &Core, due: Option<u64>) -> bool {
         let before = self.queue.lock().clock.as_mut().and_then(|clock| std::mem::replace(&mut clock.due, due));
-        // They wait until the old moment.
+        // Blocked threads are still waiting for the old deadline, so wake them to pick up the new one.
         self.receivers_waiting.wake_all(core);
         self.onlookers.wake_all(core);
         before.is_some()
     }
 
-    /// Handles the drop of a sender or a receiver. The last one of its side disconnects the channel.
+    /// Called when a sender or receiver is dropped. Dropping the last sender or the last receiver disconnects the
+    /// channel.
     pub(super) fn drop_end(&self, side: Side) {
         let _also_if_killed = OnDrop(|| self.count_out(side));
         dispatch::in_simulation(|core| {
@@ -165,10 +166,10 @@ impl<T> Channel<T> {
         }
         let is_discarded = queue.receivers == 0 && (self.unread == Unread::GoWithReceivers || queue.senders == 0);
         let has_undeliverable = queue.receivers == 0 && !queue.messages.is_empty() && std::mem::needs_drop::<T>();
-        // The messages may own anything, even an end of this channel, so they are dropped when nothing is locked.
+        // A message can own anything, even an end of this channel, so drop the messages only after unlocking the queue.
         let unread = if is_discarded { std::mem::take(&mut queue.messages) } else { VecDeque::new() };
         drop(queue);
-        // Dropped elsewhere, once its simulation is over, it wakes no thread.
+        // If this end has outlived its simulation, there are no threads to wake.
         dispatch::in_simulation(|core| {
             if self.owner.is_in(core) {
                 self.list(side.other()).wake_all(core);
@@ -184,14 +185,14 @@ impl<T> Channel<T> {
         drop_unread(unread);
     }
 
-    /// How many messages there are to receive.
+    /// Returns the number of messages available to receive.
     pub(super) fn len(&self, place: CallSite) -> usize {
         let queue = self.queue.lock();
         let is_due = queue.due().is_some_and(|due| sim::inside(place, |core| due <= core.clock_now()));
         queue.messages.len() + usize::from(is_due)
     }
 
-    /// Puts a message in, unless the channel is full or no receiver is left.
+    /// Enqueues a message, unless the channel is full or has no receivers left.
     fn put(&self, core: &Core, message: T, place: CallSite) -> Result<(), TrySendError<T>> {
         let mut queue = self.queue.lock();
         if queue.receivers == 0 || core.is_dying() {
@@ -201,12 +202,12 @@ impl<T> Channel<T> {
             return Err(TrySendError::Full(message));
         }
         if queue.messages.len() >= core.channel_limit() {
-            drop(queue); // Failing reads names.
+            drop(queue); // Unlock first, because reporting the failure looks up thread names.
             self.fail_limit(core, place);
             return Err(TrySendError::Disconnected(message));
         }
         queue.messages.push_back(message);
-        drop(queue); // Waking borrows the table of threads.
+        drop(queue); // Unlock first, because waking a thread borrows the thread table.
         self.became_ready(core, Side::Receive);
         Ok(())
     }
@@ -223,8 +224,7 @@ impl<T> Channel<T> {
         core.stop_here(place);
     }
 
-    /// Sends `message` on this simulated channel. If the channel is full, waits for free space until `timeout` runs
-    /// out.
+    /// Sends `message` on this simulated channel. If the channel is full, waits up to `timeout` for space.
     pub(super) fn send(
         &self,
         core: &Core,
@@ -255,8 +255,8 @@ impl<T> Channel<T> {
         }
     }
 
-    /// Receives the oldest message of this simulated channel. If there is none, waits until the deadline `until`, or
-    /// for ever if that is None.
+    /// Receives the oldest message from this simulated channel. If the channel is empty, blocks until a message arrives
+    /// or the optional deadline `until` passes.
     pub(super) fn receive(&self, core: &Core, until: Option<u64>, place: CallSite) -> Result<T, RecvTimeoutError> {
         if self.is_rendezvous() {
             let operation = Operation { target: self, side: Side::Receive };
@@ -267,11 +267,11 @@ impl<T> Channel<T> {
         let since = core.clock_now();
         loop {
             if core.is_dying() {
-                return Err(RecvTimeoutError::Disconnected); // It takes no message from the living.
+                return Err(RecvTimeoutError::Disconnected); // A killed thread must not consume messages.
             }
             let mut queue = self.queue.lock();
             let (message, has_senders, due) = (queue.pop(core, since), queue.senders > 0, queue.due());
-            drop(queue); // Waking borrows the table of threads.
+            drop(queue); // Unlock first, because waking a thread borrows the thread table.
             if let Some(message) = message {
                 self.became_ready(core, Side::Send);
                 return Ok(message);
@@ -286,12 +286,12 @@ impl<T> Channel<T> {
         }
     }
 
-    /// True if the channel has capacity 0, so that a sender hands each message directly to a receiver.
+    /// Returns true if the channel has capacity 0, so that a sender hands each message directly to a receiver.
     pub(super) fn is_rendezvous(&self) -> bool {
         self.capacity == Some(0)
     }
 
-    /// Finishes a send that a `select` has chosen. `claim` is what the `select` has reserved for it: space in the
+    /// Completes a send that a `select` has chosen. `claim` is what the `select` has reserved for it: space in the
     /// queue, or a waiting receiver.
     pub(super) fn finish_send(
         &self,
@@ -311,10 +311,10 @@ impl<T> Channel<T> {
             },
             Claim::Closed | Claim::Taken(_) => return Err(SendTimeoutError::Disconnected(message)),
         };
-        self.send(core, message, Timeout::Never, place) // A select that has chosen to send is a send.
+        self.send(core, message, Timeout::Never, place) // From here on, this is an ordinary blocking send.
     }
 
-    /// Finishes a receive that a `select` has reserved, and returns the message.
+    /// Completes a receive that a `select` has reserved, and returns the message.
     pub(super) fn finish_receive(
         &self,
         core: &Core,
@@ -327,7 +327,7 @@ impl<T> Channel<T> {
                 let mut queue = self.queue.lock();
                 let at = queue.claimed.iter().position(|(of, _)| *of == ticket);
                 let (_, message) = queue.claimed.remove(at.expect("what is claimed stays until it is finished"));
-                drop(queue); // Waking borrows the table of threads.
+                drop(queue); // Unlock first, because waking a thread borrows the thread table.
                 if !self.is_rendezvous() {
                     self.became_ready(core, Side::Send);
                 }
@@ -335,7 +335,7 @@ impl<T> Channel<T> {
             }
             Claim::Meeting(ticket) => match self.collect_meeting(core, ticket, place) {
                 Some(message) => Ok(message),
-                // The sender was killed before it had made its message.
+                // The sender was killed before it supplied its message, so wait for another sender.
                 None => self.receive(core, until, place),
             },
             Claim::Closed | Claim::Room => Err(RecvTimeoutError::Disconnected),
@@ -401,7 +401,7 @@ impl<T> Selectable for Channel<T> {
                 self.queue.lock().rooms_claimed -= 1;
                 self.became_ready(core, Side::Send);
             }
-            // It was received, and ends with its receiver.
+            // A reserved message already counts as received, so drop it instead of putting it back.
             Claim::Taken(_) => drop(self.finish_receive(core, claim, None, self.made)),
             Claim::Meeting(ticket) => self.leave(core, ticket, side),
             Claim::Closed => {}
@@ -420,8 +420,8 @@ impl<T> Selectable for Channel<T> {
         }
     }
 
-    /// Returns the list of the threads that are blocked on this channel to send, or to receive, as `side` says. On a
-    /// channel of capacity 0, a blocked sender is in the list only if it is in a `select`.
+    /// Returns the wait list for the given side of this channel. On a zero-capacity channel, a blocked sender is on the
+    /// list only if it is in a `select`.
     fn list(&self, side: Side) -> &WaitList {
         match side {
             Side::Send => &self.senders_waiting,

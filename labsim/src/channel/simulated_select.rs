@@ -1,13 +1,12 @@
 //! The simulated `select`, which chooses one of several channel operations and reserves it for the thread.
 //!
-//! It takes two steps. `choose` *claims* one operation that is ready: a message is set aside, room
-//! is kept, or a partner is called. Then the caller finishes it, and no other thread can have taken
-//! it meanwhile. Of several that are ready the seed picks one.
+//! Selecting has two phases. First, `choose` *claims* a ready operation by reserving a message, a buffer slot or a
+//! partner thread. Then the caller completes the operation, which no other thread can have taken in the meantime. If
+//! several operations are ready, the seed determines which one is claimed.
 //!
-//! While none is ready the thread waits in the list of each channel, and until the
-//! earliest of the timers. When it is woken it checks all of them again. If it
-//! takes another operation than the one it was woken for, or is killed before it
-//! takes any, it wakes another thread for that one.
+//! If no operation is ready, the thread joins the wait list of every channel and blocks until it is woken or the
+//! earliest timer expires. It then rechecks all the operations. If it selects a different operation from the one it was
+//! woken for, or is killed before selecting any, it forwards the wakeup to another waiter.
 
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
@@ -29,58 +28,57 @@ impl Side {
     }
 }
 
-/// A channel operation that a `select` has reserved for a thread, which must then finish it.
+/// A channel operation that a `select` has reserved for a thread, which must then complete it.
 #[derive(Debug)]
 pub(super) enum Claim {
     /// The `select` has chosen an operation that will fail, so nothing is reserved. Either the channel's other end is
     /// gone, or the thread is being killed.
     Closed,
-    /// The `select` has chosen a receive, and has set a message aside for it. The number is the id under which the
-    /// thread collects that message.
+    /// The `select` has chosen a receive and reserved a message for it. Contains the ticket that the thread uses to
+    /// collect the message.
     Taken(u64),
     /// The `select` has chosen a send, and has reserved space in the channel's queue for its message.
     Room,
-    /// The `select` has chosen a channel of capacity 0, and has paired this thread with one at the other end. The
-    /// number identifies the pair while the message passes between them.
+    /// The `select` has chosen a zero-capacity channel and paired this thread with a thread at the other end. Contains
+    /// the ticket that identifies their `Meeting`.
     Meeting(u64),
 }
 
-/// The interface through which a `select` uses a simulated channel, whatever its message type.
+/// The interface that `select` uses to access a simulated channel regardless of its message type.
 pub(super) trait Selectable {
-    /// Ties the channel to the current simulation, so that a use from another one is detected. `place` is the caller's
-    /// location.
+    /// Binds the channel to the current simulation, so that any use from another simulation is detected. `place` is the
+    /// caller's location.
     fn bind(&self, core: &Core, place: CallSite);
 
     fn is_ready(&self, core: &Core, side: Side) -> bool;
 
-    /// Reserves a send or a receive (`side`) that is ready on this channel, so that no other thread can take it from
-    /// the calling thread's `select`. `since` is when that `select` began; a periodic timer needs it to schedule its
-    /// next tick.
+    /// Reserves a ready send or receive for the calling thread's `select`, so that no other thread can take it. `since`
+    /// is the time when the `select` began, which a periodic timer needs in order to schedule its next tick.
     fn claim(&self, core: &Core, side: Side, since: u64) -> Claim;
 
     /// Releases a reserved operation that will not be finished.
     fn unclaim(&self, core: &Core, side: Side, claim: Claim);
 
     /// Checks whether a thread at the other end has picked the blocked thread `waiter` as its partner, and returns the
-    /// operation that `waiter` must then finish. This happens only on a channel of capacity 0.
+    /// operation that `waiter` must then complete. This happens only on a zero-capacity channel.
     fn called(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim>;
 
-    /// Wakes another thread in place of `waiter`, which this channel has woken but which is being killed. Otherwise the
-    /// wake-up would be lost.
+    /// Wakes another thread in place of `waiter`, which was woken by this channel but is now being killed. Otherwise,
+    /// the wakeup would be lost.
     fn pass_on(&self, core: &Core, side: Side, waiter: Waiter);
 
-    /// Returns the list of the threads that wait to send, or to receive, as `side` says.
+    /// Returns the wait list for the given side of the channel.
     fn list(&self, side: Side) -> &WaitList;
 
-    /// Returns the list of the threads that wait in `Select::ready` for this channel. They only want to learn that it
-    /// is ready, and do not send or receive yet.
+    /// Returns the list of threads waiting for this channel in `Select::ready`. These threads only check for readiness,
+    /// without sending or receiving.
     fn onlookers(&self) -> &WaitList;
 
     /// If this channel is a running timer, returns the virtual time at which it fires next.
     fn due(&self) -> Option<u64>;
 }
 
-/// One send or receive among those that a `select` waits for.
+/// One of the sends or receives that a `select` is waiting on.
 #[derive(Clone, Copy)]
 pub(super) struct Operation<'a> {
     pub(super) target: &'a dyn Selectable,
@@ -93,8 +91,9 @@ impl Operation<'_> {
     }
 }
 
-/// Waits until one of `operations` is ready, reserves it, and returns its index. Returns None if the deadline `until`
-/// comes first. Among several ready operations the seed picks one, or the first wins if `is_biased`.
+/// Waits until one of `operations` is ready, reserves it, and returns its index. Returns `None` if the deadline `until`
+/// passes first. If several operations are ready, a biased `select` picks the first, and an unbiased one picks at
+/// random.
 pub(super) fn choose(
     core: &Core,
     operations: &[Operation<'_>],
@@ -107,7 +106,7 @@ pub(super) fn choose(
     let mut last_wait = None;
     loop {
         if core.is_dying() && !operations.is_empty() {
-            return Some((0, Claim::Closed)); // A dying thread exchanges no messages with the living.
+            return Some((0, Claim::Closed)); // A killed thread must not send or receive messages.
         }
         let chosen = pick(core, operations, is_biased, |operation| operation.target.is_ready(core, operation.side));
         let claim = chosen.map(|at| (at, operations[at].target.claim(core, operations[at].side, since)));
@@ -124,9 +123,10 @@ pub(super) fn choose(
         let waiter = core.next_wait();
         for operation in operations {
             operation.list().add(core);
-            operation.target.onlookers().wake_all(core); // A channel without room is ready for the other side now.
+            // Waiting on a zero-capacity channel makes it ready for the opposite side.
+            operation.target.onlookers().wake_all(core);
         }
-        // If the thread dies when it has been woken, the wake-up is passed on.
+        // If this thread is killed after being woken, forward the wakeup to another waiter.
         let unwound = OnDrop(|| {
             for Operation { target, side } in operations {
                 if !target.list(*side).remove(waiter) {
@@ -137,13 +137,14 @@ pub(super) fn choose(
         core.wait(why, place, wakes_at(operations, until));
         unwound.cancel();
 
-        // A call is binding: the caller counts on this very thread.
+        // If another thread picked this one as its partner on a zero-capacity channel, that operation must be selected,
+        // because the other thread is relying on it.
         let called = operations.iter().enumerate().find_map(|(at, operation)| {
             let claim = operation.target.called(core, operation.side, waiter)?;
             Some((at, claim))
         });
         if let Some((at, claim)) = called {
-            // The same end may be in the list several times.
+            // The same channel end may have been added more than once, so choose among the duplicates.
             let is_same = |other: &Operation<'_>| std::ptr::eq(other.list(), operations[at].list());
             let at = pick(core, operations, is_biased, is_same).unwrap_or(at);
             leave_lists(core, operations, waiter, Some(at));
@@ -153,7 +154,7 @@ pub(super) fn choose(
     }
 }
 
-/// Waits until one of `operations` is ready, and returns its index without reserving it. Returns None if the deadline
+/// Waits until one of `operations` is ready, and returns its index without reserving it. Returns `None` if the deadline
 /// `until` comes first.
 pub(super) fn await_ready(
     core: &Core,
@@ -176,8 +177,8 @@ pub(super) fn await_ready(
     }
 }
 
-/// Picks one of a `select`'s `operations` for which `fits` returns true, and returns its index. It takes the first if
-/// `is_biased`, and else a random one.
+/// Returns the index of an operation for which `fits` returns true. Picks the first match if `is_biased` is true, and a
+/// random match otherwise.
 fn pick(
     core: &Core,
     operations: &[Operation<'_>],
@@ -198,7 +199,7 @@ fn wakes_at(operations: &[Operation<'_>], until: Option<u64>) -> Option<u64> {
     due.into_iter().chain(until).min()
 }
 
-/// Removes a woken thread from the wait lists of all channels in its `select`. A wake-up from a channel that the thread
+/// Removes a woken thread from the wait lists of all channels in its `select`. A wakeup from a channel that the thread
 /// did not choose is passed on to another waiter of that channel.
 fn leave_lists(core: &Core, operations: &[Operation<'_>], waiter: Waiter, chosen: Option<usize>) {
     let taken = chosen.map(|at| operations[at].list());

@@ -1,7 +1,7 @@
-//! Creates channels that deliver the time when a timer fires: `after`, `at`, `tick` and `Timer`. `never` delivers
+//! Timer channels. `after`, `at`, `tick` and `Timer` deliver a timestamp when they expire, and `never` delivers
 //! nothing.
 //!
-//! When a message is due is decided in `simulated.rs` and `os_thread_timer.rs`.
+//! The expiration logic is in `simulated.rs` and `os_thread_timer.rs`.
 
 use std::panic::Location;
 use std::sync::Arc;
@@ -14,18 +14,19 @@ use crate::base::execution_mode::{Mode, mode};
 use crate::time::Instant;
 use crate::{dispatch, sim};
 
-/// A timer that can be reset and stopped, like `time.Timer` of Go 1.23.
+/// A timer that can be reset and stopped, like `time.Timer` in Go 1.23.
 ///
-/// When the timer expires, its [`receiver`](Self::receiver) brings one *tick*: the moment at which it was due. After
-/// [`reset`](Self::reset) or [`stop`](Self::stop), no tick from before can be received, so there is nothing to drain.
-/// Neither call waits: make them from any thread, with a lock held or not, also while another thread waits for the tick.
-/// Clones are the same timer.
+/// When the timer expires, its [`receiver`](Self::receiver) delivers one *tick*, which is the `Instant` at which the
+/// timer was due. [`reset`](Self::reset) and [`stop`](Self::stop) discard any pending tick, so you never need to drain
+/// the channel. Neither method blocks. You can call them from any thread, even while holding a lock or while another
+/// thread is waiting for the tick. Clones refer to the same timer.
 ///
-/// A timer has no thread of its own, so it leaves none behind. It goes by the clock of the node whose threads use it.
+/// A timer does not use a background thread, so there is no thread to shut down. It follows the clock of the node whose
+/// threads use it.
 ///
-/// A thread that has received a tick may still have to wait for your lock, and another thread may reset the timer
-/// meanwhile. If that matters, keep the deadline under the lock, set the timer with [`reset_at`](Self::reset_at), and
-/// compare the deadline with the clock once you have the lock.
+/// A timer can be reset after a thread has received a tick but before that thread has acquired your lock. If this race
+/// matters, store the deadline in the locked state, set the timer with [`reset_at`](Self::reset_at), and compare the
+/// deadline with the current time after acquiring the lock.
 ///
 /// ```
 /// use labsim::channel::{self, Timer};
@@ -73,32 +74,33 @@ impl Timer {
         Self { ticks }
     }
 
-    /// The receiver of the ticks, for `recv` or [`select!`](crate::select). It is never disconnected. If several threads
-    /// wait for a tick, one of them gets it.
+    /// Returns the receiver that delivers the ticks, for use with `recv` or [`select!`](crate::select). It is never
+    /// disconnected. If several threads are waiting for a tick, only one of them gets it.
     pub fn receiver(&self) -> &Receiver<Instant> {
         &self.ticks
     }
 
-    /// Restarts the timer, so that it expires `duration` from now. It may be running, stopped or expired. Returns true
-    /// if this cancels a tick: the timer was running, or its tick was not received yet.
+    /// Restarts the timer so that it expires `duration` from now, whether it is currently running, stopped or expired.
+    /// Returns true if this cancels a pending tick, meaning that the timer was running or its tick had not been
+    /// received yet.
     #[track_caller]
     pub fn reset(&self, duration: Duration) -> bool {
         self.set(Instant::now().checked_add(duration))
     }
 
-    /// Restarts the timer, so that it expires at `deadline`, or at once if that has passed. Returns true if this
-    /// cancels a pending tick, as [`reset`](Self::reset) does.
+    /// Restarts the timer so that it expires at `deadline`, or immediately if the deadline has passed. Like
+    /// [`reset`](Self::reset), returns true if this cancels a pending tick.
     ///
     /// # Panics
     ///
-    /// If `deadline` is a moment of another clock: see [`Instant`].
+    /// Panics if `deadline` comes from a different clock. See [`Instant`].
     #[track_caller]
     pub fn reset_at(&self, deadline: Instant) -> bool {
         self.set(Some(deadline))
     }
 
-    /// Stops the timer until it is reset. Returns true if it was running or its tick was not received yet, as
-    /// [`reset`](Self::reset) does. A thread that waits for the tick goes on waiting.
+    /// Stops the timer until it is reset. Like [`reset`](Self::reset), returns true if the timer was running or its
+    /// tick had not been received yet. Any thread that is waiting for the tick keeps waiting.
     #[track_caller]
     pub fn stop(&self) -> bool {
         self.set(None)
@@ -107,7 +109,7 @@ impl Timer {
     #[track_caller]
     fn set(&self, due: Option<Instant>) -> bool {
         let place = Location::caller();
-        // What a dying thread does has no effect.
+        // A killed thread's destructors must not affect the timer.
         match &self.ticks.0 {
             ReceiverKind::Simulated(channel) => sim::inside(place, |core| {
                 core.point(place);
@@ -117,7 +119,8 @@ impl Timer {
             ReceiverKind::Alarm(alarm, _) => {
                 mode_outside();
                 dispatch::check();
-                // A moment of another clock panics here, and not in the thread that waits.
+                // Convert the deadline now, so that an `Instant` from the wrong clock causes a panic in the caller
+                // instead of in the waiting thread.
                 let due = due.filter(|due| due.to_std().is_some());
                 !dispatch::is_dying() && alarm.set(due)
             }
@@ -126,10 +129,11 @@ impl Timer {
     }
 }
 
-/// Returns a receiver that gets one message after `duration`: the `Instant` at which it was due. It is never
-/// disconnected, so a second receive waits for ever.
+/// Returns a receiver that delivers one message after `duration`. The message is the `Instant` at which it was due. The
+/// channel is never disconnected, so a second receive blocks forever.
 ///
-/// The time runs from this call, not from the receive. Clones share the message.
+/// The duration is measured from this call, not from the start of the receive. If the receiver is cloned, only one of
+/// the clones gets the message.
 ///
 /// ```
 /// use labsim::channel::{self, after};
@@ -148,11 +152,12 @@ pub fn after(duration: Duration) -> Receiver<Instant> {
     Instant::now().checked_add(duration).map_or_else(never, at)
 }
 
-/// Returns a receiver that gets the message `moment` at that time, or at once if that time has passed.
+/// Returns a receiver that delivers one message at `moment`, or immediately if that time has passed. The message is
+/// `moment` itself.
 ///
 /// # Panics
 ///
-/// If `moment` is one of another clock: see [`Instant`].
+/// Panics if `moment` comes from a different clock. See [`Instant`].
 #[track_caller]
 pub fn at(moment: Instant) -> Receiver<Instant> {
     match mode() {
@@ -164,11 +169,11 @@ pub fn at(moment: Instant) -> Receiver<Instant> {
     }
 }
 
-/// Returns a receiver that gets a message every `duration`, first `duration` from now. Each message is the `Instant` at
-/// which it was due. It is never disconnected.
+/// Returns a receiver that delivers a message every `duration`, starting `duration` from now. Each message is the
+/// `Instant` at which it was due. The channel is never disconnected.
 ///
-/// At most one message waits to be received. If it was not taken in time, the next
-/// one is due `duration` after it is taken.
+/// At most one message is pending at a time. If a message is received late, the next one is due `duration` after that
+/// receive.
 ///
 /// ```
 /// use labsim::channel::tick;
@@ -193,16 +198,17 @@ pub fn tick(duration: Duration) -> Receiver<Instant> {
     }
 }
 
-/// Returns a receiver that never gets a message and is never disconnected. Use it to switch an arm of `select!` off.
+/// Returns a receiver that never delivers a message and is never disconnected. Use it to disable a `select!` arm.
 pub const fn never<T>() -> Receiver<T> {
     Receiver(ReceiverKind::Never)
 }
 
-/// Returns a channel for one receive on [`never()`], which belongs to no run and so has nothing to wait on.
+/// Creates a temporary channel for a receive on [`never()`] to block on. The `never()` receiver does not belong to any
+/// run, so it has no underlying channel of its own.
 #[track_caller]
 pub(super) fn silent<T>() -> Receiver<T> {
     Receiver(match mode() {
-        // It counts a sender, which is never gone, and never sends.
+        // The sender count stays at 1 although no `Sender` exists, so the channel stays empty and connected.
         Mode::Simulated => ReceiverKind::Simulated(Channel::new(Some(0), Unread::GoWithReceivers, None)),
         Mode::Real | Mode::Outside => ReceiverKind::Real(crossbeam_channel::never(), None),
     })

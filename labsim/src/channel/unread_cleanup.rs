@@ -1,8 +1,9 @@
 //! Makes a bounded crossbeam channel drop its unread messages when its receiver is dropped, as std's `sync_channel`
 //! does.
 //!
-//! Crossbeam keeps them until the last sender is gone too. The receiver cannot simply take them out, since each message
-//! that it takes makes room for a sender that should fail. So each send passes a gate that the receiver closes first.
+//! Crossbeam keeps unread messages until the last sender is dropped too. Draining the channel is not enough, because
+//! each removed message would make room for a send that ought to fail. Instead, every send goes through a `Gate`, which
+//! the receiver closes before it drains the channel.
 
 use std::collections::VecDeque;
 
@@ -15,12 +16,12 @@ use crate::sync::Timeout;
 use crate::{dispatch, real};
 
 pub(super) struct Gate {
-    /// Signals that the channel's receiver is still there, and carries no messages. It is dropped with the receiver,
-    /// which disconnects `closed` and so makes all sends fail.
+    /// A sender that never sends and is dropped along with the channel's receiver. Dropping it disconnects `closed`,
+    /// which makes all sends fail.
     open: Mutex<Option<Sender<()>>>,
     closed: Receiver<()>,
-    /// Each sender holds this lock for reading while it sends. Dropping the receiver takes it for writing, to wait for
-    /// those sends before it discards the unread messages.
+    /// Each sender holds a read lock while sending. The receiver's destructor acquires the write lock in order to wait
+    /// for those sends before discarding the unread messages.
     sending: RwLock<()>,
 }
 
@@ -44,14 +45,14 @@ impl Gate {
             recv(cancelled) -> _ => { real::die(); Err(SendTimeoutError::Disconnected(message)) }
             default(timeout.in_machine_time()) => Err(SendTimeoutError::Timeout(message)),
         };
-        drop(sending); // A paused sender must not keep the receiver waiting.
+        drop(sending); // Unlock before this thread can be paused, so that it does not block the receiver.
         if waits_in_world { real::stay(sent) } else { sent }
     }
 
     /// Makes every send fail from now on, and drops the messages that are in the channel.
     pub(super) fn close<T>(&self, rx: &Receiver<T>) {
         drop(self.open.lock().take());
-        drop(self.sending.write()); // Waits for the sends that have found the gate open.
+        drop(self.sending.write()); // Wait for any sends that started before the gate was closed.
         drop_unread(VecDeque::from_iter(rx.try_iter()));
     }
 }

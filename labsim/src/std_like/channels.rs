@@ -1,4 +1,4 @@
-//! Implements the interface of `std::sync::mpsc`, with one receiver and std's errors, on top of labsim's `channel`.
+//! Implements the `std::sync::mpsc` API on top of labsim's `channel`, with a single receiver and std's error types.
 
 use std::sync::mpsc::{RecvError, RecvTimeoutError, SendError, TryRecvError, TrySendError};
 use std::time::Duration;
@@ -15,7 +15,7 @@ pub struct SyncSender<T>(channel::Sender<T>);
 /// The receiving end of a channel. Receiving fails once the channel is empty and every sender is dropped.
 pub struct Receiver<T>(channel::Receiver<T>);
 
-/// Creates a channel that holds any number of messages.
+/// Creates an unbounded channel.
 #[track_caller]
 pub fn channel<T>() -> (Sender<T>, Receiver<T>) {
     let (tx, rx) = channel::unbounded();
@@ -32,8 +32,8 @@ pub fn sync_channel<T>(bound: usize) -> (SyncSender<T>, Receiver<T>) {
 macro_rules! senders {
     ($($sender:ident)*) => {$(
         impl<T> $sender<T> {
-            /// Sends a message, waiting for room if the channel is full. If the receiver is gone, the error returns the
-            /// message.
+            /// Sends a message, blocking while the channel is full. If the receiver has been dropped, returns an error
+            /// containing the message.
             #[track_caller]
             pub fn send(&self, message: T) -> Result<(), SendError<T>> {
                 self.0.send(message).map_err(|error| SendError(error.0))
@@ -61,19 +61,19 @@ impl<T> SyncSender<T> {
 }
 
 impl<T> Receiver<T> {
-    /// Takes the oldest message, waiting for one if there is none.
+    /// Receives the oldest message, blocking while the channel is empty.
     #[track_caller]
     pub fn recv(&self) -> Result<T, RecvError> {
         self.0.recv().map_err(|_| RecvError)
     }
 
-    /// Takes the oldest message, if there is one; else fails.
+    /// Receives the oldest message without blocking. Fails if the channel is empty.
     #[track_caller]
     pub fn try_recv(&self) -> Result<T, TryRecvError> {
         self.0.try_recv().map_err(|error| if error.is_empty() { TryRecvError::Empty } else { RecvError.into() })
     }
 
-    /// Takes the oldest message, waiting at most `timeout` for one. Fails if none arrives.
+    /// Receives the oldest message, waiting up to `timeout` for one to arrive.
     #[track_caller]
     pub fn recv_timeout(&self, timeout: Duration) -> Result<T, RecvTimeoutError> {
         self.0
@@ -81,12 +81,12 @@ impl<T> Receiver<T> {
             .map_err(|error| if error.is_timeout() { RecvTimeoutError::Timeout } else { RecvError.into() })
     }
 
-    /// Returns an iterator that waits for each message, and ends when every sender is gone.
+    /// Returns an iterator that waits for each message, and ends once the channel is empty and disconnected.
     pub fn iter(&self) -> Iter<'_, T> {
         self.0.iter()
     }
 
-    /// Returns an iterator over the queued messages, which never waits for more.
+    /// Returns a non-blocking iterator over the queued messages.
     pub fn try_iter(&self) -> TryIter<'_, T> {
         self.0.try_iter()
     }

@@ -1,4 +1,5 @@
-//! Implements the interface of `std::sync::Condvar` on top of labsim's `sync`: a wait takes the guard and returns it.
+//! Implements the `std::sync::Condvar` API on top of labsim's `sync`. As in std, the wait methods take the guard by
+//! value and return it.
 
 use std::panic::Location;
 use std::sync::LockResult;
@@ -10,8 +11,8 @@ use crate::sim::Core;
 use crate::sync::{self, WaitTimeoutResult, opaque};
 use crate::time::Instant;
 
-/// A condition variable with the interface of `std::sync::Condvar`. Each wait returns its result as an error if the
-/// lock is poisoned.
+/// A condition variable with the same API as `std::sync::Condvar`. If the lock is poisoned, the wait methods wrap their
+/// result in a `PoisonError`.
 #[derive(Default)]
 pub struct Condvar(sync::Condvar);
 
@@ -23,7 +24,7 @@ impl Condvar {
         Self(sync::Condvar::new())
     }
 
-    /// Releases the lock, waits to be notified, and takes the lock again.
+    /// Releases the lock, waits to be notified, and reacquires the lock.
     #[track_caller]
     pub fn wait<'a, T: ?Sized>(&self, mut guard: MutexGuard<'a, T>) -> LockResult<MutexGuard<'a, T>> {
         self.wait_once(&mut guard, None);
@@ -43,7 +44,7 @@ impl Condvar {
         Ok(guard)
     }
 
-    /// Waits for a notification, for at most `timeout`.
+    /// Waits up to `timeout` for a notification.
     #[track_caller]
     pub fn wait_timeout<'a, T: ?Sized>(
         &self,
@@ -80,7 +81,7 @@ impl Condvar {
         WaitTimeoutResult { timed_out: result.timed_out && !is_spurious }
     }
 
-    /// Wakes one waiting thread. In a simulation, the seed decides which.
+    /// Wakes one waiting thread. In a simulation, the seed determines which one.
     #[track_caller]
     pub fn notify_one(&self) {
         self.0.notify_one();

@@ -1,4 +1,4 @@
-//! Implements std's `Mutex` and `RwLock`, which a panic poisons, on top of labsim's `sync`.
+//! Implements std's `Mutex` and `RwLock`, including poisoning, on top of labsim's `sync`.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -10,19 +10,19 @@ use crate::dispatch;
 use crate::sync::atomic::AtomicBool;
 use crate::sync::{self, Locked, Timeout, Unobserved};
 
-/// A lock with the interface of `std::sync::Mutex`.
+/// A lock with the same API as `std::sync::Mutex`.
 pub struct Mutex<T: ?Sized> {
     pub(super) poison: Poison,
     pub(super) inner: Unobserved<T>,
 }
 
-/// A reader-writer lock with the interface of `std::sync::RwLock`.
+/// A reader-writer lock with the same API as `std::sync::RwLock`.
 pub struct RwLock<T: ?Sized> {
     poison: Poison,
     inner: sync::RwLock<T>,
 }
 
-/// Access to the data of a [`Mutex`]. Dropping it releases the lock.
+/// A guard that gives access to the data in a [`Mutex`]. Dropping it releases the lock.
 #[must_use = "if unused the lock is released immediately"]
 pub struct MutexGuard<'a, T: ?Sized> {
     _section: Section<'a>,
@@ -30,11 +30,11 @@ pub struct MutexGuard<'a, T: ?Sized> {
     pub(super) held: Locked<'a, T>,
 }
 
-/// Read access to the data of an [`RwLock`]. Dropping it releases the lock.
+/// A guard that gives read access to the data in an [`RwLock`]. Dropping it releases the lock.
 #[must_use = "if unused the lock is released immediately"]
 pub struct RwLockReadGuard<'a, T: ?Sized>(sync::MappedRwLockReadGuard<'a, T>);
 
-/// Write access to the data of an [`RwLock`]. Dropping it releases the lock.
+/// A guard that gives write access to the data in an [`RwLock`]. Dropping it releases the lock.
 #[must_use = "if unused the lock is released immediately"]
 pub struct RwLockWriteGuard<'a, T: ?Sized> {
     _section: Section<'a>,
@@ -43,7 +43,8 @@ pub struct RwLockWriteGuard<'a, T: ?Sized> {
 
 pub(super) struct Poison(AtomicBool);
 
-/// Poisons a lock on drop if a panic began while it was held. As a guard's first field, it drops before the unlock.
+/// Poisons a lock when dropped, if a panic began while the lock was held. It must be a guard's first field, so that it
+/// is dropped before the lock is released.
 struct Section<'a>(Option<&'a Poison>);
 
 impl Poison {
@@ -69,13 +70,13 @@ impl Drop for Section<'_> {
 }
 
 impl<T: ?Sized> Mutex<T> {
-    /// Takes the lock, waiting for it as long as that takes. If it is poisoned, the guard is in the error.
+    /// Acquires the lock, blocking until it is available. If the lock is poisoned, the error contains the guard.
     #[track_caller]
     pub fn lock(&self) -> LockResult<MutexGuard<'_, T>> {
         self.guard(self.inner.take(Timeout::Never))
     }
 
-    /// Takes the lock if it is free, and fails otherwise.
+    /// Tries to acquire the lock without blocking.
     #[track_caller]
     pub fn try_lock(&self) -> TryLockResult<MutexGuard<'_, T>> {
         Ok(self.guard(Some(self.inner.take(Timeout::Zero).ok_or(TryLockError::WouldBlock)?))?)
@@ -87,25 +88,25 @@ impl<T: ?Sized> Mutex<T> {
 }
 
 impl<T: ?Sized> RwLock<T> {
-    /// Takes the lock for reading. If it is poisoned, the guard is in the error.
+    /// Acquires a read lock. If the lock is poisoned, the error contains the guard.
     #[track_caller]
     pub fn read(&self) -> LockResult<RwLockReadGuard<'_, T>> {
         self.poison.check(reader(self.inner.read()))
     }
 
-    /// Takes the lock for reading if that is possible without waiting.
+    /// Tries to acquire a read lock without blocking.
     #[track_caller]
     pub fn try_read(&self) -> TryLockResult<RwLockReadGuard<'_, T>> {
         Ok(self.poison.check(reader(self.inner.try_read().ok_or(TryLockError::WouldBlock)?))?)
     }
 
-    /// Takes the lock for writing. If it is poisoned, the guard is in the error.
+    /// Acquires the write lock. If the lock is poisoned, the error contains the guard.
     #[track_caller]
     pub fn write(&self) -> LockResult<RwLockWriteGuard<'_, T>> {
         self.writer(self.inner.write())
     }
 
-    /// Takes the lock for writing if that is possible without waiting.
+    /// Tries to acquire the write lock without blocking.
     #[track_caller]
     pub fn try_write(&self) -> TryLockResult<RwLockWriteGuard<'_, T>> {
         Ok(self.writer(self.inner.try_write().ok_or(TryLockError::WouldBlock)?)?)
@@ -116,13 +117,13 @@ impl<T: ?Sized> RwLock<T> {
     }
 }
 
-/// Wraps a read guard in a mapped guard, which is covariant in `T` as std's guard is.
+/// Converts a read guard to a mapped guard, which is covariant in `T` like std's read guard.
 fn reader<T: ?Sized>(guard: sync::RwLockReadGuard<'_, T>) -> RwLockReadGuard<'_, T> {
     RwLockReadGuard(sync::RwLockReadGuard::map(guard, |data| data))
 }
 
 impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
-    /// Turns the write guard into a read guard, without letting another writer in between.
+    /// Atomically downgrades to a read guard, so no other writer can acquire the lock in between.
     #[track_caller]
     pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
         reader(sync::RwLockWriteGuard::downgrade(guard.held))
@@ -132,12 +133,12 @@ impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
 macro_rules! lock {
     ($lock:ident, $new:path, $peek:ident) => {
         impl<T> $lock<T> {
-            /// Creates an unlocked lock.
+            /// Creates a lock in the unlocked state.
             pub const fn new(value: T) -> Self {
                 Self { poison: Poison(AtomicBool::new(false)), inner: $new(value) }
             }
 
-            /// Consumes the lock and returns its value. If the lock is poisoned, the value is in the error.
+            /// Consumes the lock and returns its value. If the lock is poisoned, the error contains the value.
             pub fn into_inner(self) -> LockResult<T> {
                 self.poison.check(self.inner.data.into_inner())
             }
@@ -150,13 +151,13 @@ macro_rules! lock {
                 self.poison.check(sync::for_writing(self.inner.data.get_mut()))
             }
 
-            /// Returns true if a thread has panicked while it held the lock exclusively.
+            /// Returns true if a thread panicked while holding the lock exclusively.
             #[track_caller]
             pub fn is_poisoned(&self) -> bool {
                 self.poison.0.load(Ordering::Relaxed)
             }
 
-            /// Clears the poison, to say that the data is consistent again.
+            /// Clears the poisoned state, indicating that the data is consistent again.
             #[track_caller]
             pub fn clear_poison(&self) {
                 self.poison.0.store(false, Ordering::Relaxed);
@@ -168,7 +169,8 @@ macro_rules! lock {
         impl<T: ?Sized + fmt::Debug> fmt::Debug for $lock<T> {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 let mut fields = f.debug_struct(stringify!($lock));
-                // In a simulation the data may take steps while it prints, so the scheduler must know the holder.
+                // Formatting the data may perform simulator operations and switch threads, so acquire the lock through
+                // the scheduler.
                 match self.$peek() {
                     Ok(data) => fields.field("data", &data),
                     Err(TryLockError::Poisoned(error)) => fields.field("data", error.get_ref()),

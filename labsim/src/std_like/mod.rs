@@ -1,7 +1,8 @@
 //! Drop-in replacements for std's `sync`, `thread` and `time`, so that code written for std can be simulated.
 //!
-//! Write `labsim::std_like::` for `std::`, and change nothing else: threads need no name, locks are poisoned by a
-//! panic, and channels are `mpsc`. To keep labsim out of a release, choose in one place:
+//! Replace `std::` with `labsim::std_like::` in your imports. No other changes are needed: as in std, thread names are
+//! optional, a panic poisons a lock, and channels are `mpsc`. To keep labsim out of release builds, switch between the
+//! two in a single place:
 //!
 //! ```
 //! #[cfg(test)]
@@ -10,7 +11,7 @@
 //! use std::{sync, thread, time};
 //! ```
 //!
-//! Boundary: other signatures for the crate's own types. Takes no step of its own.
+//! Boundary: this module only adapts labsim's types to std's signatures. It adds no simulator operations of its own.
 
 mod channels;
 mod condvar;
@@ -58,7 +59,7 @@ pub mod thread {
 
     /// A builder that sets the name or stack size of a new thread, like `std::thread::Builder`.
     pub type Builder = thread::BuilderOf<Unnamed>;
-    /// A handle to a thread, by which it can be unparked.
+    /// A handle to a thread, which can be used to unpark it.
     pub type Thread = thread::Thread<Unnamed>;
     /// A handle for joining a thread, like `std::thread::JoinHandle`.
     pub type JoinHandle<T> = thread::JoinHandle<T, Unnamed>;
@@ -67,13 +68,13 @@ pub mod thread {
     /// A handle for joining a scoped thread, like `std::thread::ScopedJoinHandle`.
     pub type ScopedJoinHandle<'scope, T> = thread::ScopedJoinHandle<'scope, T, Unnamed>;
 
-    /// Starts a thread. Reports call it by its number: `#1` is the first one that a run spawns.
+    /// Spawns a thread. Reports identify it by number, where `#1` is the first thread spawned in the run.
     #[track_caller]
     pub fn spawn<F: FnOnce() -> T + Send + 'static, T: Send + 'static>(body: F) -> JoinHandle<T> {
         Builder::new().spawn(body).expect(crate::base::load::REFUSED)
     }
 
-    /// Runs `body`, whose threads may borrow what the caller owns, and waits for all of them.
+    /// Runs `body`, which may spawn threads that borrow the caller's data, and waits for those threads to finish.
     #[track_caller]
     pub fn scope<'env, F: for<'scope> FnOnce(&'scope Scope<'scope, 'env>) -> T, T>(body: F) -> T {
         thread::open_scope(body)

@@ -1,8 +1,8 @@
-//! Takes and releases locks of every kind, both in a simulation and on OS threads.
+//! Acquires and releases every kind of lock, both in a simulation and on OS threads.
 //!
-//! The data lies in a lock of parking_lot in every world. A simulated thread first gets a [`Hold`] from the simulation,
-//! and then finds parking_lot's lock free. So the simulation decides which thread gets a lock, and parking_lot provides
-//! the memory safety.
+//! The data is always protected by a parking_lot lock. A simulated thread first obtains a [`Hold`] from the simulation,
+//! which guarantees that the parking_lot lock is free. In other words, the simulation decides which thread gets a lock,
+//! and parking_lot provides the memory safety.
 //!
 //! `mutex_state.rs` and `rwlock_state.rs` decide which simulated thread gets a lock.
 
@@ -24,7 +24,7 @@ pub(super) const ENDLESS: &str = "a wait with no timeout should always acquire t
 pub(super) const FREE: &str =
     "a static lock is still held, either by an OS thread or by a thread left over from an earlier run";
 
-/// A lock to take, together with the kind of access that is wanted.
+/// A lock to acquire, together with the kind of access requested.
 #[derive(Clone, Copy)]
 pub(super) enum LockRequest<'a> {
     Plain(&'a Exclusive),
@@ -33,23 +33,25 @@ pub(super) enum LockRequest<'a> {
     Shared(&'a Shared, Access),
 }
 
-/// Marks a lock as held by a thread in the simulation's bookkeeping, and releases it there when dropped. On OS threads
-/// it holds `None` and does nothing.
+/// A guard that marks a lock as held in the simulation's bookkeeping until it is dropped. On OS threads it contains
+/// `None` and does nothing.
 pub(super) struct Hold<'a>(Option<LockRequest<'a>>);
 
-/// A lock guard for a part of the locked data, as `map` returns it. Dropping it releases the lock.
+/// A lock guard for a component of the locked data, returned by `map`. Dropping it releases the lock.
 #[must_use = "if unused the lock is released immediately"]
 pub struct MappedGuard<'a, D> {
-    /// The guard of the underlying parking_lot lock. It must be dropped before the field `hold`, whose drop releases
-    /// the lock in the simulation and may let another thread take it.
+    /// The guard of the underlying parking_lot lock. It must be dropped before `hold`, because dropping `hold` releases
+    /// the lock in the simulation and may let another thread acquire it.
     pub(super) data: D,
     pub(super) hold: Hold<'a>,
 }
 
 impl<'a> LockRequest<'a> {
-    /// Takes the lock within `timeout`, in a simulation or on an OS thread, and returns its guard or `None`. The
-    /// closure `lock` takes the underlying parking_lot lock, at once or within a given time. The closure `reset`
-    /// restores the initial data when a run first takes a static lock.
+    /// Acquires the lock and returns its guard, or returns `None` if `timeout` expires first. Works both in a
+    /// simulation and on an OS thread.
+    ///
+    /// `lock` tries to acquire the underlying parking_lot lock, either immediately or within the given time. `reset`
+    /// restores the initial data the first time a run acquires a static lock.
     #[inline]
     #[track_caller]
     pub(super) fn take<D>(
@@ -94,7 +96,7 @@ impl<'a> LockRequest<'a> {
         })
     }
 
-    /// Takes the lock in the simulation's bookkeeping, with no preemption point. Returns `None` on a time-out.
+    /// Acquires the lock in the simulation's bookkeeping, without a preemption point. Returns `None` on timeout.
     #[inline]
     pub(super) fn acquire(self, core: &Core, place: CallSite, timeout: Timeout) -> Option<Hold<'a>> {
         let is_taken = match self {
@@ -104,13 +106,13 @@ impl<'a> LockRequest<'a> {
         };
         let hold = is_taken.then(|| Hold(Some(self)))?;
         if timeout == Timeout::Never {
-            core.check_order(place); // A thread that gives up in time blocks no other for ever.
+            core.check_order(place); // Only untimed waits are checked, since a timed wait cannot deadlock.
         }
         Some(hold)
     }
 
-    /// Returns true if the lock is held in a way that would block this request. On OS threads it returns the result of
-    /// the closure `outside`, which asks the underlying parking_lot lock.
+    /// Returns true if the lock is held in a way that would block this request. On OS threads, this calls `outside`,
+    /// which queries the underlying parking_lot lock.
     #[track_caller]
     pub(super) fn is_taken(self, outside: impl FnOnce() -> bool) -> bool {
         let place = Location::caller();
@@ -131,7 +133,8 @@ fn take_real<D>(lock: impl Fn() -> Option<D>) -> Option<D> {
     loop {
         real::check();
         let Some(data) = lock() else { return real::stay(None) };
-        // While this thread waited it may have been paused: then others shall have the lock. Or it may have died.
+        // This thread may have been paused or killed while it was waiting. If it was paused, it releases the lock so
+        // that other threads can use it, and tries again once it is resumed.
         if !real::is_paused() {
             real::check_alive();
             return Some(data);
@@ -140,8 +143,8 @@ fn take_real<D>(lock: impl Fn() -> Option<D>) -> Option<D> {
 }
 
 impl Hold<'_> {
-    /// Releases the lock without letting another thread run. Returns the call site that took it, or `None` if the lock
-    /// is reentrant and still held.
+    /// Releases the lock without letting another thread run. Returns the call site that acquired it, or `None` if the
+    /// lock is reentrant and still held.
     #[inline]
     pub(super) fn release(&mut self, core: &Core, is_fair: bool) -> Option<CallSite> {
         match self.0.take()? {
@@ -168,8 +171,8 @@ impl Hold<'_> {
         });
     }
 
-    /// Upgrades a simulated read lock to a write lock within `timeout`, and returns whether it did. Always returns true
-    /// on OS threads, where parking_lot decides.
+    /// Tries to upgrade a simulated read lock to a write lock within `timeout`, and returns true on success. Always
+    /// returns true on OS threads, where the outcome depends only on the parking_lot lock.
     pub(super) fn upgrade(&mut self, place: CallSite, timeout: Timeout) -> bool {
         let Some(LockRequest::Shared(lock, access)) = &mut self.0 else { return true };
         sim::with(|core| {
@@ -195,8 +198,8 @@ impl Drop for Hold<'_> {
     }
 }
 
-/// Returns where the calling thread took each lock that it holds, oldest first. The list is always empty on OS threads,
-/// where locks are not tracked.
+/// Returns the source locations where the calling thread acquired the locks it currently holds, oldest first. The list
+/// is always empty on OS threads, where locks are not tracked.
 pub fn locks_held() -> Vec<&'static Location<'static>> {
     match mode() {
         Mode::Simulated => sim::with(Core::locks_held),
@@ -204,17 +207,18 @@ pub fn locks_held() -> Vec<&'static Location<'static>> {
     }
 }
 
-/// Returns the source location at which the calling thread's current or latest critical section began. If it has never
-/// held a lock, returns where it was spawned. Returns `None` on OS threads. Takes no simulation step.
+/// Returns the source location where the calling thread's current or most recent critical section began. If the thread
+/// has never held a lock, returns where it was spawned. Returns `None` on OS threads. Calling this does not count as a
+/// simulator operation.
 pub fn last_section() -> Option<&'static Location<'static>> {
     dispatch::in_simulation(Core::last_section).flatten()
 }
 
-/// Runs the closure `wait` without the rule that a thread must not block while it holds a lock. It is for short waits,
-/// such as the sync of a disk.
+/// Runs `wait`, exempting it from the rule that a thread must not block while holding a lock. This is meant for short
+/// waits, such as a disk sync.
 ///
-/// This is for a library function that waits for a thread of its own, which takes none of its caller's locks and
-/// answers soon.
+/// Use it in a library function that waits for one of the library's own threads, provided that the thread responds
+/// quickly and acquires none of the caller's locks.
 ///
 /// ```
 /// use labsim::{Config, channel, simulate, sync::{self, Mutex}, thread};
@@ -233,9 +237,9 @@ pub fn brief_wait<T>(wait: impl FnOnce() -> T) -> T {
     wait()
 }
 
-/// Fails the run if the calling thread holds a lock. Call it before waiting for another thread. `doing` names the wait,
-/// as "sleeps" does in the message "thread `x` sleeps while it holds a lock". Does nothing on OS threads, or if the
-/// [`Rules`](crate::Rules) allow such waits.
+/// Fails the run if the calling thread holds a lock. Call this before waiting for another thread. `doing` is the verb
+/// to use in the failure message, such as "sleeps". Does nothing on OS threads, or if the [`Rules`](crate::Rules) allow
+/// waiting with a lock held.
 #[track_caller]
 pub fn assert_no_lock_held(doing: &str) {
     let place = Location::caller();

@@ -1,8 +1,8 @@
-//! Provides the types of `std::sync::atomic` in a form that the simulator can schedule.
+//! Versions of the `std::sync::atomic` types that cooperate with the simulator's scheduler.
 //!
-//! In a simulation each operation is a step, and all of them are sequentially
-//! consistent: one thread runs at a time, so a weaker `Ordering` is accepted
-//! and makes no difference. Bugs of memory ordering are not found here.
+//! In a simulation, every atomic access is a simulator operation. Only one thread runs at a time, so all accesses are
+//! sequentially consistent. A weaker `Ordering` is accepted but has no effect, which means that the simulator cannot
+//! find memory-ordering bugs.
 //!
 //! ```
 //! use labsim::sync::atomic::{AtomicU64, Ordering};
@@ -31,8 +31,8 @@ use crate::sim::Point;
 
 pub use std::sync::atomic::{Ordering, compiler_fence, fence};
 
-/// Applies `operation` to std's atomic `word`. If `word` is in a static and the caller is simulated, it is applied to
-/// this run's private copy instead, so that runs do not affect each other.
+/// Applies `operation` to the std atomic `word`. If `word` is in a static and the caller is a simulated thread, the
+/// operation uses this run's private copy, so that runs do not affect each other.
 #[inline]
 #[track_caller]
 fn apply<W: Word, R>(word: &W, kind: Operation, operation: impl Fn(&W) -> R) -> R {
@@ -53,8 +53,8 @@ fn step(place: CallSite) {
     .unwrap_or_else(dispatch::check);
 }
 
-/// Generates read-modify-write methods of an atomic, such as `fetch_add`. Each takes a simulation step, at which the
-/// thread may be preempted, and then calls std's method of the same name.
+/// Generates an atomic's read-modify-write methods, such as `fetch_add`. Each method gives the scheduler a chance to
+/// preempt the thread, and then calls the std method of the same name.
 macro_rules! steps {
     ($value:ty: $($(#[$doc:meta])* $name:ident;)*) => {$(
         $(#[$doc])*
@@ -72,7 +72,7 @@ macro_rules! steps {
 
 macro_rules! atomic {
     ($name:ident $(<$t:ident>)?, $value:ty, $is_pointer:literal, $to_bits:expr, $of_bits:expr) => {
-        #[doc = concat!("As [`std::sync::atomic::", stringify!($name), "`].")]
+        #[doc = concat!("A simulator-aware version of [`std::sync::atomic::", stringify!($name), "`].")]
         #[repr(transparent)]
         pub struct $name$(<$t>)? {
             word: std::sync::atomic::$name$(<$t>)?,
@@ -120,11 +120,12 @@ macro_rules! atomic {
             }
 
             steps! { $value:
-                /// Stores `value` in the atomic, in exchange for its current value.
+                /// Stores `value` in the atomic.
                 swap;
             }
 
-            /// Sets the value to `new` if it equals `current`. Returns the previous value, as an error if it differed.
+            /// Stores `new` if the value equals `current`. Returns the previous value, wrapped in `Ok` on success and
+            /// in `Err` otherwise.
             #[inline]
             #[track_caller]
             pub fn compare_exchange(
@@ -145,7 +146,8 @@ macro_rules! atomic {
                 exchanged.inspect(|_| note_store(&self.word))
             }
 
-            /// Calls [`compare_exchange`](Self::compare_exchange), so it never fails spuriously.
+            /// Equivalent to [`compare_exchange`](Self::compare_exchange). Unlike the std method, it never fails
+            /// spuriously.
             #[inline]
             #[track_caller]
             pub fn compare_exchange_weak(
@@ -161,8 +163,8 @@ macro_rules! atomic {
                 self.compare_exchange(current, new, Ordering::SeqCst, Ordering::SeqCst).unwrap_or_else(|found| found)
             }
 
-            /// Atomically replaces the value with what `update` returns. Returns the previous value, as an error if
-            /// `update` gave `None`.
+            /// Atomically replaces the value with the result of `update`. Returns the previous value, wrapped in `Err`
+            /// if `update` returned `None`.
             #[track_caller]
             pub fn fetch_update(
                 &self, set_order: Ordering, fetch_order: Ordering, mut update: impl FnMut($value) -> Option<$value>
@@ -177,7 +179,7 @@ macro_rules! atomic {
                 Err(found)
             }
 
-            /// Updates the value with a function. This is another name of [`fetch_update`](Self::fetch_update).
+            /// An alias for [`fetch_update`](Self::fetch_update).
             #[track_caller]
             pub fn try_update(
                 &self, set_order: Ordering, fetch_order: Ordering, update: impl FnMut($value) -> Option<$value>
@@ -185,7 +187,7 @@ macro_rules! atomic {
                 self.fetch_update(set_order, fetch_order, update)
             }
 
-            /// Atomically replaces the value with what `update` returns. Returns the previous value.
+            /// Atomically replaces the value with the result of `update`. Returns the previous value.
             #[track_caller]
             pub fn update(
                 &self, set_order: Ordering, fetch_order: Ordering, mut update: impl FnMut($value) -> $value
@@ -193,7 +195,7 @@ macro_rules! atomic {
                 self.fetch_update(set_order, fetch_order, |found| Some(update(found))).unwrap_or_else(|found| found)
             }
 
-            /// Returns a mutable reference to the value, which needs no atomic operation.
+            /// Returns a mutable reference to the value. The borrow is exclusive, so no atomic operation is needed.
             pub fn get_mut(&mut self) -> &mut $value {
                 super::for_writing(self.word.get_mut())
             }
@@ -280,7 +282,8 @@ impl AtomicBool {
         self.fetch_xor(true, order)
     }
 
-    /// Applies `operation` to the flag without taking a simulation step, so the thread cannot be preempted.
+    /// Applies `operation` to the flag directly. This does not count as a simulator operation, so the thread cannot be
+    /// preempted.
     pub(crate) fn quietly<R>(&self, operation: impl Fn(&std::sync::atomic::AtomicBool) -> R) -> R {
         apply(&self.word, Operation::Reads, operation)
     }

@@ -1,6 +1,6 @@
-//! Implements `Barrier`, at which threads wait until a given number of them have arrived.
+//! Implements `Barrier`, which blocks threads until a given number of them have arrived.
 //!
-//! Waiting itself is in `monitor.rs`.
+//! The blocking is implemented in `monitor.rs`.
 
 use std::panic::Location;
 
@@ -12,8 +12,8 @@ use crate::sim::{self, WaitKind};
 
 /// Blocks threads until a given number of them have arrived, like `std::sync::Barrier`.
 ///
-/// It is ready for the next round at once. A thread that dies while it waits does not count: the
-/// others wait for one more.
+/// The barrier can be reused as soon as it has released its threads. A thread that is killed while waiting no longer
+/// counts as having arrived, so the others wait for another thread to take its place.
 ///
 /// ```
 /// use labsim::sync::{Arc, Barrier};
@@ -38,11 +38,11 @@ pub struct Barrier {
 struct Round {
     /// How many times the barrier has released its threads.
     number: u64,
-    /// How many threads wait at the barrier now. Invariant: `arrived < size`, or both are 0.
+    /// The number of threads currently waiting at the barrier. Invariant: `arrived < size`, or both are 0.
     arrived: usize,
 }
 
-/// What [`Barrier::wait`] returns to each thread.
+/// The value that [`Barrier::wait`] returns to each thread.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct BarrierWaitResult {
     is_leader: bool,
@@ -56,19 +56,19 @@ impl BarrierWaitResult {
 }
 
 impl Barrier {
-    /// A barrier for `size` threads. A size of 0 counts as 1: no thread waits.
+    /// Creates a barrier for `size` threads. A size of 0 behaves like a size of 1, so no thread ever blocks.
     pub const fn new(size: usize) -> Self {
         Self { size, round: Monitor::new(Round { number: 0, arrived: 0 }) }
     }
 
-    /// Blocks until as many threads have called this as the barrier was created for.
+    /// Blocks until the required number of threads have reached the barrier.
     ///
-    /// A thread that is being unwound neither counts nor waits.
+    /// If a killed thread calls this while unwinding, the call returns immediately and does not count as an arrival.
     ///
     /// # Panics
     ///
-    /// Fails the run if the calling thread holds a lock: a thread that needs it before it arrives
-    /// would never arrive. The [`Rules`](crate::Rules) can allow it.
+    /// Fails the run if the calling thread holds a lock, because another thread might need that lock to reach the
+    /// barrier. The [`Rules`](crate::Rules) can disable this check.
     #[track_caller]
     pub fn wait(&self) -> BarrierWaitResult {
         let place = Location::caller();
@@ -92,14 +92,14 @@ impl Barrier {
             let _unwound = OnDrop(|| {
                 self.round.with(|round| {
                     if round.number == number {
-                        round.arrived -= 1; // This thread died, and does not count.
+                        round.arrived -= 1; // This thread was killed while waiting, so it no longer counts.
                     }
                 });
             });
             self.round.wait_until(place, |round| if round.number == number { Err(WaitKind::Barrier) } else { Ok(()) });
         } else {
             self.round.wake_all();
-            dispatch::begin_operation(place); // The others may go on now.
+            dispatch::begin_operation(place); // Give the woken threads a chance to run.
         }
         BarrierWaitResult { is_leader: waits_in.is_none() }
     }

@@ -1,8 +1,8 @@
-//! Implements `Condvar`, on which a thread waits until another one notifies it of a change.
+//! Implements `Condvar`, which lets a thread wait until another thread notifies it of a change.
 //!
-//! In a simulation a wait ends only by a notification or a time-out. There are
-//! no spurious wake-ups, as with parking_lot. Code should check its condition again
-//! all the same: other threads run between the wake-up and the lock.
+//! In a simulation, a wait ends only with a notification or a timeout. As in parking_lot, there are no spurious
+//! wakeups. Callers should still recheck their condition, because other threads can run before the woken thread
+//! reacquires the lock.
 
 use std::panic::Location;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -20,7 +20,7 @@ use crate::sim::{self, Owner, WaitKind, WaitList};
 use crate::time::Instant;
 use crate::{dispatch, real};
 
-/// A condition variable, as `parking_lot::Condvar`.
+/// A condition variable, like `parking_lot::Condvar`.
 ///
 /// ```
 /// use labsim::sync::{Arc, Condvar, Mutex};
@@ -42,25 +42,25 @@ use crate::{dispatch, real};
 #[derive(Default)]
 pub struct Condvar {
     owner: Owner,
-    /// Simulated threads that wait.
+    /// The simulated threads that are waiting for a notification.
     pub(super) waiters: WaitList,
-    /// The serial number of the mutex that simulated threads use with this `Condvar`. It serves to detect a wait with a
-    /// second mutex.
+    /// The serial number of the mutex that simulated threads use with this `Condvar`. Used to detect an attempt to wait
+    /// with a different mutex.
     lock: AtomicU32,
-    /// The threads that wait for a notification when a run uses real threads and real time, and not the simulator.
+    /// The threads that are waiting for a notification in a real-time run, which uses OS threads.
     real_waiters: real::Waiters,
-    /// The condition variable for waiting threads that belong to no run, simulated or real.
+    /// The condition variable used by threads that are not part of any run.
     condvar: parking_lot::Condvar,
 }
 
-/// Whether a wait ended because its time was up.
+/// Indicates whether a timed wait on a condition variable timed out.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct WaitTimeoutResult {
     pub(crate) timed_out: bool,
 }
 
 impl WaitTimeoutResult {
-    /// Returns true if the wait ended by its time-out, and not by a notification.
+    /// Returns true if the wait timed out instead of being ended by a notification.
     pub fn timed_out(&self) -> bool {
         self.timed_out
     }
@@ -78,24 +78,24 @@ impl Condvar {
         }
     }
 
-    /// Releases the lock, waits to be notified, and takes the lock again.
+    /// Releases the lock, waits to be notified, and reacquires the lock.
     #[track_caller]
     pub fn wait<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>) {
         self.wait_at_most(guard, None, Location::caller());
     }
 
-    /// Waits for a notification like [`wait`](Self::wait), for at most `timeout`. Taking the lock again may take
-    /// longer.
+    /// Like [`wait`](Self::wait), but times out after `timeout`. The time needed to reacquire the lock is not included
+    /// in the timeout.
     #[track_caller]
-    #[doc(alias = "wait_timeout")] // The compiler suggests this method to a user who writes std's name.
+    #[doc(alias = "wait_timeout")] // Lets the compiler suggest this method when a user writes the std name.
     pub fn wait_for<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, timeout: Duration) -> WaitTimeoutResult {
         self.wait_at_most(guard, Some(timeout), Location::caller())
     }
 
-    /// Releases the lock and waits for a notification, until `deadline` at most. Then takes the lock again.
+    /// Like [`wait`](Self::wait), but times out at `deadline`.
     #[track_caller]
     pub fn wait_until<T: ?Sized>(&self, guard: &mut MutexGuard<'_, T>, deadline: Instant) -> WaitTimeoutResult {
-        // The clock is read without a step: waiting is one.
+        // Read the simulated clock directly. `Instant::now` would count as an operation in addition to the wait.
         let now = match mode() {
             Mode::Simulated => Instant::at(sim::with(sim::Core::clock_now)),
             Mode::Real | Mode::Outside => Instant::now(),
@@ -117,7 +117,8 @@ impl Condvar {
             core.point(place);
             while condition(guard) {
                 let since = core.now();
-                // The last check has found that the condition does not hold any more.
+                // Whether the previous check found that the thread no longer needs to wait. If two checks in a row find
+                // this, a notification is missing.
                 let mut is_fulfilled = false;
                 let MutexGuard { lock, held } = &mut *guard;
                 self.assert_one_lock(&lock.inner.state, place);
@@ -132,8 +133,8 @@ impl Condvar {
         });
     }
 
-    /// Waits like [`wait_while`](Self::wait_while), for at most `timeout` in total. It times out if `condition` is
-    /// still true then.
+    /// Like [`wait_while`](Self::wait_while), but waits for at most `timeout` in total. The result reports a timeout
+    /// only if `condition` is still true at the end.
     #[track_caller]
     pub fn wait_while_for<T: ?Sized>(
         &self,
@@ -145,7 +146,7 @@ impl Condvar {
         self.wait_while_deadline(guard, condition, deadline, Location::caller())
     }
 
-    /// Waits while `condition` is true, until `deadline` at most. See [`wait_while_for`](Self::wait_while_for).
+    /// Like [`wait_while_for`](Self::wait_while_for), but takes a deadline instead of a timeout.
     #[track_caller]
     pub fn wait_while_until<T: ?Sized>(
         &self,
@@ -172,7 +173,8 @@ impl Condvar {
         WaitTimeoutResult { timed_out: false }
     }
 
-    /// Wakes one waiting thread, and returns whether there was one. In a simulation, the seed decides which.
+    /// Wakes one waiting thread, and returns false if none was waiting. In a simulation, the seed determines which
+    /// thread is woken.
     #[track_caller]
     pub fn notify_one(&self) -> bool {
         self.notify(|| match mode() {
@@ -202,8 +204,8 @@ impl Condvar {
         woken
     }
 
-    /// Wakes all waiting threads. Unlike `notify_all`, it is no preemption point, and works even if the caller was
-    /// killed.
+    /// Wakes all waiting threads. Unlike `notify_all`, this is not a preemption point, and it works even if the caller
+    /// has been killed.
     pub(super) fn wake_all(&self) -> usize {
         match mode() {
             Mode::Simulated => sim::with(|core| self.waiters.wake_all(core)),
@@ -211,7 +213,7 @@ impl Condvar {
         }
     }
 
-    /// Blocks an OS thread outside of a simulation until it is notified. Returns true on a time-out.
+    /// Blocks an OS thread outside a simulation until it is notified. Returns true on timeout.
     pub(super) fn wait_outside<T: ?Sized>(
         &self,
         mode: Mode,
@@ -221,7 +223,7 @@ impl Condvar {
         if mode == Mode::Real {
             return self.real_waiters.wait(data, timeout.map(real::machine_time));
         }
-        let for_ever = Duration::MAX; // No machine counts as far.
+        let for_ever = Duration::MAX; // Long enough that it never expires.
         self.condvar.wait_for(data, timeout.unwrap_or(for_ever)).timed_out()
     }
 
@@ -236,8 +238,8 @@ impl Condvar {
         self.wait_with(&lock.inner, held, &|data| lock.end_section(data), timeout, place, None)
     }
 
-    /// Panics, as parking_lot does, if other threads are waiting on this `Condvar` with another mutex than `lock`. The
-    /// check is made only in simulations that let programs catch panics (`Rules::caught_panics`).
+    /// Panics, as parking_lot does, if other threads are waiting on this `Condvar` with a mutex other than `lock`. This
+    /// is checked only in simulations that let programs catch panics (`Rules::caught_panics`).
     fn assert_one_lock(&self, lock: &Exclusive, place: CallSite) {
         dispatch::in_simulation(|core| {
             if core.config.rules.caught_panics {
@@ -250,8 +252,8 @@ impl Condvar {
         });
     }
 
-    /// Prepares an operation on this `Condvar`: takes a simulation step, at which the thread may be preempted, and
-    /// panics if the `Condvar` belongs to another simulation.
+    /// Begins an operation on this `Condvar`. The thread may be preempted here. Panics if the `Condvar` belongs to
+    /// another simulation.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
         dispatch::begin_operation(place);
@@ -261,9 +263,12 @@ impl Condvar {
         }
     }
 
-    /// Implements all waits on a `Condvar`: releases the guard `held`, waits for a notification, and takes `lock`
-    /// again. `end_section` sees the data just before the release. A simulation calls `check` now and then during the
-    /// wait, with no other thread running, to detect a missed notification (see `sim/stuck_thread_detection.rs`).
+    /// The shared implementation of the wait methods. Releases the guard in `held`, waits for a notification, and
+    /// reacquires `lock`.
+    ///
+    /// `end_section` is called with the data just before the lock is released. To detect missed notifications, a
+    /// simulation occasionally calls `check` during the wait, while no other thread is running (see
+    /// `sim/stuck_thread_detection.rs`).
     pub(crate) fn wait_with<'a, T: ?Sized>(
         &self,
         lock: &'a Unobserved<T>,
@@ -273,7 +278,8 @@ impl Condvar {
         place: CallSite,
         mut check: Option<&mut dyn FnMut(&mut T)>,
     ) -> WaitTimeoutResult {
-        // Taken out of the guard: a thread that is killed while it waits is in no critical section.
+        // Leave `held` empty during the wait. If the thread is killed while waiting, its guard must not act as though
+        // it were still in a critical section.
         let mut leave_section = || held.take().inspect(|own| end_section(own)).expect(HELD);
         let mode = mode();
         if mode != Mode::Simulated {
@@ -292,9 +298,11 @@ impl Condvar {
         WaitTimeoutResult { timed_out }
     }
 
-    /// Does the simulated part of a `Condvar` wait: releases the lock, waits, and returns the retaken lock and whether
-    /// the wait timed out. Returns `None`, with the lock still held, for a timed wait in a destructor of a killed
-    /// thread, which must not block.
+    /// Performs a `Condvar` wait in a simulation. Releases the lock, waits, and returns the reacquired lock together
+    /// with whether the wait timed out.
+    ///
+    /// A killed thread must not block, so a timed wait in one of its destructors returns `None` without releasing the
+    /// lock.
     fn wait_simulated<'a>(
         &self,
         lock: &'a Exclusive,
@@ -307,13 +315,13 @@ impl Condvar {
         sim::with(|core| {
             self.owner.enter(core, place, || self.waiters.clear());
             if core.is_muted(place) && timeout.is_some() {
-                return None; // A destructor of a dead thread must not wait.
+                return None; // A killed thread's destructors must not block.
             }
-            // A thread that changes the condition without the lock, and notifies,
-            // may do so just now, and wake no thread.
+            // Allow preemption just before the wait. If another thread changes the condition without holding the lock,
+            // its notification can arrive at this point and be lost.
             core.point(place);
-            // Between here and `wait` no other thread runs: a notification that comes after the
-            // lock is released finds this one in the list.
+            // No other thread runs between here and the wait, so this thread is on the wait list in time for any
+            // notification sent after the lock is released.
             let mut chosen = Chosen::new(&self.waiters, core);
             leave_section().release(core, false);
             let until = timeout.and_then(|timeout| core.deadline(timeout));
@@ -323,9 +331,9 @@ impl Condvar {
                 if !core.was_woken_to_check() {
                     break timed_out;
                 }
-                // The scheduler woke this thread at a moment when no other could
-                // run, and none runs until this one waits again: no notification
-                // can come meanwhile, and be missed.
+                // The scheduler woke this thread only to check its condition, at a time when no other thread was
+                // runnable. No other thread runs until this one waits again, so it cannot miss a notification in
+                // between.
                 chosen.settle(true);
                 core.observe(&mut *check);
                 if core.has_failed() {
@@ -338,7 +346,8 @@ impl Condvar {
                 chosen.settle(true);
                 return take();
             }
-            // A thread that dies before it has the lock passes its notification on.
+            // Keep the wakeup guard until the lock is reacquired. If this thread is killed first, the guard forwards
+            // the notification to another waiter.
             take().inspect(|_| chosen.settle(false))
         })
     }

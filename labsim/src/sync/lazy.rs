@@ -1,6 +1,6 @@
-//! Implements `OnceLock` and `LazyLock`, whose values are initialised once.
+//! Implements `OnceLock` and `LazyLock`, whose values are initialized once.
 //!
-//! `once.rs` decides which thread runs the initialiser.
+//! `once.rs` decides which thread runs the initializer.
 
 use std::fmt;
 use std::ops::{Deref, DerefMut};
@@ -11,7 +11,7 @@ use parking_lot::OnceState;
 use super::once::Initialisation;
 use super::static_reset::PerRun;
 
-/// A value that is initialised at most once, like `std::sync::OnceLock`.
+/// A value that is initialized at most once, like `std::sync::OnceLock`.
 ///
 /// ```
 /// use labsim::sync::{Arc, OnceLock};
@@ -60,24 +60,24 @@ impl<T> OnceLock<T> {
         Self(PerRun::new(Slot::new()))
     }
 
-    /// Returns the value if it has been initialised, without waiting.
+    /// Returns the value if it has been initialized, without waiting.
     #[track_caller]
     pub fn get(&self) -> Option<&T> {
         self.slot().progress.state().done().then(|| self.slot().made())
     }
 
-    /// Waits until there is a value.
+    /// Blocks until the value has been initialized, and returns it.
     #[track_caller]
     pub fn wait(&self) -> &T {
         self.slot().progress.wait(true);
         self.slot().made()
     }
 
-    /// Initialises the value to `value`. If another thread is initialising it, waits for that thread first.
+    /// Initializes the cell to `value`. If another thread is currently initializing it, waits for that thread first.
     ///
     /// # Errors
     ///
-    /// Returns `value` if there is a value already.
+    /// Returns `Err(value)` if the cell is already initialized.
     #[track_caller]
     pub fn set(&self, value: T) -> Result<(), T> {
         let mut value = Some(value);
@@ -85,28 +85,27 @@ impl<T> OnceLock<T> {
         value.map_or(Ok(()), Err)
     }
 
-    /// Returns the value, and calls `make` to initialise it if there is none. Waits if another thread is initialising
-    /// it.
+    /// Returns the value, calling `make` to initialize it if necessary. Blocks if another thread is currently
+    /// initializing it.
     ///
-    /// If `make` panics there is still no value, and the next caller makes it. The
-    /// same holds if its node crashes. A simulated `make` that needs the value
-    /// itself is reported at once as a deadlock.
+    /// If `make` panics or the caller's node crashes, the cell remains uninitialized and the next caller initializes
+    /// it. In a simulation, reentrant initialization from within `make` is immediately reported as a deadlock.
     #[track_caller]
     pub fn get_or_init(&self, make: impl FnOnce() -> T) -> &T {
         self.slot().init(|_| make())
     }
 
-    /// Returns a mutable reference to the value, if it is initialised. It never waits, as the borrow is exclusive.
+    /// Returns a mutable reference to the value, if it is initialized. It never waits, as the borrow is exclusive.
     pub fn get_mut(&mut self) -> Option<&mut T> {
         self.0.state.value.get_mut()
     }
 
-    /// Takes the value out, so that it can be initialised again.
+    /// Takes the value out of the `OnceLock`, leaving it uninitialized.
     pub fn take(&mut self) -> Option<T> {
         std::mem::take(self).into_inner()
     }
 
-    /// Consumes the `OnceLock`, and returns its value if it is initialised.
+    /// Consumes the `OnceLock`, and returns its value if it is initialized.
     pub fn into_inner(self) -> Option<T> {
         self.0.state.value.into_inner()
     }
@@ -124,7 +123,7 @@ impl<T> Default for OnceLock<T> {
 }
 
 impl<T> From<T> for OnceLock<T> {
-    /// Creates a `OnceLock` that is already initialised with `value`.
+    /// Creates a `OnceLock` that is already initialized with `value`.
     fn from(value: T) -> Self {
         Self(PerRun::new(Slot { progress: Initialisation::new(OnceState::Done), value: value.into() }))
     }
@@ -150,9 +149,10 @@ impl<T: fmt::Debug> fmt::Debug for OnceLock<T> {
     }
 }
 
-/// A value that is initialised when it is first used, like `std::sync::LazyLock`.
+/// A value that is initialized when it is first used, like `std::sync::LazyLock`.
 ///
-/// In a static it is made once for each run, so `F` is `Fn`. Like any static's, that value is never dropped.
+/// A static `LazyLock` is initialized once per run, which is why `F` must be `Fn` instead of `FnOnce`. As with any
+/// static, the values are never dropped.
 ///
 /// ```
 /// use labsim::sync::{LazyLock, Mutex};
@@ -170,16 +170,16 @@ pub struct LazyLock<T, F = fn() -> T> {
 }
 
 impl<T, F: Fn() -> T> LazyLock<T, F> {
-    /// Creates a `LazyLock` that calls `make` at its first use.
+    /// Creates a `LazyLock` that calls `make` on first use.
     pub const fn new(make: F) -> Self {
         Self { value: OnceLock::new(), make }
     }
 
-    /// Returns the value, and initialises it first if necessary.
+    /// Returns the value, initializing it first if necessary.
     ///
     /// # Panics
     ///
-    /// If `make` panics, or has panicked before.
+    /// Panics if `make` panics, or if it panicked on an earlier call.
     #[track_caller]
     pub fn force(lazy: &Self) -> &T {
         lazy.value.slot().init(|found| {
@@ -188,20 +188,20 @@ impl<T, F: Fn() -> T> LazyLock<T, F> {
         })
     }
 
-    /// Initialises the value if necessary, and returns a mutable reference to it.
+    /// Initializes the value if necessary, and returns a mutable reference to it.
     #[track_caller]
     pub fn force_mut(lazy: &mut Self) -> &mut T {
         Self::force(lazy);
         lazy.value.get_mut().expect("it was made just now")
     }
 
-    /// Returns the value, or `None` if it is not initialised yet.
+    /// Returns the value, or `None` if it is not initialized yet.
     #[track_caller]
     pub fn get(lazy: &Self) -> Option<&T> {
         lazy.value.get()
     }
 
-    /// Returns a mutable reference to the value, or `None` if it is not initialised yet.
+    /// Returns a mutable reference to the value, or `None` if it is not initialized yet.
     pub fn get_mut(lazy: &mut Self) -> Option<&mut T> {
         lazy.value.get_mut()
     }
@@ -237,7 +237,7 @@ impl<T: fmt::Debug, F> fmt::Debug for LazyLock<T, F> {
     }
 }
 
-/// Declares statics as the crate `lazy_static` does. Each is a [`LazyLock`].
+/// Declares statics using the syntax of the `lazy_static` crate. Each static is a [`LazyLock`].
 #[macro_export]
 macro_rules! lazy_static {
     ($($(#[$attribute:meta])* $visibility:vis static ref $name:ident: $type:ty = $value:expr;)*) => {$(

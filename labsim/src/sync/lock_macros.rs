@@ -1,6 +1,7 @@
-//! Macros that generate the methods that all lock types, and all their guards, have in common.
+//! Macros that generate the methods shared by all lock types and their guards.
 //!
-//! A guard has the fields `lock` and `held`. `held` is empty while the lock is released for a moment.
+//! The macros expect a guard to have the fields `lock` and `held`. `held` is `None` while the lock is temporarily
+//! released.
 //!
 //! The actual locking and unlocking is in `acquire_and_release.rs`.
 
@@ -14,8 +15,9 @@ use crate::sim;
 
 pub(super) const HELD: &str = "a guard may only be used by the thread that holds the lock";
 
-/// Runs `print`, which formats a lock for `Debug`, and lets no other simulated thread run meanwhile. Formatting takes
-/// the underlying parking_lot lock without the simulation's knowledge, so no other thread may find it taken.
+/// Runs `print`, which formats a lock for `Debug`, without letting any other simulated thread run. Formatting acquires
+/// the underlying parking_lot lock directly, bypassing the simulation, so another thread would unexpectedly find it
+/// locked.
 pub(super) fn alone(print: impl FnOnce() -> fmt::Result) -> fmt::Result {
     if mode() == Mode::Simulated { sim::with(|core| core.observe(print)) } else { print() }
 }
@@ -38,12 +40,12 @@ macro_rules! made_by_new {
 }
 pub(crate) use made_by_new;
 
-/// Implements the methods and traits that all lock types have for their value, such as `get_mut`, `into_inner` and
-/// `Debug`. They forward to the parking_lot lock in the field `$data`.
+/// Implements the methods and traits that give access to a lock's value, such as `get_mut`, `into_inner` and `Debug`.
+/// They forward to the parking_lot lock in the field `$data`.
 macro_rules! owns_value {
     ($lock:ident, $($data:ident).+) => {
         impl<T: ?Sized> $lock<T> {
-            /// Returns a mutable reference to the value without locking, which `&mut self` makes safe.
+            /// Returns a mutable reference to the value. The borrow is exclusive, so no locking is needed.
             pub fn get_mut(&mut self) -> &mut T {
                 super::for_writing(self.$($data).+.get_mut())
             }
@@ -74,8 +76,8 @@ macro_rules! owns_value {
 }
 pub(super) use owns_value;
 
-/// Generates the four ways to take a lock, such as `lock`, `try_lock`, `try_lock_for` and `try_lock_until`. Each calls
-/// the method `$take` with a different time-out.
+/// Generates the four methods that acquire a lock, such as `lock`, `try_lock`, `try_lock_for` and `try_lock_until`.
+/// Each one calls the method `$take` with a different timeout.
 macro_rules! ways_to_take {
     ($(#[$doc:meta])* $take:ident -> $guard:ident: $wait:ident, $try:ident, $for:ident, $until:ident) => {
         $(#[$doc])*
@@ -85,19 +87,19 @@ macro_rules! ways_to_take {
             $guard { lock: self, held: Some(self.$take(Timeout::Never).expect(ENDLESS)) }
         }
 
-        #[doc = concat!("As [`Self::", stringify!($wait), "`], if that need not wait.")]
+        #[doc = concat!("Like [`Self::", stringify!($wait), "`], but returns `None` instead of blocking.")]
         #[track_caller]
         pub fn $try(&self) -> Option<$guard<'_, T>> {
             Some($guard { lock: self, held: Some(self.$take(Timeout::Zero)?) })
         }
 
-        #[doc = concat!("As [`Self::", stringify!($wait), "`], but waits for `timeout` at most.")]
+        #[doc = concat!("Like [`Self::", stringify!($wait), "`], but gives up after `timeout`.")]
         #[track_caller]
         pub fn $for(&self, timeout: Duration) -> Option<$guard<'_, T>> {
             Some($guard { lock: self, held: Some(self.$take(Timeout::After(timeout))?) })
         }
 
-        #[doc = concat!("As [`Self::", stringify!($wait), "`], but waits until `deadline` at most.")]
+        #[doc = concat!("Like [`Self::", stringify!($wait), "`], but gives up at `deadline`.")]
         #[track_caller]
         pub fn $until(&self, deadline: Instant) -> Option<$guard<'_, T>> {
             Some($guard { lock: self, held: Some(self.$take(Timeout::at(deadline))?) })
@@ -106,17 +108,17 @@ macro_rules! ways_to_take {
 }
 pub(super) use ways_to_take;
 
-/// Generates a guard's methods that release the lock fairly or for a moment, such as `unlock_fair`, `unlocked` and
-/// `bump`. `$take` is the lock's method that takes it again.
+/// Generates the guard methods that release the lock fairly or temporarily, such as `unlock_fair`, `unlocked` and
+/// `bump`. `$take` is the method used to reacquire the lock.
 macro_rules! ways_to_release {
     ($guard:ident, $name:ident -> $lock:ident, $take:ident) => {
         impl<'a, T: ?Sized> $guard<'a, T> {
-            /// The lock that the guard belongs to.
+            /// Returns the lock that the guard belongs to.
             pub fn $name(guard: &Self) -> &'a $lock<T> {
                 guard.lock
             }
 
-            /// Releases the lock to the thread that has waited longest.
+            /// Releases the lock and hands it to the thread that has waited longest.
             pub fn unlock_fair(mut guard: Self) {
                 let MappedGuard { data, mut hold } = guard.held.take().expect(HELD);
                 guard.lock.end_section(&data);
@@ -124,19 +126,19 @@ macro_rules! ways_to_release {
                 hold.unlock(true);
             }
 
-            /// Releases the lock while `f` runs, and takes it again afterwards.
+            /// Releases the lock while `f` runs, and reacquires it afterward.
             #[track_caller]
             pub fn unlocked<F: FnOnce() -> U, U>(guard: &mut Self, f: F) -> U {
                 Self::released_by(guard, drop, f)
             }
 
-            /// Hands the lock to the thread that has waited longest, runs `f`, and takes the lock again.
+            /// Hands the lock to the thread that has waited longest, runs `f`, and reacquires the lock.
             #[track_caller]
             pub fn unlocked_fair<F: FnOnce() -> U, U>(guard: &mut Self, f: F) -> U {
                 Self::released_by(guard, Self::unlock_fair, f)
             }
 
-            /// Lets a waiting thread have the lock, if there is one, and takes it again.
+            /// Temporarily yields the lock to a waiting thread, if there is one.
             #[track_caller]
             pub fn bump(guard: &mut Self) {
                 Self::unlocked_fair(guard, || {});
@@ -154,19 +156,20 @@ macro_rules! ways_to_release {
 }
 pub(super) use ways_to_release;
 
-/// Generates `map`, `try_map` and `try_map_or_err`, which turn a `$guard` into a `$mapped` guard for a part of the
-/// locked data. `$guard` must have the functions `parts` and `of_parts`, which take it apart and put it together again.
+/// Generates `map`, `try_map` and `try_map_or_err`, which convert a `$guard` into a `$mapped` guard for a component of
+/// the locked data. `$guard` must define `parts` and `of_parts`, which disassemble and reassemble the guard.
 macro_rules! ways_to_map {
     ($guard:ident -> $mapped:ident $(, $mut:tt)?) => {
         impl<'a, T: ?Sized> $guard<'a, T> {
-            /// Turns the guard into one for the part of the data that `f` returns.
+            /// Creates a guard for the component of the data that `f` returns.
             pub fn map<U: ?Sized, F: FnOnce(&$($mut)? T) -> &$($mut)? U>(guard: Self, f: F) -> $mapped<'a, U> {
                 let (_, MappedGuard { hold, $($mut)? data }) = Self::parts(guard);
                 $(super::for_writing(&$mut *data);)?
                 MappedGuard { data: parking_lot::$guard::map(data, f), hold }
             }
 
-            /// Makes a guard for a part of the data. If there is no such part, the guard comes back as the error.
+            /// Tries to create a guard for a component of the data. If `f` returns `None`, the original guard is
+            /// returned in `Err`.
             pub fn try_map<U: ?Sized, F>(guard: Self, f: F) -> Result<$mapped<'a, U>, Self>
             where
                 F: FnOnce(&$($mut)? T) -> Option<&$($mut)? U>,
@@ -179,7 +182,8 @@ macro_rules! ways_to_map {
                 }
             }
 
-            /// Makes a guard for a part of the data. If `f` fails, the guard comes back with the error of `f`.
+            /// Tries to create a guard for a component of the data. If `f` fails, the original guard is returned along
+            /// with the error.
             pub fn try_map_or_err<U: ?Sized, F, E>(guard: Self, f: F) -> Result<$mapped<'a, U>, (Self, E)>
             where
                 F: FnOnce(&$($mut)? T) -> Result<&$($mut)? U, E>,
@@ -196,7 +200,7 @@ pub(super) use ways_to_map;
 /// Defines the mapped guard type `$mapped`, and the `map` methods that create it from a `$guard`.
 macro_rules! mapped_guard {
     ($lock:ident, $guard:ident -> $mapped:ident $(, $mut:tt)?) => {
-        #[doc = concat!("A [`", stringify!($guard), "`] for a part of the data.")]
+        #[doc = concat!("A [`", stringify!($guard), "`] for a component of the locked data.")]
         pub type $mapped<'a, T> = MappedGuard<'a, parking_lot::$mapped<'a, T>>;
 
         impl<'a, T: ?Sized> $guard<'a, T> {
@@ -211,7 +215,7 @@ macro_rules! mapped_guard {
         }
 
         impl<T: ?Sized> $mapped<'_, T> {
-            /// Releases the lock to the thread that has waited longest.
+            /// Releases the lock and hands it to the thread that has waited longest.
             pub fn unlock_fair(guard: Self) {
                 let MappedGuard { data, mut hold } = guard;
                 parking_lot::$mapped::unlock_fair(data);
@@ -225,7 +229,8 @@ macro_rules! mapped_guard {
 }
 pub(super) use mapped_guard;
 
-/// Implements `Deref`, `Debug` and `Display` for a guard by forwarding to its data, and `DerefMut` if given `mut`.
+/// Implements `Deref`, `Debug` and `Display` for a guard by forwarding to its data. Pass `mut` to implement `DerefMut`
+/// as well.
 macro_rules! gives_access {
     ($guard:ident) => {
         impl<T: ?Sized> std::ops::Deref for $guard<'_, T> {

@@ -1,40 +1,40 @@
-//! Locks, condition variables, barriers and atomics that the simulator controls. They have the names and signatures of
-//! parking_lot 0.12 or, where it has none, of `std::sync`.
+//! Locks, condition variables, barriers and atomics that the simulator controls. Their names and signatures match
+//! parking_lot 0.12, or `std::sync` for the types that parking_lot does not provide.
 //!
-//! | | like | |
+//! | Type | Modeled on | Purpose |
 //! |---|---|---|
-//! | [`Mutex`], [`Condvar`] | parking_lot | one thread at a time, and waiting for a change |
-//! | [`FairMutex`], [`ReentrantMutex`] | parking_lot | first come, first served; a lock that can be taken twice |
+//! | [`Mutex`], [`Condvar`] | parking_lot | mutual exclusion, and waiting for a change |
+//! | [`FairMutex`], [`ReentrantMutex`] | parking_lot | first-come, first-served locking; recursive locking |
 //! | [`RwLock`] | parking_lot | many readers or one writer |
-//! | [`Once`] | parking_lot | initialisation that runs once |
-//! | [`OnceLock`], [`LazyLock`] | std | a value that is made once |
-//! | [`Barrier`] | std | threads that wait for each other |
-//! | [`mod@atomic`], [`Arc`] | std | single words, and shared ownership |
+//! | [`Once`] | parking_lot | one-time initialization |
+//! | [`OnceLock`], [`LazyLock`] | std | a value that is initialized once |
+//! | [`Barrier`] | std | making threads wait for each other |
+//! | [`mod@atomic`], [`Arc`] | std | atomic values, and shared ownership |
 //!
-//! In a simulation each of their operations is a step at which another thread
-//! may take over. Outside they are parking_lot's and std's own, behind one
-//! thread-local read.
+//! In a simulation, every operation on these types gives the scheduler a chance to switch threads. Outside a simulation
+//! they forward to parking_lot and std, at the cost of one thread-local read.
 //!
 //! # Statics
 //!
-//! A static of one of these types is reset for each run. In two cases that is not possible, and the second
+//! Statics of these types are reset for each run. There are two cases where that is impossible, and in both the second
 //! run fails with a hint:
 //!
-//! - The data of a lock can be reset only if it is `()`, a `bool`, an integer of up to 64 bits, an `f64`, a `String`,
-//!   or an `Option` or `Vec` of one of these. Put a lock with other data into a [`LazyLock`].
-//! - A pointer to allocated memory that was stored before the runs is not restored once a run has replaced it, because
-//!   that run may have freed the memory. This holds for an [`AtomicPtr`](atomic::AtomicPtr), and for an address in a
-//!   64-bit integer. Store the pointer in the body.
+//! - A lock's data can be reset only if it is `()`, a `bool`, an integer of up to 64 bits, an `f64`, a `String`, or an
+//!   `Option` or `Vec` of one of these. For any other type, wrap the lock in a [`LazyLock`].
+//! - If a static initially points to allocated memory and a run replaces the pointer, the pointer is not restored,
+//!   because that run may have freed the memory. This applies both to an [`AtomicPtr`](atomic::AtomicPtr) and to an
+//!   address stored in a 64-bit integer. Store the pointer from within the simulation's body instead.
 //!
-//! Whatever else a static stands for is not reset with it: a file descriptor, a `static mut`, a process's logger.
-//! So guard set-up that must happen once in the process by std's `Once`, `OnceLock` or `LazyLock`.
+//! Resetting a static does not reset any external state associated with it, such as a file descriptor, a `static mut`
+//! or the global logger. For setup that must happen once per process, use std's `Once`, `OnceLock` or `LazyLock`.
 //!
-//! Runs that use statics take turns, and OS threads must not use the same statics meanwhile. Between runs they may.
-//! They find in a lock or a pointer what the last run has left, and in another atomic the operations of all runs. After
-//! they have stored into an atomic, or borrowed a lock's data mutably, later runs begin with the value that they leave.
+//! Runs that use statics execute one at a time, and OS threads may use the same statics only between runs. An OS thread
+//! then sees the value that the last run left in a lock or atomic pointer. In any other atomic, it sees the combined
+//! effect of all runs. If an OS thread stores to an atomic or mutably borrows a lock's data, the resulting value
+//! becomes the initial value for later runs.
 //!
-//! Boundary: shared state between threads of one world. Threads are in
-//! [`thread`](crate::thread), messages in [`channel`](crate::channel).
+//! Boundary: this module covers state shared between the threads of one world. See [`thread`](crate::thread) for
+//! threads and [`channel`](crate::channel) for messages.
 
 mod acquire_and_release;
 pub mod atomic;
@@ -54,7 +54,7 @@ mod timed_lock_waits;
 
 pub use std::sync::{Arc, Weak};
 
-/// Implements a `Debug` that prints only the type's name, so that its contents need not be `Debug`.
+/// Implements `Debug` by printing only the type's name, so that the contents do not need to implement `Debug`.
 macro_rules! opaque {
     ($($name:ident $(<$($parameter:tt),+>)?),*) => {$(
         impl$(<$($parameter),+>)? std::fmt::Debug for $name$(<$($parameter),+>)? {

@@ -1,9 +1,8 @@
-//! Implements `Monitor`: a locked state, and a condition variable on which threads wait for its changes.
+//! Implements `Monitor`, which pairs lock-protected state with a condition variable that signals changes to it.
 //!
-//! The common part of [`Once`](super::Once) and [`Barrier`](super::Barrier). The state is locked
-//! for a few instructions, never across a switch and never while a student's code runs. Every
-//! change wakes all threads that wait, and each checks the state again: so nothing is lost with a
-//! thread that dies after it was woken.
+//! [`Once`](super::Once) and [`Barrier`](super::Barrier) are both built on it. The state is locked only for a few
+//! instructions, never across a thread switch or while user code is running. A change wakes all waiting threads and
+//! each rechecks the state, so no wakeup is lost if a woken thread is killed.
 
 use std::panic::RefUnwindSafe;
 
@@ -24,22 +23,22 @@ impl<S> Monitor<S> {
         Self { state: parking_lot::Mutex::new(state), changed: Condvar::new() }
     }
 
-    /// Prepares an operation on the monitor's shared state: takes a simulation step, at which the thread may be
-    /// preempted, and panics if the monitor belongs to another simulation.
+    /// Begins an operation on the monitor's state. The thread may be preempted here. Panics if the monitor belongs to
+    /// another simulation.
     #[track_caller]
     pub(super) fn enter(&self, place: CallSite) {
         self.changed.enter(place);
     }
 
-    /// Locks the monitor's state and calls `f` with it. `f` must not call a student's code, since no other thread may
-    /// run while this lock is held.
+    /// Locks the monitor's state and calls `f` with it. `f` must not call user code, because a thread switch is not
+    /// allowed while this lock is held.
     pub(super) fn with<R>(&self, f: impl FnOnce(&mut S) -> R) -> R {
         f(&mut self.state.lock())
     }
 
-    /// Blocks until the closure `decide` returns `Ok` for the monitor's state, and returns the value in it. After an
-    /// `Err`, which names the reason to wait, the thread sleeps until the state changes and then tries again. `decide`
-    /// may change the state, and must not call a student's code.
+    /// Blocks until `decide` returns `Ok` for the monitor's state, and returns the contained value. If `decide` returns
+    /// `Err` with a reason for waiting, the thread sleeps until the state changes and then tries again. `decide` may
+    /// modify the state, but must not call user code.
     pub(super) fn wait_until<R>(&self, place: CallSite, mut decide: impl FnMut(&mut S) -> Result<R, WaitKind>) -> R {
         if mode() == Mode::Simulated {
             return sim::with(|core| {
@@ -56,8 +55,8 @@ impl<S> Monitor<S> {
             if let Ok(decision) = decide(&mut state) {
                 return decision;
             }
-            // A destructor of a dead thread cannot be cancelled again: it waits like a thread
-            // outside of any world.
+            // A thread that is already unwinding cannot be canceled again, so its destructors use the same plain wait
+            // as a thread outside any world.
             let mode = if std::thread::panicking() { Mode::Outside } else { mode() };
             self.changed.wait_outside(mode, &mut state, None);
         }
@@ -76,13 +75,13 @@ impl<S> Monitor<S> {
         wait_in(&self.changed.waiters, core, why, place, None);
     }
 
-    /// Wakes all waiters, so that they check the state again. Even a killed thread can call this, so others learn of
-    /// its death.
+    /// Wakes all waiters so that they recheck the state. This works even in a killed thread, which lets the waiters
+    /// notice that it has died.
     pub(super) fn wake_all(&self) {
         self.changed.wake_all();
     }
 }
 
-// No panic leaves these half changed.
+// A panic cannot leave these types in an inconsistent state.
 impl<S> RefUnwindSafe for Monitor<S> {}
 impl RefUnwindSafe for Condvar {}

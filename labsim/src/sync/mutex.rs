@@ -1,4 +1,4 @@
-//! Implements `Mutex`, which can show its data to an observer at each unlock.
+//! Implements `Mutex`, which can pass its data to an observer callback on every unlock.
 //!
 //! `mutex_state.rs` decides which simulated thread gets a mutex.
 
@@ -18,15 +18,14 @@ use crate::{dispatch, real};
 
 type Show<T> = Box<dyn FnMut(&T, &Watch) + Send>;
 
-/// The observer of a mutex: a callback that is shown the mutex's data at each unlock, together with what it needs to
-/// publish values.
+/// A callback that receives a mutex's data on every unlock, together with the handle it uses to publish values.
 struct Observer<T: ?Sized> {
     /// The observer's callback. Its lock is never contended, since only the holder of the mutex calls it.
     show: parking_lot::Mutex<Show<T>>,
-    /// The handle that the observer's callback gets for publishing values to the run's listeners. It names the node on
-    /// which the mutex was created as their owner.
+    /// The handle that the callback uses to publish values to the run's listeners. The values are attributed to the
+    /// node on which the mutex was created.
     watch: Watch,
-    /// Whether a thread was killed while it held the lock, so that the data may be half changed.
+    /// Whether a thread was killed while holding the lock, in which case the data may be only partially updated.
     is_half_done: AtomicBool,
 }
 
@@ -44,15 +43,15 @@ impl<T: ?Sized> Observer<T> {
     }
 }
 
-/// The plain lock inside labsim's `Mutex`, without the optional callback that observes each unlock. Without that
-/// callback, its data can be coerced to an unsized type, such as a trait object.
+/// The plain lock inside labsim's `Mutex`. Because it does not contain the observer callback, its data can be coerced
+/// to an unsized type such as a trait object.
 pub(crate) struct Unobserved<T: ?Sized> {
     pub(super) state: Exclusive,
     pub(crate) data: parking_lot::Mutex<T>,
 }
 
-/// The inner guard that a `MutexGuard` wraps. It is `None` while the thread waits on a `Condvar`, and stays so if the
-/// thread is killed in that wait.
+/// The inner guard that a `MutexGuard` wraps. It is `None` while the thread is waiting on a `Condvar`, and remains
+/// `None` if the thread is killed during the wait.
 pub(crate) type Locked<'a, T> = Option<MappedGuard<'a, parking_lot::MutexGuard<'a, T>>>;
 
 impl<T> Unobserved<T> {
@@ -71,19 +70,21 @@ impl<T: ?Sized> Unobserved<T> {
     }
 }
 
-/// A mutex around `T` that a panic does not poison, like `parking_lot::Mutex`.
+/// A mutual exclusion lock protecting a `T`. Like `parking_lot::Mutex`, it is not poisoned by a panic.
 ///
-/// A simulated thread that locks twice is reported at once. Any thread that sleeps, receives or makes a call while it
-/// holds a lock fails the run, unless the [`Rules`](crate::Rules) allow that.
+/// If a simulated thread tries to lock a mutex that it already holds, the deadlock is reported immediately. Sleeping,
+/// receiving from a channel or making an RPC while holding a lock fails the run, unless the [`Rules`](crate::Rules)
+/// allow it.
 ///
-/// `Shown` is always `T`, except between [`coercible`](Mutex::coercible) and its coercion.
+/// `Shown` is always the same as `T`, except in a mutex created by [`coercible`](Mutex::coercible) that has not been
+/// coerced yet.
 pub struct Mutex<T: ?Sized, Shown: ?Sized = T> {
     observer: Option<Observer<Shown>>,
     pub(super) inner: Unobserved<T>,
 }
 
 impl<T, Shown: ?Sized> Mutex<T, Shown> {
-    /// Creates a mutex like [`new`](Mutex::new), but one that can be coerced to hold a trait object or a slice.
+    /// Like [`new`](Mutex::new), but the resulting mutex can be coerced to hold a trait object or a slice.
     ///
     /// ```
     /// use labsim::sync::{Arc, Mutex};
@@ -101,18 +102,17 @@ impl<T> Mutex<T> {
         Self::coercible(value)
     }
 
-    /// Creates a mutex that shows its data to `observer` each time it is released.
+    /// Creates a mutex that passes its data to `observer` every time the lock is released.
     ///
-    /// `observer` runs at the end of every critical section, just before the
-    /// lock is free: at each unlock, and at each wait on a [`Condvar`]. So
-    /// publishing a state cannot be forgotten, and what is published is never
-    /// half a change. It must not lock, wait, or panic. It does not run when
-    /// the thread is being unwound, since the section was not finished then.
+    /// `observer` runs at the end of every critical section, just before an unlock or a wait on a [`Condvar`] releases
+    /// the lock. This means that you cannot forget to publish a state change, and that a partial update is never
+    /// published. The observer must not acquire a lock, block or panic. It does not run while the thread is unwinding,
+    /// because the critical section did not complete.
     ///
-    /// If a crash has killed the thread, the section is never finished. From then on the lock
-    /// shows nothing, and ends each [`visit`](crate::node::visit) that takes it. So a lock of
-    /// this sort belongs to one node: the node on which it was made, which
-    /// [`subscribe_with_owner`](crate::watch::subscribe_with_owner) tells a listener.
+    /// If a crash kills the thread that holds the lock, its critical section never completes. From then on the observer
+    /// is no longer called, and any [`visit`](crate::node::visit) that acquires the lock is aborted. An observed mutex
+    /// therefore belongs to a single node, the one on which it was created. Listeners can identify that node by using
+    /// [`subscribe_with_owner`](crate::watch::subscribe_with_owner).
     ///
     /// [`Condvar`]: super::Condvar
     ///
@@ -141,11 +141,11 @@ impl<T> Mutex<T> {
 
 impl<T: ?Sized> Mutex<T> {
     ways_to_take! {
-        /// Takes the lock, waiting for it as long as that takes.
+        /// Acquires the lock, blocking until it is available.
         take -> MutexGuard: lock, try_lock, try_lock_for, try_lock_until
     }
 
-    /// True if a thread holds the lock at this moment.
+    /// Returns true if the lock is currently held.
     #[track_caller]
     pub fn is_locked(&self) -> bool {
         LockRequest::Plain(&self.inner.state).is_taken(|| self.inner.data.is_locked())
@@ -175,7 +175,7 @@ impl<T: ?Sized> Observable<T> for Mutex<T> {
     }
 }
 
-/// Access to the data of a [`Mutex`]. Dropping it releases the lock.
+/// A guard that gives access to the data in a [`Mutex`]. Dropping it releases the lock.
 #[must_use = "if unused the lock is released immediately"]
 pub struct MutexGuard<'a, T: ?Sized> {
     pub(super) lock: &'a Mutex<T>,
@@ -183,7 +183,7 @@ pub struct MutexGuard<'a, T: ?Sized> {
 }
 
 impl<'a, T: ?Sized> MutexGuard<'a, T> {
-    /// Leaks the guard, so that the lock stays held for ever, and returns a mutable reference to the data.
+    /// Leaks the guard and returns a mutable reference to the data. The mutex stays locked forever.
     pub fn leak(mut guard: Self) -> &'a mut T {
         let MappedGuard { data, hold } = guard.held.take().expect(HELD);
         std::mem::forget(hold);

@@ -1,9 +1,10 @@
-//! Tracks whether a simulated mutex is locked, and which threads wait for it.
+//! Tracks whether a simulated mutex is locked and which threads are waiting for it.
 //!
-//! A thread that finds it taken waits in the scheduler. When it is woken it does not have the lock yet: it tries
-//! again, and another thread may have come first. Only a fair unlock keeps the lock for the thread that it wakes.
+//! A thread that finds the mutex locked blocks in the scheduler. Being woken does not give it the lock. It has to try
+//! again, and another thread may have acquired the lock first. Only a fair unlock reserves the lock for the woken
+//! thread.
 //!
-//! One OS thread runs a simulation, so nothing here is contended.
+//! A simulation runs on a single OS thread, so these fields are never contended.
 
 use std::panic::Location;
 use std::sync::atomic::Ordering::Relaxed;
@@ -17,7 +18,8 @@ use crate::sim::{Core, Owner, WaitKind, WaitList};
 pub(super) struct Exclusive {
     pub(super) owner: Owner,
     waiters: WaitList,
-    /// How many times the holder has taken the lock (more than once if it is reentrant), or 0 if it is free.
+    /// The number of times the holder has acquired the lock, or 0 if the lock is free. Only a reentrant lock can exceed
+    /// 1.
     depth: AtomicU32,
     heir: Heir,
     /// Whether the lock is a static whose data has not yet been reset for this run.
@@ -35,8 +37,8 @@ impl Exclusive {
         }
     }
 
-    /// Returns the number that identifies this lock within the run. If the lock is a static that this run uses for the
-    /// first time, first clears the holder and waiters that an earlier run has left.
+    /// Returns the number that identifies this lock within the run. The first time a run uses a static lock, this also
+    /// clears any holder and waiters left over from an earlier run.
     #[inline]
     pub(super) fn serial(&self, core: &Core, place: CallSite) -> u32 {
         self.owner.enter(core, place, || {
@@ -51,7 +53,7 @@ impl Exclusive {
         self.depth.load(Relaxed) > 0 || self.heir.is_awaited()
     }
 
-    /// Takes the lock within `timeout`. Returns whether it did.
+    /// Tries to acquire the lock within `timeout`. Returns true on success.
     #[inline]
     pub(super) fn take(&self, core: &Core, place: CallSite, timeout: Timeout) -> bool {
         let serial = self.serial(core, place);
@@ -64,8 +66,8 @@ impl Exclusive {
         is_free
     }
 
-    /// Takes a reentrant lock once more if the running thread already holds it, and returns true. Otherwise returns
-    /// false and changes nothing.
+    /// If the running thread already holds this reentrant lock, increments the lock count and returns true. Otherwise,
+    /// returns false and changes nothing.
     pub(super) fn take_again(&self, core: &Core, place: CallSite) -> bool {
         let is_own = core.where_taken(self.serial(core, place)).is_some();
         self.depth.fetch_add(is_own.into(), Relaxed);
@@ -81,7 +83,8 @@ impl Exclusive {
         wait_in(&self.waiters, core, WaitKind::Lock(serial), place, until);
     }
 
-    /// Releases the lock once. If it is now free, wakes a waiter and returns where the lock was taken.
+    /// Decrements the lock count. If the lock is now free, wakes a waiter and returns the call site that acquired the
+    /// lock.
     #[inline]
     pub(super) fn release(&self, core: &Core, is_fair: bool) -> Option<CallSite> {
         let depth = self.depth.load(Relaxed) - 1;

@@ -1,6 +1,6 @@
 //! Implements `FairMutex` and `ReentrantMutex`.
 //!
-//! `mutex_state.rs` decides which simulated thread gets such a mutex.
+//! `mutex_state.rs` decides which simulated thread gets the lock.
 
 use std::panic::Location;
 use std::time::Duration;
@@ -21,7 +21,7 @@ macro_rules! mutex {
             data: parking_lot::$lock<T>,
         }
 
-        #[doc = concat!("Access to the data of a [`", stringify!($lock), "`]. Dropping it releases the lock.")]
+        #[doc = concat!("A guard for a locked [`", stringify!($lock), "`]. Dropping it releases the lock.")]
         #[must_use = "if unused the lock is released immediately"]
         pub struct $guard<'a, T: ?Sized> {
             lock: &'a $lock<T>,
@@ -37,11 +37,11 @@ macro_rules! mutex {
 
         impl<T: ?Sized> $lock<T> {
             ways_to_take! {
-                /// Takes the lock, waiting for it as long as that takes.
+                /// Acquires the lock, blocking until it is available.
                 take -> $guard: lock, try_lock, try_lock_for, try_lock_until
             }
 
-            /// True if a thread holds the lock at this moment.
+            /// Returns true if the lock is currently held.
             #[track_caller]
             pub fn is_locked(&self) -> bool {
                 LockRequest::$wanted(&self.state).is_taken(|| self.data.is_locked())
@@ -62,7 +62,7 @@ macro_rules! mutex {
 }
 
 mutex! {
-    /// A lock that threads get in the order in which they came, as `parking_lot::FairMutex`.
+    /// A mutex that is granted to threads in arrival order, like `parking_lot::FairMutex`.
     FairMutex, FairMutexGuard, Fair, reset_data
 }
 gives_access!(FairMutexGuard, mut);
@@ -70,7 +70,7 @@ ways_to_release!(FairMutexGuard, mutex -> FairMutex, take);
 mapped_guard!(FairMutex, FairMutexGuard -> MappedFairMutexGuard, mut);
 
 mutex! {
-    /// A lock that its holder may take again, as `parking_lot::ReentrantMutex`.
+    /// A mutex that one thread can lock recursively, like `parking_lot::ReentrantMutex`.
     ReentrantMutex, ReentrantMutexGuard, Reentrant, refuse_if_used
 }
 gives_access!(ReentrantMutexGuard);
@@ -78,7 +78,7 @@ ways_to_release!(ReentrantMutexGuard, remutex -> ReentrantMutex, take);
 mapped_guard!(ReentrantMutex, ReentrantMutexGuard -> MappedReentrantMutexGuard);
 
 impl<T: ?Sized> ReentrantMutex<T> {
-    /// True if the calling thread holds the lock.
+    /// Returns true if the calling thread holds the lock.
     #[track_caller]
     pub fn is_owned_by_current_thread(&self) -> bool {
         let place = Location::caller();

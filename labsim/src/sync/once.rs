@@ -1,10 +1,10 @@
-//! Implements `Once`, and the one-time initialisation that `OnceLock` shares with it.
+//! Implements `Once` and the one-time initialization logic that it shares with `OnceLock`.
 //!
-//! The initialiser runs with no lock held. In a simulation it may sleep, receive
-//! and be preempted, and threads that need its result wait in virtual time. If its
-//! node crashes, it counts as not run, and one of the threads that wait takes over.
+//! The initializer runs with no lock held. In a simulation it may sleep, receive messages and be preempted, while
+//! threads that need its result wait in virtual time. If its node crashes, the initializer is treated as never having
+//! run, and one of the waiting threads takes over.
 //!
-//! Waiting itself is in `monitor.rs`.
+//! The blocking is implemented in `monitor.rs`.
 
 use std::fmt;
 use std::panic::Location;
@@ -22,15 +22,15 @@ pub use parking_lot::OnceState;
 
 const POISONED: &str = "Once instance has previously been poisoned: an earlier initializer panicked";
 
-/// The state of a one-time initialisation, and the thread that runs it.
+/// The state of a one-time initialization, and the thread that runs it.
 #[derive(Debug)]
 struct Stage {
     state: OnceState,
-    /// The simulated thread that runs the initialiser, by its serial number; 0 on OS threads.
+    /// The serial number of the simulated thread that is running the initializer, or 0 on OS threads.
     runner: u32,
 }
 
-/// The state machine behind `Once` and `OnceLock`, which lets one thread initialise while the others wait.
+/// The state machine behind `Once` and `OnceLock`, which lets one thread initialize while the others wait.
 pub(super) struct Initialisation(Monitor<Stage>);
 
 impl Initialisation {
@@ -38,7 +38,7 @@ impl Initialisation {
         Self(Monitor::new(Stage { state, runner: 0 }))
     }
 
-    /// Returns the state of the initialisation, without taking a simulation step.
+    /// Returns the initialization state. This does not count as a simulator operation.
     pub(super) fn peek(&self) -> OnceState {
         self.0.with(|stage| stage.state)
     }
@@ -49,8 +49,8 @@ impl Initialisation {
         self.peek()
     }
 
-    /// Waits until some thread has completed the one-time initialisation. If an initialiser has panicked, this panics
-    /// too, unless `retries` is true: then it keeps waiting for another attempt.
+    /// Blocks until some thread has completed the initialization. If an initializer has panicked, this keeps waiting
+    /// for another attempt when `retries` is true, and panics otherwise.
     #[track_caller]
     pub(super) fn wait(&self, retries: bool) {
         self.0.enter(Location::caller());
@@ -89,16 +89,16 @@ impl Initialisation {
             self.0.with(|progress| progress.state = state);
             self.0.wake_all();
         };
-        // If it dies in a crash, a living thread takes over.
+        // A panic poisons the state. A crash resets it instead, so that a surviving thread can take over.
         let unwound = OnDrop(|| end(if dispatch::is_dying() { OnceState::New } else { OnceState::Poisoned }));
         initialise(found);
         unwound.cancel();
         end(OnceState::Done);
-        dispatch::begin_operation(place); // Others may go on now.
+        dispatch::begin_operation(place); // Give the woken threads a chance to run.
     }
 }
 
-/// Runs an initialiser once, as `parking_lot::Once`.
+/// A primitive for running one-time initialization, like `parking_lot::Once`.
 ///
 /// ```
 /// use labsim::sync::{Arc, Once, atomic::{AtomicU32, Ordering::SeqCst}};
@@ -122,55 +122,54 @@ impl Initialisation {
 pub struct Once(PerRun<Initialisation>);
 
 impl Once {
-    /// Creates a `Once` whose initialiser has not run.
+    /// Creates a `Once` whose initializer has not run.
     pub const fn new() -> Self {
         Self(PerRun::new(Initialisation::new(OnceState::New)))
     }
 
-    /// Runs `initialise`, unless an initialiser has run. If one is running on
-    /// another thread, waits for its end. When this returns, one has run to its
-    /// end, and the caller sees what it did.
+    /// Runs `initialize` unless an initializer has already run. If another thread is currently running one, blocks
+    /// until it finishes. When this method returns, some initializer has completed and its effects are visible to the
+    /// caller.
     ///
     /// # Panics
     ///
-    /// If an earlier initialiser panicked: it may have done half of its work.
-    /// A crash is no panic. A simulated initialiser that needs its own result is
-    /// reported at once as a deadlock.
+    /// Panics if an earlier initializer panicked, since its work may be incomplete. A node crash does not count as a
+    /// panic. In a simulation, an initializer that depends on its own result is immediately reported as a deadlock.
     #[track_caller]
     pub fn call_once(&self, initialise: impl FnOnce()) {
         self.progress().run(false, Location::caller(), |_| initialise());
     }
 
-    /// Runs `initialise` unless an initialiser has completed. Unlike [`call_once`](Self::call_once), it also does so
-    /// after an earlier one has panicked, and tells `initialise` whether one has.
+    /// Like [`call_once`](Self::call_once), but runs `initialize` even if an earlier initializer panicked. The argument
+    /// passed to `initialize` indicates whether that happened.
     #[track_caller]
     pub fn call_once_force(&self, initialise: impl FnOnce(OnceState)) {
         self.progress().run(true, Location::caller(), initialise);
     }
 
-    /// True once an initialiser has returned.
+    /// Returns true if an initializer has completed.
     #[track_caller]
     pub fn is_completed(&self) -> bool {
         self.state().done()
     }
 
-    /// Returns whether the initialisation is new, in progress, done or poisoned.
+    /// Returns whether the initialization is new, in progress, done or poisoned.
     #[track_caller]
     pub fn state(&self) -> OnceState {
         self.progress().state()
     }
 
-    /// Waits until an initialiser has returned.
+    /// Blocks until an initializer has completed.
     ///
     /// # Panics
     ///
-    /// If one panics instead.
+    /// Panics if the initializer panics.
     #[track_caller]
     pub fn wait(&self) {
         self.progress().wait(false);
     }
 
-    /// Waits until an initialiser has completed. Unlike [`wait`](Self::wait), it keeps waiting if one panics.
+    /// Like [`wait`](Self::wait), but keeps waiting if an initializer panics.
     #[track_caller]
     pub fn wait_force(&self) {
         self.progress().wait(true);
@@ -178,7 +177,7 @@ impl Once {
 
     #[track_caller]
     fn progress(&self) -> &Initialisation {
-        // It may guard data that all runs share.
+        // A static `Once` may guard data shared by all runs, so this run needs exclusive use of the statics.
         dispatch::in_simulation(|core| static_addresses::address_of(self).map(|_| core.lease_statics()));
         self.0.get(|| Initialisation::new(OnceState::New))
     }

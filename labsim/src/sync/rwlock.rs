@@ -1,4 +1,4 @@
-//! Implements `RwLock`, which admits many readers or one writer, and its guards.
+//! Implements `RwLock` and its guards. The lock allows either many readers or one writer.
 //!
 //! `rwlock_state.rs` decides which simulated threads get the lock.
 
@@ -17,16 +17,15 @@ use super::timed_lock_waits::Timeout;
 use crate::time::Instant;
 use crate::{dispatch, real};
 
-/// A lock for many readers or one writer that a panic does not poison, like `parking_lot::RwLock`.
+/// A reader-writer lock. Like `parking_lot::RwLock`, it is not poisoned by a panic.
 ///
-/// A thread that reads must not read again before it is done: if a writer has
-/// come in between, the writer waits for the first reading to end, and the second
-/// reading waits for the writer. A simulation reports that deadlock when it
-/// happens. If a thread locks again what it has for writing, or locks for writing
-/// what it has for reading, that is reported at once.
+/// A thread that holds a read lock must not call `read` again. If a writer arrives between the two calls, the writer
+/// waits for the first read lock to be released, while the second call waits for the writer. A simulation reports this
+/// deadlock when it occurs. Relocking while holding the write lock, or requesting the write lock while holding a read
+/// lock, is reported immediately.
 ///
-/// Either sort counts as a held lock: a thread that sleeps, receives or makes a
-/// call while it holds one fails the run, unless the [`Rules`](crate::Rules) allow that.
+/// Sleeping, receiving from a channel or making an RPC while holding either a read lock or a write lock fails the run,
+/// unless the [`Rules`](crate::Rules) allow it.
 ///
 /// ```
 /// use labsim::sync::{Arc, RwLock};
@@ -56,7 +55,7 @@ impl<T> RwLock<T> {
 
 impl<T: ?Sized> RwLock<T> {
     ways_to_take! {
-        /// Takes the lock for reading. Blocks while a thread writes or waits to write.
+        /// Acquires a read lock. Blocks while a writer holds the lock or is waiting for it.
         take_read -> RwLockReadGuard:
             read, try_read, try_read_for, try_read_until
     }
@@ -67,7 +66,7 @@ impl<T: ?Sized> RwLock<T> {
     }
 
     ways_to_take! {
-        /// Takes the lock for writing. Blocks until no thread holds it.
+        /// Acquires the write lock. Blocks until there are no other readers or writers.
         take_write -> RwLockWriteGuard:
             write, try_write, try_write_for, try_write_until
     }
@@ -78,7 +77,7 @@ impl<T: ?Sized> RwLock<T> {
     }
 
     ways_to_take! {
-        /// Takes the lock for reading, and joins other readers even if a writer waits.
+        /// Acquires a read lock. If readers already hold the lock, this succeeds even when a writer is waiting.
         take_recursive -> RwLockReadGuard:
             read_recursive, try_read_recursive, try_read_recursive_for, try_read_recursive_until
     }
@@ -89,8 +88,8 @@ impl<T: ?Sized> RwLock<T> {
     }
 
     ways_to_take! {
-        /// Takes a read lock that can later be upgraded to a write lock. Only one thread at a time can hold such a
-        /// lock.
+        /// Acquires a read lock that can later be upgraded to a write lock. Only one thread at a time can hold an
+        /// upgradable lock.
         take_upgradable -> RwLockUpgradableReadGuard:
             upgradable_read, try_upgradable_read, try_upgradable_read_for, try_upgradable_read_until
     }
@@ -103,13 +102,13 @@ impl<T: ?Sized> RwLock<T> {
         self.take(Access::Upgradable, timeout, Inner::try_upgradable_read, Inner::try_upgradable_read_for)
     }
 
-    /// True if a thread holds the lock at this moment, in any way.
+    /// Returns true if any reader or writer currently holds the lock.
     #[track_caller]
     pub fn is_locked(&self) -> bool {
         LockRequest::Shared(&self.state, Access::Write).is_taken(|| self.data.is_locked())
     }
 
-    /// True if a thread holds the lock for writing at this moment.
+    /// Returns true if a writer currently holds the lock.
     #[track_caller]
     pub fn is_locked_exclusive(&self) -> bool {
         LockRequest::Shared(&self.state, Access::Read).is_taken(|| self.data.is_locked_exclusive())
@@ -131,16 +130,16 @@ impl<T: ?Sized> RwLock<T> {
 
 impl<T: ?Sized> Observable<T> for RwLock<T> {}
 
-/// Read access to the data of an [`RwLock`].
+/// A guard that gives read access to the data in an [`RwLock`].
 pub type RwLockReadGuard<'a, T> = RwLockGuard<'a, T, parking_lot::RwLockReadGuard<'a, T>>;
 
-/// Write access to the data of an [`RwLock`].
+/// A guard that gives write access to the data in an [`RwLock`].
 pub type RwLockWriteGuard<'a, T> = RwLockGuard<'a, T, parking_lot::RwLockWriteGuard<'a, T>>;
 
-/// Read access to the data of an [`RwLock`], which can become write access with no writer in between.
+/// A read guard for an [`RwLock`] that can be atomically upgraded to a write guard.
 pub type RwLockUpgradableReadGuard<'a, T> = RwLockGuard<'a, T, parking_lot::RwLockUpgradableReadGuard<'a, T>>;
 
-/// Access to the data of an [`RwLock`]. Dropping it releases the lock.
+/// A guard that gives access to the data in an [`RwLock`]. Dropping it releases the lock.
 #[must_use = "if unused the lock is released immediately"]
 pub struct RwLockGuard<'a, T: ?Sized, D> {
     lock: &'a RwLock<T>,
@@ -159,13 +158,13 @@ impl<'a, T: ?Sized, D> RwLockGuard<'a, T, D> {
 }
 
 impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
-    /// Turns the write guard into a read guard, without letting another writer in between.
+    /// Atomically downgrades to a read guard, so no other writer can acquire the lock in between.
     #[track_caller]
     pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
         Self::downgrade_by(guard, Access::Read, parking_lot::RwLockWriteGuard::downgrade)
     }
 
-    /// Turns the write guard into an upgradable read guard, without letting another writer in between.
+    /// Atomically downgrades to an upgradable read guard, so no other writer can acquire the lock in between.
     #[track_caller]
     pub fn downgrade_to_upgradable(guard: Self) -> RwLockUpgradableReadGuard<'a, T> {
         Self::downgrade_by(guard, Access::Upgradable, parking_lot::RwLockWriteGuard::downgrade_to_upgradable)
@@ -191,37 +190,37 @@ impl<'a, T: ?Sized> RwLockUpgradableReadGuard<'a, T> {
         Self::upgraded_within(self, Timeout::Never, f).expect(ENDLESS)
     }
 
-    /// Upgrades to a write lock if no wait is needed. Otherwise the guard comes back as the error.
+    /// Tries to upgrade to a write lock without blocking. On failure, returns the original guard in `Err`.
     #[track_caller]
     pub fn try_upgrade(guard: Self) -> Result<RwLockWriteGuard<'a, T>, Self> {
         Self::upgrade_within(guard, Timeout::Zero)
     }
 
-    /// Calls `f` with write access, as [`with_upgraded`](Self::with_upgraded) does, if no wait is needed.
+    /// Like [`with_upgraded`](Self::with_upgraded), but returns `None` instead of blocking.
     #[track_caller]
     pub fn try_with_upgraded<R, F: FnOnce(&mut T) -> R>(&mut self, f: F) -> Option<R> {
         Self::upgraded_within(self, Timeout::Zero, f)
     }
 
-    /// Upgrades to a write lock within `timeout`. Otherwise the guard comes back as the error.
+    /// Tries to upgrade to a write lock within `timeout`. On failure, returns the original guard in `Err`.
     #[track_caller]
     pub fn try_upgrade_for(guard: Self, timeout: Duration) -> Result<RwLockWriteGuard<'a, T>, Self> {
         Self::upgrade_within(guard, Timeout::After(timeout))
     }
 
-    /// Calls `f` with write access, as [`with_upgraded`](Self::with_upgraded) does, if it can be had within `timeout`.
+    /// Like [`with_upgraded`](Self::with_upgraded), but returns `None` if the lock cannot be upgraded within `timeout`.
     #[track_caller]
     pub fn try_with_upgraded_for<R, F: FnOnce(&mut T) -> R>(&mut self, timeout: Duration, f: F) -> Option<R> {
         Self::upgraded_within(self, Timeout::After(timeout), f)
     }
 
-    /// Upgrades to a write lock before `deadline`. Otherwise the guard comes back as the error.
+    /// Tries to upgrade to a write lock before `deadline`. On failure, returns the original guard in `Err`.
     #[track_caller]
     pub fn try_upgrade_until(guard: Self, deadline: Instant) -> Result<RwLockWriteGuard<'a, T>, Self> {
         Self::upgrade_within(guard, Timeout::at(deadline))
     }
 
-    /// Calls `f` with write access, as [`with_upgraded`](Self::with_upgraded) does, if it can be had before `deadline`.
+    /// Like [`with_upgraded`](Self::with_upgraded), but returns `None` if the lock cannot be upgraded by `deadline`.
     #[track_caller]
     pub fn try_with_upgraded_until<R, F: FnOnce(&mut T) -> R>(&mut self, deadline: Instant, f: F) -> Option<R> {
         Self::upgraded_within(self, Timeout::at(deadline), f)

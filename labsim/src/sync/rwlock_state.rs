@@ -1,13 +1,12 @@
-//! Tracks which simulated threads hold a read-write lock, and decides which get it next.
+//! Tracks which simulated threads hold a read-write lock, and decides which threads get it next.
 //!
-//! - A reader that comes while a writer waits, waits too. Else readers that keep
-//!   coming would keep the writer out for ever.
-//! - When a writer is done and both sorts wait, the seed chooses: all of the
-//!   readers that wait by then, or one of the writers. The readers so chosen may
-//!   overtake the writers that still wait. They are finitely many, so neither
-//!   sort starves.
-//! - When the last reader is done, it is a writer's turn.
-//! - An upgrade waits only for the readers, and comes before all writers.
+//! - A reader that arrives while a writer is waiting must also wait. Otherwise, a steady stream of readers could starve
+//!   the writer.
+//! - If both readers and writers are waiting when a writer releases the lock, the seed determines whether all the
+//!   waiting readers or one of the writers goes next. Readers chosen this way may overtake the waiting writers. Readers
+//!   that arrive later may not, so neither side starves.
+//! - When the last reader releases the lock, a writer goes next.
+//! - An upgrade waits only for the current readers, and takes priority over all writers.
 
 use std::cell::Cell;
 use std::panic::Location;
@@ -20,12 +19,11 @@ use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, Owner, WaitKind, WaitList};
 
-/// The ways to hold a read-write lock.
+/// The modes in which a read-write lock can be held.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Access {
     Read,
-    /// A read lock that may be taken while other readers hold the lock, even if a writer is waiting, as by
-    /// `read_recursive`.
+    /// A read lock acquired by `read_recursive`. It can join existing readers even if a writer is waiting.
     Recursive,
     /// A read lock that can be upgraded to a write lock. Only one thread at a time can hold it.
     Upgradable,
@@ -39,7 +37,8 @@ struct State {
     is_upgradable: bool,
     is_written: bool,
     is_being_upgraded: bool,
-    /// How many writers are waiting for the lock. Each counts until it has the lock, gives up, or dies.
+    /// The number of writers waiting for the lock. A writer is counted until it acquires the lock, times out or is
+    /// killed.
     writers_pending: usize,
 }
 
@@ -51,8 +50,8 @@ impl State {
         self.reading > 0 || self.is_upgradable
     }
 
-    /// Returns true if new readers must wait, because a writer or an upgrade to writing is waiting for the lock. As in
-    /// parking_lot, a waiting writer does not hold back readers while a thread has an upgradable read lock.
+    /// Returns true if new readers must wait because a writer or an upgrade is pending. As in parking_lot, a waiting
+    /// writer does not block readers while a thread holds an upgradable read lock.
     fn keeps_readers_out(self) -> bool {
         self.is_being_upgraded || self.writers_pending > 0 && !self.is_upgradable
     }
@@ -121,11 +120,11 @@ impl Shared {
         !self.state().admits(access, true)
     }
 
-    /// Takes the lock within `timeout`. Returns whether it did.
+    /// Tries to acquire the lock within `timeout`. Returns true on success.
     pub(super) fn take(&self, core: &Core, place: CallSite, access: Access, timeout: Timeout) -> bool {
         let (serial, writes) = (self.serial(core, place), access == Access::Write);
         let (is_its_turn, mut pending) = (Cell::new(false), None);
-        // A thread that may not wait cannot wait behind a writer either.
+        // A reader may overtake waiting writers if it was woken for its turn, or if it is not allowed to block.
         let is_admitted = || {
             self.state().admits(access, is_its_turn.get() || core.must_not_switch())
                 && !(writes && self.heir.is_awaited())
@@ -138,7 +137,8 @@ impl Shared {
                 self.state.lock().writers_pending += 1;
                 pending = Some(OnDrop(|| {
                     self.state.lock().writers_pending -= 1;
-                    self.pass_on(core, false); // Unless it has the lock now, those behind it need not wait any longer.
+                    // If this writer failed to get the lock, the threads queued behind it can proceed.
+                    self.pass_on(core, false);
                 }));
             }
             let why = if self.excludes(access) { WaitKind::Lock(serial) } else { WaitKind::BehindWriter(serial) };
@@ -152,7 +152,7 @@ impl Shared {
         is_taken
     }
 
-    /// Upgrades the upgradable reader to a writer once the other readers are done. Returns false on a time-out.
+    /// Upgrades the upgradable reader to a writer once the other readers are done. Returns false on timeout.
     pub(super) fn upgrade(&self, core: &Core, place: CallSite, timeout: Timeout) -> bool {
         let serial = self.serial(core, place);
         self.state.lock().is_being_upgraded = true;
@@ -168,7 +168,7 @@ impl Shared {
         is_alone
     }
 
-    /// Changes the running thread's hold on the lock from the access `from` to `to`, for an upgrade or a downgrade.
+    /// Upgrades or downgrades the running thread's access mode. `from` is the current mode and `to` is the new one.
     pub(super) fn change(&self, core: &Core, from: Access, to: Access) {
         self.state.lock().set(from, false);
         self.state.lock().set(to, true);
@@ -179,7 +179,7 @@ impl Shared {
         }
     }
 
-    /// Releases the running thread's `access`, and wakes the next waiters. Returns where the lock was taken.
+    /// Releases the running thread's `access` and wakes the next waiters. Returns the call site that acquired the lock.
     pub(super) fn release(&self, core: &Core, access: Access, is_fair: bool) -> CallSite {
         self.state.lock().set(access, false);
         let taken = core.lock_released(self.serial(core, Location::caller()));
@@ -190,11 +190,11 @@ impl Shared {
         taken
     }
 
-    /// Blocks the running thread in `list`. Returns true if it was woken, and false on a time-out.
+    /// Blocks the running thread on the wait list `list`. Returns true if it was woken, or false if it timed out.
     #[cold]
     fn wait(&self, core: &Core, list: &WaitList, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         let waiter = list.add(core);
-        // If the thread dies, it may have been woken: then another one is woken instead.
+        // If this thread is killed after being woken, wake another thread so that the wakeup is not lost.
         let unwound = OnDrop(|| {
             list.remove(waiter);
             self.heir.arrive(core);
@@ -209,13 +209,16 @@ impl Shared {
         !timed_out
     }
 
-    /// Wakes the waiting readers or the one writer that may take the lock next. `was_written` says that a writer has
-    /// just released it. Waking too many threads is harmless, since each checks the lock again. Waking too few is not:
-    /// while any thread waits, another one must hold the lock or be about to try.
+    /// Wakes the threads that may acquire the lock next: either the waiting readers or one writer. `was_written` is
+    /// true if a writer has just released the lock.
+    ///
+    /// Waking too many threads is harmless, since each one rechecks the lock, but waking too few could block a thread
+    /// forever. Whenever a thread is waiting, another thread must either hold the lock or be about to try to acquire
+    /// it.
     fn pass_on(&self, core: &Core, was_written: bool) {
         let state = self.state();
         if state.is_written {
-            return; // Its holder will pass it on.
+            return; // The writer will wake the waiters when it releases the lock.
         }
         if state.is_read() {
             if state.reading == 0 {
@@ -224,11 +227,11 @@ impl Shared {
             if !state.keeps_readers_out() {
                 self.readers.wake_all(core);
             }
-            return; // The last reader passes it on.
+            return; // The last reader to release the lock will wake the remaining waiters.
         }
         let readers_go = state.writers_pending == 0 || (was_written && !self.readers.is_empty() && core.pick(2) == 0);
-        // Entries of waits that are over wake no thread. Writers that are pending
-        // but not in the list are about to try.
+        // The reader list may contain only stale entries, so fall back to a writer if no reader was woken. A pending
+        // writer that is not on the wait list needs no wakeup, because it is already about to retry.
         if !readers_go || self.readers.wake_all(core) == 0 {
             self.writers.wake_one(core);
         }

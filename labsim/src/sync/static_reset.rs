@@ -1,9 +1,10 @@
 //! Resets static locks and atomics for each run, and fails the run if one cannot be reset.
 //!
-//! Each run begins with the static's *initial value*: the last value that was stored outside of a simulation. A run
+//! Each run begins with the static's *initial value*: the last value that was stored outside a simulation. A run
 //! fails instead if that value cannot be copied, or if it is a pointer whose memory an earlier run may have freed.
 //!
-//! `base/static_addresses.rs` decides whether an object is a static, and `sim/statics_lease.rs` which run may use it.
+//! `base/static_addresses.rs` determines whether an object is a static, and `sim/statics_lease.rs` determines which run
+//! may use it.
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -29,8 +30,8 @@ const CANNOT_RESTORE_POINTER: &str = "this static cannot be reset: an earlier ru
     and may have freed the memory; leave the static null or empty outside the runs, and allocate and \
     store the pointer in the body so that each run has its own";
 
-/// Returns true if `failure` says that a static lock or atomic could not be reset to its initial value. Such a failure
-/// is caused by an earlier run in the same process.
+/// Returns true if `failure` reports that a static lock or atomic could not be reset to its initial value. Such a
+/// failure is caused by an earlier run in the same process.
 pub(crate) fn is_refused_reset(failure: &Failure) -> bool {
     [CANNOT_COPY, CANNOT_RESTORE_POINTER].contains(&failure.message.as_str())
 }
@@ -38,17 +39,17 @@ pub(crate) fn is_refused_reset(failure: &Failure) -> bool {
 /// The result of trying to reset a static to its initial value, when a run first uses it.
 #[derive(Clone, Copy)]
 pub(super) enum Reset {
-    /// The static had its initial value already.
+    /// The static already held its initial value.
     Unneeded,
-    /// The static at this address has its initial value again.
+    /// The static at this address was restored to its initial value.
     Done(usize),
-    /// The static cannot be reset to its initial value. The text is the failure message that says why.
+    /// The static cannot be reset to its initial value. Contains the failure message.
     Refused(&'static str),
 }
 
 impl Reset {
-    /// Tells the simulation the result of resetting a static. If the reset was impossible, the run fails. If it was
-    /// done, that is noted, so that a later failure can mention it.
+    /// Reports this result to the simulation. If the static could not be reset, the run fails. A successful reset is
+    /// recorded so that a later failure report can mention it.
     pub(super) fn report(self, core: &Core, place: CallSite) {
         match self {
             Self::Unneeded => {}
@@ -61,20 +62,20 @@ impl Reset {
     }
 }
 
-/// The saved initial data of each static lock that a run has used, by address, from which later runs reset the lock. An
-/// entry is an [`InitialData`], or `()` if the data cannot be copied.
+/// The initial data of every static lock that a run has used, keyed by address. Later runs use it to reset the lock.
+/// Each entry is an [`InitialData`], or `()` if the data cannot be copied.
 static LOCKS: Mutex<BTreeMap<usize, Box<dyn Any + Send>>> = Mutex::new(BTreeMap::new());
 
-/// The static atomics that runs have used, by address.
+/// The static atomics that runs have used, keyed by address.
 static WORDS: Mutex<BTreeMap<usize, History>> = Mutex::new(BTreeMap::new());
 
-/// Whether any run has used a static lock or atomic yet. Until then, writes outside of simulations skip the bookkeeping
-/// by which statics are reset for each run.
+/// Whether any run has used a static lock or atomic yet. While this is false, writes outside a simulation skip the
+/// bookkeeping needed to reset statics.
 static IS_IN_USE: AtomicBool = AtomicBool::new(false);
 
-/// Notes that code outside of a simulation has written to a static lock's data or a static atomic, so that later runs
-/// start from the new value. This holds even if the write did not change the value. Does nothing for other objects, or
-/// inside a simulation.
+/// Records that code outside a simulation has written to a static lock's data or to a static atomic, so that later runs
+/// start from the new value. This applies even if the write did not change the value. Does nothing if the object is not
+/// a static, or if called inside a simulation.
 #[inline]
 pub(super) fn note_store<T: ?Sized>(object: *const T) {
     #[cold]
@@ -90,25 +91,25 @@ pub(super) fn note_store<T: ?Sized>(object: *const T) {
     }
 }
 
-/// Passes a mutable reference through, and notes the possible write if `data` is in a static. Outside of a simulation,
-/// such a write changes the value that later runs start with.
+/// Returns `data` unchanged, after recording a possible write if it is in a static. Outside a simulation, such a write
+/// changes the value that later runs start with.
 #[inline]
 pub(crate) fn for_writing<T: ?Sized>(data: &mut T) -> &mut T {
-    // Data without a size may have the address of another static.
+    // A zero-sized value may share its address with an unrelated static.
     if size_of_val(data) > 0 {
         note_store(data);
     }
     data
 }
 
-/// Resets the data of a static lock, through its `guard`, to the value that each run starts with. This works only for a
-/// fixed list of simple types. For any other type it refuses if an earlier run has used the lock.
+/// Resets the static lock data behind `guard` to its initial value. Only a fixed list of simple types can be reset. For
+/// any other type, this returns `Refused` if an earlier run has used the lock.
 ///
-/// The constructor of a lock is `const` and takes any type, so it cannot keep a copy. Safe code can make the copy
-/// later only for the types that it names.
+/// A lock's constructor is `const` and accepts any type, so it cannot save a copy of the data. The copy has to be made
+/// later, which safe code can do only by downcasting to known types.
 #[cold]
 pub(super) fn reset_data<T: ?Sized>(guard: Option<impl DerefMut<Target = T>>) -> Reset {
-    let Some(mut guard) = guard else { return Reset::Unneeded }; // The caller finds it locked too, and says so.
+    let Some(mut guard) = guard else { return Reset::Unneeded }; // The lock is held, which the caller will report.
     macro_rules! named {
         ($($plain:ty)*) => { $(named!(@ $plain, Option<$plain>, Vec<$plain>);)* };
         (@ $($type:ty),*) => {$(
@@ -121,8 +122,8 @@ pub(super) fn reset_data<T: ?Sized>(guard: Option<impl DerefMut<Target = T>>) ->
     refuse_if_used(Some(guard))
 }
 
-/// Handles a static lock whose data cannot be copied, and so cannot be reset between runs. Lets the first run use it,
-/// and returns `Refused` for later ones. Data of size zero needs no reset, and is never refused.
+/// Handles a static lock whose data cannot be copied and therefore cannot be reset between runs. The first run may use
+/// the lock, and later runs get `Refused`. Zero-sized data needs no reset, so it is always accepted.
 pub(super) fn refuse_if_used<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -> Reset {
     fn was_used(address: usize) -> bool {
         IS_IN_USE.store(true, Ordering::Relaxed);
@@ -164,9 +165,9 @@ macro_rules! resettable {
 resettable!(bool u8 u16 u32 i8 i16 i32 f64 String, |_| None);
 resettable!(u64 usize i64 isize, |integer| Some(*integer as _));
 
-/// Restores a static lock's `data` to its initial value, which the first call saves. Refuses if the data has changed
-/// and the initial value points to memory that a run may have freed. `integers` extracts the numbers in the data that
-/// could be such pointers.
+/// Restores a static lock's `data` to its initial value, which is saved on the first call. Returns `Refused` if the
+/// data has changed and the initial value points to memory that a run may have freed. `integers` extracts the numbers
+/// in the data that could be such pointers.
 fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T) -> Vec<u64>) -> Reset {
     let address = std::ptr::from_ref(data).addr();
     let entry = initial_data(address, &|| {
@@ -182,11 +183,11 @@ fn restore<T: Clone + PartialEq + Send + 'static>(data: &mut T, integers: fn(&T)
     if is_changed && *has_pointer {
         return Reset::Refused(CANNOT_RESTORE_POINTER);
     }
-    data.clone_from(value); // Equal values may still differ: 0.0 and -0.0 do.
+    data.clone_from(value); // Always copy, because distinct values such as 0.0 and -0.0 can compare equal.
     if is_changed { Reset::Done(address) } else { Reset::Unneeded }
 }
 
-/// Returns the entry of [`LOCKS`] for `address`. If there is none, `save` creates it.
+/// Returns the [`LOCKS`] entry for `address`, calling `save` to create it if necessary.
 #[inline(never)]
 fn initial_data(address: usize, save: &dyn Fn() -> Box<dyn Any + Send>) -> MappedMutexGuard<'static, dyn Any + Send> {
     IS_IN_USE.store(true, Ordering::Relaxed);
@@ -196,13 +197,13 @@ fn initial_data(address: usize, save: &dyn Fn() -> Box<dyn Any + Send>) -> Mappe
 /// Holds the state `S` of a `Once` or `OnceLock`. If the object is in a static, each simulated run gets a fresh
 /// instance of that state, so that runs do not affect each other.
 ///
-/// References into a static never end, so the states of earlier runs stay. They form a tree, in which the bits of a
-/// run's id lead to the state of that run. The root is the state of the threads outside of simulations.
+/// References into a static can live forever, so the states of earlier runs are never freed. They are stored in a
+/// binary tree, where the bits of a run's ID form the path to that run's state. The root holds the state used outside
+/// simulations.
 pub(super) struct PerRun<S> {
     pub(super) state: S,
-    /// The id of the first run that used this object, [`sim::OUTSIDE`] if it was first used outside of simulations, or
-    /// 0 if it is unused. It is set only in the outermost `PerRun`, and not in the children that hold the states of the
-    /// runs.
+    /// The ID of the first run that used this object, [`sim::OUTSIDE`] if it was first used outside a simulation, or 0
+    /// if it is unused. This is set only in the root of the tree.
     first_user: AtomicU32,
     children: [OnceLock<Box<Self>>; 2],
 }
@@ -212,8 +213,8 @@ impl<S> PerRun<S> {
         Self { state, first_user: AtomicU32::new(0), children: [OnceLock::new(), OnceLock::new()] }
     }
 
-    /// Returns the state that the calling thread is to use. If the object is a static and the caller is simulated, that
-    /// is the run's own instance, which `make` creates at first use. Otherwise it is the one shared instance.
+    /// Returns the state for the calling thread. A simulated thread accessing a static gets its run's own instance,
+    /// which `make` creates on first use. In all other cases, this returns the shared instance.
     #[track_caller]
     pub(super) fn get(&self, make: fn() -> S) -> &S {
         let place = Location::caller();
@@ -233,15 +234,15 @@ impl<S> PerRun<S> {
         &node.state
     }
 
-    /// Returns the id of the first run that used this object. If there was none, stores the id `user` as that first
-    /// run, and returns it.
+    /// Returns the ID of the first run that used this object. If the object is unused, records `user` as the first run
+    /// and returns it.
     fn first_user_or(&self, user: u32) -> u32 {
         self.first_user.compare_exchange(0, user, Ordering::Relaxed, Ordering::Relaxed).err().unwrap_or(user)
     }
 }
 
-/// Gives uniform access to std's atomic types, by reading and writing their value as a `u64`. It lets a static atomic
-/// be saved and copied for each run.
+/// Provides uniform access to std's atomic types by reading and writing their values as `u64`. This allows a static
+/// atomic to be saved and copied for each run.
 pub(super) trait Word {
     fn is_pointer(&self) -> bool;
     fn bits(&self) -> u64;
@@ -251,36 +252,36 @@ pub(super) trait Word {
         Self: Sized;
 }
 
-/// Tells whether an operation on an atomic reads the old value, as `load` and `fetch_add` do, or only overwrites it, as
-/// `store` does.
+/// Whether an atomic operation reads the old value (like `load` and `fetch_add`) or only overwrites it (like `store`).
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Operation {
     Reads,
     Overwrites,
 }
 
-/// What labsim remembers about one atomic in a static, so that each run can start with the same initial value whatever
-/// earlier runs did to it.
+/// The bookkeeping for one static atomic. It lets every run start from the same initial value, regardless of how
+/// earlier runs modified the atomic.
 #[derive(Default)]
 struct History {
-    /// The value of the atomic that each run begins with.
+    /// The atomic's value at the start of each run.
     initial: u64,
-    /// Whether the atomic's initial value is the address of allocated memory. A run may free that memory, so later runs
-    /// cannot safely start from this value once it was replaced.
+    /// Whether the atomic's initial value is the address of allocated memory. A run that replaces the address may also
+    /// free the memory, after which later runs cannot safely start from this value.
     is_allocated: bool,
-    /// How often the atomic's initial value has changed. A run's private copy of the atomic is valid only while this
-    /// number stays the same.
+    /// The number of times the atomic's initial value has changed. A run's private copy of the atomic is valid only
+    /// while this number stays the same.
     version: u64,
-    /// The value that simulated runs last left in the real atomic, or `None` after a store outside of a simulation. If
-    /// the atomic is found with any other value, that value becomes the new initial one.
+    /// The value that simulated runs last left in the real atomic, or `None` after a store outside a simulation. If the
+    /// atomic turns out to hold any other value, that value becomes the new initial value.
     left: Option<u64>,
 }
 
 /// Applies `operation` to this run's private copy of the static atomic `word`. Each run has such a copy, which starts
 /// from the initial value, so that runs do not affect each other.
 ///
-/// The atomic itself follows, for the threads outside of simulations. An integer gets the operations of all runs, so
-/// that a test can count them. A pointer gets the value that was stored last, as only that is known to be valid.
+/// The real atomic is updated too, for the benefit of threads outside simulations. An integer accumulates the
+/// operations of all runs, so that a test can use it as a counter. A pointer is set to the most recently stored value,
+/// which is the only one known to be valid.
 #[cold]
 pub(super) fn on_copy<W: Word, R>(
     word: &W,
@@ -297,17 +298,17 @@ pub(super) fn on_copy<W: Word, R>(
     result.expect("the operation is always applied to the copy")
 }
 
-/// An atomic of any type, with an operation on it.
+/// A type-erased atomic, together with the operation to apply to it.
 struct Operand<'a> {
     word: &'a dyn Word,
     apply: &'a mut dyn FnMut(),
 }
 
-/// The part of [`on_copy`] that is not generic.
+/// The non-generic part of [`on_copy`].
 fn apply_to_both(copy: Operand<'_>, shared: Operand<'_>, address: usize, kind: Operation, place: CallSite) {
     let word = shared.word;
     let reset = sim::with(|core| {
-        core.lease_statics(); // The atomic may be a spin lock around data that all runs share.
+        core.lease_statics(); // The atomic may be a spin lock that protects data shared by all runs.
         IS_IN_USE.store(true, Ordering::Relaxed);
         let (mut words, mut copies, present) = (WORDS.lock(), core.statics.borrow_mut(), word.bits());
         let history = words.entry(address).or_default();
@@ -323,7 +324,7 @@ fn apply_to_both(copy: Operand<'_>, shared: Operand<'_>, address: usize, kind: O
         let bits = own.unwrap_or(history.initial);
         let (bits, reset) = match kind {
             Operation::Reads if history.is_allocated && bits == history.initial && bits != present => {
-                // A thread that is being unwound goes on after the failure, so it must get a valid value.
+                // An unwinding thread keeps running after the failure, so it must be given a valid pointer.
                 (present, Reset::Refused(CANNOT_RESTORE_POINTER))
             }
             Operation::Reads if own.is_none() && bits != present => (bits, Reset::Done(address)),
@@ -334,7 +335,7 @@ fn apply_to_both(copy: Operand<'_>, shared: Operand<'_>, address: usize, kind: O
         let new_bits = copy.word.bits();
         copies.insert(address, (history.version, new_bits));
         match reset {
-            Reset::Refused(_) if !core.must_not_switch() => {} // The thread stops, and its operation has no effect.
+            Reset::Refused(_) if !core.must_not_switch() => {} // The thread is about to stop, so skip the update.
             _ if !word.is_pointer() && !history.is_allocated => (shared.apply)(),
             _ if kind == Operation::Overwrites || new_bits != bits => word.set_bits(new_bits),
             _ => {}

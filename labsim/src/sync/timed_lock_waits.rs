@@ -1,4 +1,4 @@
-//! Blocks a simulated thread until it is woken or gets a lock, with an optional time-out.
+//! Blocks a simulated thread until it is woken or gets a lock, with an optional timeout.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -22,7 +22,7 @@ impl Timeout {
         Self::After(deadline.saturating_duration_since(Instant::now()))
     }
 
-    /// Converts the time-out to a deadline on the running thread's clock, or to `None` if it never expires.
+    /// Converts the timeout to a deadline on the running thread's clock, or to `None` if it never expires.
     #[inline]
     pub(crate) fn until(self, core: &Core) -> Option<u64> {
         match self {
@@ -32,7 +32,7 @@ impl Timeout {
         }
     }
 
-    /// Converts the time-out to the real time that an OS thread waits. `Never` becomes `Duration::MAX`.
+    /// Converts the timeout to the real time that an OS thread waits. `Never` becomes `Duration::MAX`.
     #[inline]
     pub(crate) fn in_machine_time(self) -> Duration {
         match self {
@@ -43,8 +43,8 @@ impl Timeout {
     }
 }
 
-/// A guard that keeps a wake-up from being lost while a thread is in a wait list. If the thread is woken but killed
-/// before it runs, dropping the guard wakes another waiter instead.
+/// A guard that prevents a lost wakeup while a thread is on a wait list. If the thread is woken but then killed before
+/// it runs, dropping the guard wakes another waiter instead.
 pub(super) struct Chosen<'a> {
     list: &'a WaitList,
     core: &'a Core,
@@ -52,13 +52,13 @@ pub(super) struct Chosen<'a> {
 }
 
 impl<'a> Chosen<'a> {
-    /// Adds the running thread to `list` for the wait that it is about to begin, and returns the guard for that entry.
+    /// Adds the running thread to `list` just before it blocks, and returns a guard for the new entry.
     pub(super) fn new(list: &'a WaitList, core: &'a Core) -> Self {
         Self { list, core, waiter: list.add(core) }
     }
 
-    /// Consumes the guard after the wait has ended normally, without passing the wake-up on to another thread as a drop
-    /// would. If the wait timed out, also removes the thread from the wait list.
+    /// Disarms the guard after the wait has ended normally, so that no other thread is woken. If the wait timed out,
+    /// also removes the thread from the wait list.
     pub(super) fn settle(self, timed_out: bool) {
         if timed_out {
             self.list.remove(self.waiter);
@@ -69,23 +69,24 @@ impl<'a> Chosen<'a> {
 
 impl Drop for Chosen<'_> {
     fn drop(&mut self) {
-        // Unwound while waiting. If the entry is gone, this thread was chosen.
+        // The thread is unwinding out of its wait. If it is no longer on the list, it has consumed a wakeup, which must
+        // be forwarded to another waiter.
         if !self.list.remove(self.waiter) {
             self.list.wake_one(self.core);
         }
     }
 }
 
-/// Blocks in `list` until woken, or until the deadline `until`. If the thread dies after it was woken, another one is
-/// woken instead.
+/// Blocks on the wait list `list` until the thread is woken or the deadline `until` passes. If the thread is killed
+/// after being woken, another waiter is woken instead.
 pub(crate) fn wait_in(list: &WaitList, core: &Core, why: WaitKind, place: CallSite, until: Option<u64>) {
     let chosen = Chosen::new(list, core);
     let timed_out = core.wait(why, place, until);
     chosen.settle(timed_out);
 }
 
-/// Runs the retry loop by which a simulated thread takes a lock: calls `try_take`, and blocks in `wait` after each
-/// failed try. Returns true once it has the lock, and false on a time-out. `serial` is the lock's serial number.
+/// The retry loop that a simulated thread uses to acquire a lock. Calls `try_take`, and blocks in `wait` after each
+/// failed attempt. Returns true on success and false on timeout. `serial` is the lock's serial number.
 #[inline]
 pub(super) fn take(
     core: &Core,
@@ -113,8 +114,8 @@ pub(super) fn take(
     }
 }
 
-/// Reserves a lock after a fair unlock for the thread that has waited longest, so that no other thread takes it first.
-/// It holds that thread's serial number, or 0 if there is no reservation.
+/// After a fair unlock, reserves the lock for the longest-waiting thread so that no other thread can acquire it first.
+/// Contains that thread's serial number, or 0 if the lock is not reserved.
 pub(super) struct Heir(AtomicU32);
 
 impl Heir {
@@ -131,8 +132,8 @@ impl Heir {
         self.0.load(Ordering::Relaxed) != 0
     }
 
-    /// Ends the reservation that a fair unlock has made for the running thread, if there is one. Called when the thread
-    /// stops waiting for the lock, or is killed.
+    /// Clears the reservation if it belongs to the running thread. Called when the thread stops waiting for the lock or
+    /// is killed.
     pub(super) fn arrive(&self, core: &Core) {
         if self.0.load(Ordering::Relaxed) == core.current_serial() {
             self.set(None);

@@ -1,4 +1,4 @@
-//! Defines `Thread` and `ThreadId`, the handles by which a thread is named, compared and unparked.
+//! Defines `Thread` and `ThreadId`, which are used to identify and unpark threads.
 //!
 //! `start.rs` starts and joins threads.
 
@@ -11,16 +11,15 @@ use crate::base::execution_mode::{Mode, mode};
 use crate::real;
 use crate::sim::{self, ThreadKey};
 
-/// The type parameter that marks a thread handle as from [`thread`](crate::thread), where each thread has a name.
+/// A marker type for thread handles from [`thread`](crate::thread), where every thread has a name.
 #[derive(Clone, Copy, Debug)]
 pub struct Named;
 
-/// The type parameter that marks a thread handle as from [`std_like::thread`](crate::std_like::thread), where a name is
-/// optional.
+/// A marker type for thread handles from [`std_like::thread`](crate::std_like::thread), where names are optional.
 #[derive(Clone, Copy, Debug)]
 pub struct Unnamed;
 
-/// A handle to a thread, which gives its name and id, and can unpark it.
+/// A handle to a thread. Use it to get the thread's name and ID, or to unpark the thread.
 #[derive(Clone, Debug)]
 pub struct Thread<N = Named> {
     pub(super) handle: Handle,
@@ -38,7 +37,7 @@ pub(super) enum Handle {
     Never,
 }
 
-/// An id that is unique among the threads of one run. In a simulation, the same seed gives the same ids.
+/// An identifier that is unique among the threads of one run. In a simulation, the same seed produces the same IDs.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct ThreadId(Id);
 
@@ -93,7 +92,7 @@ impl<N> Thread<N> {
         )
     }
 
-    /// The thread's id.
+    /// Returns the thread's ID.
     pub fn id(&self) -> ThreadId {
         ThreadId(match &self.handle {
             Handle::Simulated(key) => Id::Simulated(key.serial),
@@ -103,7 +102,7 @@ impl<N> Thread<N> {
         })
     }
 
-    /// Wakes the thread if it is blocked in [`park`](super::park), or else makes its next `park` return at once.
+    /// Wakes the thread if it is blocked in [`park`](super::park). Otherwise, makes its next `park` return immediately.
     #[track_caller]
     pub fn unpark(&self) {
         let place = Location::caller();
@@ -131,7 +130,7 @@ impl<N> Thread<N> {
 impl<N> UnwindSafe for Thread<N> {}
 impl<N> RefUnwindSafe for Thread<N> {}
 
-/// Panics if the caller is a simulated thread, because that must not join or unpark an OS thread.
+/// Panics if the caller is a simulated thread, since simulated threads must not join or unpark OS threads.
 #[track_caller]
 pub(super) fn assert_outside() {
     assert!(

@@ -1,6 +1,7 @@
-//! Implements thread-locals for simulated threads. std's would be shared, as all run on one OS thread.
+//! Implements thread-local storage for simulated threads. They all run on one OS thread, so they would share any value
+//! declared with `std::thread_local!`.
 //!
-//! The values are kept in `sim/thread_locals.rs`, or by std.
+//! The values are stored by `sim/thread_locals.rs` in a simulation, and by std otherwise.
 
 use std::cell::{Cell, OnceCell, RefCell};
 use std::fmt;
@@ -10,7 +11,7 @@ use crate::base::execution_mode::{Mode, mode};
 use crate::sim;
 use crate::sync::opaque;
 
-/// Declares thread-locals, as `std::thread_local!`.
+/// Declares thread-local variables, like `std::thread_local!`.
 ///
 /// ```
 /// use std::cell::Cell;
@@ -32,13 +33,14 @@ macro_rules! thread_local {
     () => {};
 }
 
-/// A value of which each thread has its own, as `std::thread::LocalKey`. It is dropped when its thread ends.
+/// A thread-local storage key, like `std::thread::LocalKey`. Each thread has its own value, which is dropped when the
+/// thread exits.
 pub struct LocalKey<T: 'static> {
     make: fn() -> T,
     outside: &'static std::thread::LocalKey<OnceCell<T>>,
 }
 
-/// The error for an access to a thread-local value that its ending thread has already destroyed.
+/// The error returned when an exiting thread accesses a thread-local value that has already been destroyed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct AccessError;
@@ -51,7 +53,7 @@ impl<T> LocalKey<T> {
         Self { make, outside }
     }
 
-    /// Calls `f` with this thread's value, which is initialised at first use. Panics if the value is already destroyed.
+    /// Calls `f` with this thread's value, initializing it on first use. Panics if the value has been destroyed.
     #[track_caller]
     pub fn with<F: FnOnce(&T) -> R, R>(&'static self, f: F) -> R {
         self.try_with(f).expect(DESTROYED)
@@ -72,7 +74,7 @@ impl<T> LocalKey<T> {
         Ok(f(value.downcast_ref().expect("a key has one type")))
     }
 
-    /// Implements `set` for a thread-local `Cell` or `RefCell`, without running its initialiser. If this thread has no
+    /// Implements `set` for a thread-local `Cell` or `RefCell`, without running its initializer. If this thread has no
     /// cell yet, `begin` creates one from `value`. Otherwise `store` puts `value` into the existing one.
     #[track_caller]
     fn begin_or<V>(&'static self, value: V, begin: fn(V) -> T, store: fn(&T, V) -> V) {
@@ -85,7 +87,7 @@ impl<T> LocalKey<T> {
 macro_rules! of_cell {
     ($($cell:ident)*) => {$(
         impl<T> LocalKey<$cell<T>> {
-            /// Sets this thread's value, without running the thread-local's initialiser.
+            /// Sets this thread's value, without running the thread-local's initializer.
             #[track_caller]
             pub fn set(&'static self, value: T) {
                 self.begin_or(value, $cell::new, $cell::replace);
@@ -99,7 +101,7 @@ macro_rules! of_cell {
         }
 
         impl<T: Default> LocalKey<$cell<T>> {
-            /// Takes the value out, and leaves the default.
+            /// Takes this thread's value, leaving `Default::default()` in its place.
             #[track_caller]
             pub fn take(&'static self) -> T {
                 self.with($cell::take)
@@ -118,13 +120,13 @@ impl<T: Copy> LocalKey<Cell<T>> {
 }
 
 impl<T> LocalKey<RefCell<T>> {
-    /// Calls `f` with the value borrowed.
+    /// Calls `f` with a shared reference to this thread's value.
     #[track_caller]
     pub fn with_borrow<F: FnOnce(&T) -> R, R>(&'static self, f: F) -> R {
         self.with(|cell| f(&cell.borrow()))
     }
 
-    /// Calls `f` with the value borrowed mutably.
+    /// Calls `f` with a mutable reference to this thread's value.
     #[track_caller]
     pub fn with_borrow_mut<F: FnOnce(&mut T) -> R, R>(&'static self, f: F) -> R {
         self.with(|cell| f(&mut cell.borrow_mut()))

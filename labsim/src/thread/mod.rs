@@ -1,10 +1,10 @@
-//! Spawns, sleeps and parks threads that belong to nodes, both in a simulation and on real OS threads.
+//! Threads that belong to nodes. They work both in a simulation and as real OS threads.
 //!
-//! The interface is std's, with one difference: a thread has a name, because every report names it. A thread belongs to
-//! the same incarnation of a node as the thread that spawned it, and ends when that node crashes, wherever it is.
-//! [`std_like::thread`](crate::std_like::thread) has the signatures of std.
+//! The API matches `std::thread`, except that every thread is given a name for use in reports. A new thread belongs to
+//! the same node incarnation as the thread that spawned it. When that node crashes, the thread is killed no matter what
+//! it is doing. For std's exact signatures, use [`std_like::thread`](crate::std_like::thread).
 //!
-//! Boundary: starting, ending, sleeping, parking. What threads share is in
+//! Boundary: this module covers spawning, joining, sleeping and parking. For communication between threads, see
 //! [`sync`](crate::sync) and [`channel`](crate::channel).
 
 use std::borrow::Cow;
@@ -37,8 +37,8 @@ pub type Builder = BuilderOf<Named>;
 
 /// Starts a thread on the caller's node.
 ///
-/// `name` appears in every report: a deadlock that names `replicator 2` is half
-/// solved. The calling thread may lose the processor before this returns.
+/// `name` appears in every report, and a descriptive name such as `replicator 2` makes a deadlock much easier to
+/// diagnose. The calling thread may be preempted before this function returns.
 ///
 /// ```
 /// use labsim::thread;
@@ -55,9 +55,9 @@ pub fn spawn<T: Send + 'static>(
         .expect(load::REFUSED)
 }
 
-/// Starts a thread that belongs to no node, even if the caller does.
+/// Starts a thread that does not belong to any node, even if the caller belongs to one.
 ///
-/// For activity between machines, such as a message on its way: no crash ends it.
+/// No crash can kill the thread, so it is suitable for activity between machines, such as a message in transit.
 #[track_caller]
 pub fn spawn_off_node<T: Send + 'static>(
     name: impl Into<Cow<'static, str>>,
@@ -66,14 +66,14 @@ pub fn spawn_off_node<T: Send + 'static>(
     Builder::named(name).start(Ok(None), Duration::ZERO, Location::caller(), boxed(body)).expect(load::REFUSED)
 }
 
-/// Waits until another thread calls [`Thread::unpark`], or has done so since
+/// Blocks until another thread calls [`Thread::unpark`]. Returns immediately if `unpark` has already been called since
 /// the last `park`.
 #[track_caller]
 pub fn park() {
     park_until(None, Location::caller());
 }
 
-/// Waits until the thread is unparked, as [`park`] does, but for `timeout` at most.
+/// Like [`park`], but times out after `timeout`.
 #[track_caller]
 pub fn park_timeout(timeout: Duration) {
     park_until(Some(timeout), Location::caller());
@@ -92,13 +92,13 @@ fn park_until(timeout: Option<Duration>, place: CallSite) {
     }
 }
 
-/// Sleeps for `duration`, in virtual time in a simulation and in real time elsewhere. On a node with a fast or slow
-/// clock, that clock measures the duration.
+/// Sleeps for `duration`, using virtual time in a simulation and real time otherwise. The duration is measured by the
+/// node's own clock, which may run fast or slow.
 ///
 /// # Panics
 ///
-/// Fails the run if the calling thread holds a lock: a thread that needs it would
-/// sleep too. The [`Rules`](crate::Rules) can allow it.
+/// Fails the run if the calling thread holds a lock, because any thread that needs the lock would be blocked for the
+/// whole sleep. The [`Rules`](crate::Rules) can disable this check.
 #[track_caller]
 pub fn sleep(duration: Duration) {
     let place = Location::caller();
@@ -116,11 +116,12 @@ pub fn sleep(duration: Duration) {
     }
 }
 
-/// Waits until `deadline`; returns at once if it has passed.
+/// Sleeps until `deadline`, or returns immediately if the deadline has passed.
 ///
 /// # Panics
 ///
-/// Fails as [`sleep`] does. Also panics if `deadline` is virtual and the caller's clock is real, or the reverse.
+/// Fails the run in the same cases as [`sleep`]. Also panics if `deadline` is in virtual time and the caller uses real
+/// time, or vice versa.
 #[track_caller]
 pub fn sleep_until(deadline: time::Instant) {
     sleep(deadline.saturating_duration_since(time::Instant::now()));
@@ -139,11 +140,11 @@ pub fn yield_now() {
     }
 }
 
-/// How many threads can run at once. In a simulation it is 4 on every machine.
+/// Returns the number of threads that can run in parallel. In a simulation, this is always 4.
 ///
 /// # Errors
 ///
-/// Fails only on OS threads, where std's function does.
+/// On OS threads, returns any error from the std function. Never fails in a simulation.
 pub fn available_parallelism() -> io::Result<NonZeroUsize> {
     let simulated = dispatch::in_simulation(|_| NonZeroUsize::new(4)).flatten();
     simulated.map_or_else(std::thread::available_parallelism, Ok)

@@ -1,14 +1,14 @@
 //! Implements scoped threads, which may borrow from the thread that spawned them.
 //!
-//! A scope ends when all of its threads have, so what they borrow outlives them. The compiler
-//! cannot see that: a thread's body must own all it uses. Here one unsafe line erases the body's
-//! lifetime, and everything else in the file makes sure that this is sound.
+//! A scope does not end until all of its threads have finished, so the data they borrow outlives them. The compiler
+//! cannot verify this, and requires a thread's closure to be `'static`. One unsafe line erases the closure's lifetime,
+//! and the rest of this file ensures that doing so is sound.
 //!
-//! The proof rests on a count. `Data::running` is the number of bodies that exist, begun or not. It
-//! goes down when a body and all that it owned is dropped, and whatever happens to the thread of
-//! the scope, its frame stays until the count is 0.
+//! Soundness depends on the counter `Data::running`, which is the number of thread closures that exist, whether or not
+//! they have started. It is decremented once a closure and everything it owns have been dropped. No matter what happens
+//! to the thread that opened the scope, its stack frame stays alive until the counter reaches 0.
 //!
-//! How threads start, end and die is in `start.rs` and below.
+//! Starting, joining and killing threads is handled by `start.rs` and the modules that it calls.
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -31,8 +31,8 @@ use crate::sim::{self, Owner, ThreadKey};
 use crate::sync::opaque;
 use crate::{dispatch, real};
 
-/// Runs `body`, which may spawn threads that borrow what the caller owns, and
-/// waits for all of them, as `std::thread::scope`.
+/// Runs `body`, which may spawn threads that borrow the caller's data, and waits for all of those threads to finish.
+/// This works like `std::thread::scope`.
 ///
 /// ```
 /// use labsim::{Config, simulate, thread};
@@ -48,18 +48,16 @@ use crate::{dispatch, real};
 /// assert_eq!(outcome.result.unwrap(), (3, 7));
 /// ```
 ///
-/// The scope's threads belong to the caller's node and die with it. On OS threads
-/// a crash takes effect at each one's next call into labsim, and the caller's
-/// stack stays until they all have noticed.
+/// The scope's threads belong to the caller's node and are killed if it crashes. On OS threads, each thread notices the
+/// crash at its next call into labsim, and the caller's stack stays alive until all of them have done so.
 ///
 /// # Panics
 ///
-/// If `body` panics, after the threads have ended; or if a thread panicked that was
-/// not joined. In a world that fails the run, unless its [`Rules`](crate::Rules) let panics be caught.
+/// Panics, after all the threads have finished, if `body` panicked or if a thread that was not explicitly joined
+/// panicked. Inside a world, such a panic fails the run unless the [`Rules`](crate::Rules) allow panics to be caught.
 ///
-/// A simulated run is given up if the calling thread must be unwound while one of
-/// its threads cannot be: when a destructor of that one needs a lock that the
-/// caller holds.
+/// A simulated run is abandoned if the calling thread has to be unwound but one of the scope's threads cannot be. This
+/// happens when a destructor in that thread needs a lock that the caller holds.
 #[track_caller]
 pub fn scope<'env, F, T>(body: F) -> T
 where
@@ -85,8 +83,8 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
     scope.enter(place);
 
     let result = catch_unwind(AssertUnwindSafe(|| body(&scope)));
-    // Nothing unwinds this frame before all threads have ended, except by a bug of this crate: then
-    // the process ends.
+    // This frame must not be unwound until all the threads have finished. Only a bug in this crate could cause that,
+    // and the guard aborts the process if it happens.
     let abort_on_unwind = OnDrop(|| std::process::abort());
     let wait = || scope.wait_for_children(place);
     let end_of_caller = if result.is_err() && scope.mode == Mode::Simulated {
@@ -100,7 +98,7 @@ pub(crate) fn open_scope<'env, N, T>(body: impl for<'scope> FnOnce(&'scope Scope
     if let Err(end) = end_of_caller {
         resume_unwind(end); // Drops `result`.
     }
-    // The scope passes their panics on, and a report should show the first one.
+    // The scope propagates its threads' panics. Iterate in reverse so that a report shows the earliest one.
     for child in scope.data.panicked.lock().iter().rev() {
         sim::with(|core| core.hand_over_panic(*child));
     }
@@ -116,16 +114,15 @@ pub struct Scope<'scope, 'env: 'scope, N = Named> {
     naming: PhantomData<N>,
     owner: Owner,
     mode: Mode,
-    /// The node incarnation of the thread that opened the scope. The scope's threads die with it.
+    /// The node incarnation of the thread that opened the scope. The scope's threads are killed when it ends.
     incarnation: Option<Incarnation>,
-    /// Whether the scope was opened by a destructor while its killed thread was being unwound. Threads spawned in such
-    /// a scope never start.
+    /// Whether the scope was opened by a destructor while a killed thread was unwinding. Threads spawned in such a
+    /// scope never start.
     opened_while_dying: bool,
-    /// The simulated threads of the scope, oldest first. Finished ones are removed whenever the vector is full.
+    /// The scope's simulated threads, oldest first. Finished threads are removed whenever the vector reaches capacity.
     children: Mutex<Vec<ThreadKey>>,
     data: Arc<Data>,
-    // Invariant in both, as std's: a scope must not pass for a longer or a
-    // shorter one.
+    // As in std, both lifetimes are invariant, so that they cannot be coerced to longer or shorter ones.
     scope: PhantomData<&'scope mut &'scope ()>,
     env: PhantomData<&'env mut &'env ()>,
 }
@@ -137,7 +134,7 @@ struct Data {
     /// How many of the scope's threads have not finished, including those that have not started. The scope must not end
     /// before this is 0, since their closures borrow from it.
     running: Mutex<usize>,
-    /// Notified when `running` gets to 0. For OS threads only.
+    /// Notified when `running` reaches 0. Used only on OS threads.
     over: Condvar,
     /// Whether a thread of the scope has panicked and was not joined.
     has_panicked: AtomicBool,
@@ -146,11 +143,11 @@ struct Data {
 }
 
 impl<'scope> Scope<'scope, '_> {
-    /// Starts a thread of the scope, which ends before the scope does.
+    /// Spawns a scoped thread, which is guaranteed to finish before the scope ends.
     ///
     /// # Panics
     ///
-    /// If the calling thread belongs to another simulation or node than the scope.
+    /// Panics if the calling thread and the scope belong to different simulations or nodes.
     #[track_caller]
     pub fn spawn<F, T>(&'scope self, name: impl Into<Cow<'static, str>>, body: F) -> ScopedJoinHandle<'scope, T>
     where
@@ -162,7 +159,7 @@ impl<'scope> Scope<'scope, '_> {
 }
 
 impl<'scope> Scope<'scope, '_, Unnamed> {
-    /// Starts a thread of the scope, without a name.
+    /// Spawns an unnamed scoped thread.
     #[track_caller]
     pub fn spawn<F: FnOnce() -> T + Send + 'scope, T: Send + 'scope>(
         &'scope self,
@@ -217,14 +214,14 @@ impl<N> Scope<'_, '_, N> {
         children.push(key);
     }
 
-    /// Waits until every thread of the scope has ended. If the caller is killed meanwhile, returns the unwinding's
-    /// payload as an error instead of unwinding.
+    /// Waits until all of the scope's threads have finished. If the caller is killed during the wait, returns the
+    /// unwind payload as an error instead of unwinding.
     fn wait_for_children(&self, place: CallSite) -> Result<()> {
         match self.mode {
             Mode::Simulated => self.wait_simulated(place),
             mode => {
-                // Nothing cuts this short, not even the end of this thread: OS
-                // threads end when they notice that they are dead.
+                // This wait cannot be interrupted, even if this thread is killed, because the child OS threads keep
+                // running until they notice the crash.
                 self.data.over.wait_while(&mut self.data.running.lock(), |running| *running > 0);
                 if mode == Mode::Real { catch_unwind(real::check) } else { Ok(()) }
             }
@@ -236,14 +233,14 @@ impl<N> Scope<'_, '_, N> {
             if self.opened_while_dying {
                 return Ok(());
             }
-            // The body was unwound, or has caught the unwinding.
+            // This thread was killed in the scope's body, which either unwound or caught the unwind.
             self.unwind_children(place);
             return Err(Box::new(Dying));
         }
         let waited = catch_unwind(AssertUnwindSafe(|| {
             sim::with(|core| {
                 core.point(place);
-                // Threads of the scope may spawn more while we wait.
+                // The scope's threads may spawn more threads while we wait.
                 while let Some(child) = self.last_child() {
                     core.join(child, place);
                     self.forget_child(child);
@@ -256,8 +253,8 @@ impl<N> Scope<'_, '_, N> {
         waited
     }
 
-    /// Unwinds the threads of the scope that still exist after the thread that opened it was killed, so that none
-    /// outlives the data it borrows. Usually none is left, since a crash unwinds the newest threads first.
+    /// Unwinds any scoped threads that remain after the thread that opened the scope was killed, so that none of them
+    /// outlives the data it borrows. Usually there are none, since a crash unwinds the newest threads first.
     fn unwind_children(&self, place: CallSite) {
         let children = self.children.lock().clone();
         sim::with(|core| core.unwind_children(&children, place));
@@ -270,12 +267,12 @@ impl<N> Scope<'_, '_, N> {
     fn forget_child(&self, child: ThreadKey) {
         let mut children = self.children.lock();
         if children.pop_if(|last| *last == child).is_none() {
-            children.retain(|other| *other != child); // Others came meanwhile.
+            children.retain(|other| *other != child); // More threads were spawned during the join.
         }
     }
 
-    /// Makes sure that no thread of the scope still exists when the scope ends, since its borrows would dangle. If one
-    /// does, this fails the simulation and never returns, or aborts the process on OS threads.
+    /// Checks that no scoped thread still exists when the scope ends, since its references would dangle. If one does,
+    /// this function never returns: it fails the simulation, or aborts the process on OS threads.
     fn assert_all_ended(&self, place: CallSite) {
         if *self.data.running.lock() == 0 {
             return;
@@ -283,26 +280,26 @@ impl<N> Scope<'_, '_, N> {
         if self.mode == Mode::Simulated {
             sim::with(|core| core.abandon("left a scope whose threads were still running", place));
         }
-        std::process::abort(); // On OS threads the wait ends at 0 and not before.
+        std::process::abort(); // Unreachable on OS threads, where the wait ends only when the count is 0.
     }
 }
 
 /// A scoped thread's closure, with the guard that counts it as running in its scope.
 struct Child {
-    // The order matters where a body is dropped without having run: fields are
-    // dropped in this order, the count last.
+    // Fields are dropped in declaration order. If the closure never runs, it must be dropped before `running`
+    // decrements the count.
     body: Box<dyn FnOnce() + Send>,
     running: Running,
 }
 
 impl Child {
-    /// Runs a scoped thread's closure, and then counts the thread as finished, which lets the scope end. The count must
-    /// drop here, outside of the boxed closure, because the references that a function holds must stay valid until it
+    /// Runs a scoped thread's closure and then marks the thread as finished, which allows the scope to end. The count
+    /// must be decremented outside the boxed closure, because references passed to a function must stay valid until it
     /// returns.
     fn run(self) {
         let Child { body, running } = self;
         body();
-        drop(running); // If the body unwinds, `running` is dropped after it too.
+        drop(running); // Even if `body` unwinds, it is dropped before `running`.
     }
 }
 
@@ -336,7 +333,7 @@ impl Drop for Running {
     }
 }
 
-/// Where a thread leaves its result for the one that joins it.
+/// The slot where a scoped thread stores its result for `join`.
 struct Packet<T> {
     result: Mutex<Option<Result<T>>>,
     data: Arc<Data>,
@@ -344,7 +341,8 @@ struct Packet<T> {
 
 impl<T> Drop for Packet<T> {
     fn drop(&mut self) {
-        // The thread was not joined. Dying with its node is not a panic.
+        // A result that is still here means that the thread was never joined. Being killed by a node crash does not
+        // count as a panic.
         if let Some(Err(payload)) = self.result.get_mut()
             && !payload.is::<Dying>()
         {
@@ -353,63 +351,55 @@ impl<T> Drop for Packet<T> {
     }
 }
 
-/// Casts a scoped thread's closure to `'static`, so that it can be spawned like an ordinary one. This is sound because
-/// the scope does not return before the closure is gone.
+/// Casts a scoped thread's closure to `'static` so that it can be spawned like any other. This is sound because the
+/// scope does not return until the closure has been dropped.
 fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn FnOnce() + Send> {
-    // SAFETY: the two types differ in nothing but the lifetime. What `body` borrows is alive for
-    // `'scope`, which lasts at least until `scope` returns or is unwound, because `body` in there
-    // is handed a `&'scope Scope` that points into that frame. So it is enough that no frame of
-    // `scope` goes while a body exists. Each body lies in a `Child` with a `Running`, which goes after
-    // it: at the end of `Child::run`, when every call that had the closure or its result has
-    // returned, or as the last field if the body never ran.
-    // `scope` leaves its frame at four lines, all below `assert_all_ended`,
-    // which returns only if no `Running` exists; and none can be made after that, since `spawn`
-    // takes a `&'scope Scope`, and only the scope's body, which has returned, and the bodies that
-    // are gone could have one. It remains to be shown that nothing leaves the frame earlier
-    // (`abort_on_unwind` makes sure), and that all bodies do go. Case by case:
+    // SAFETY: The two types differ only in their lifetime. Everything that `body` borrows lives for `'scope`, which
+    // lasts at least until `open_scope` returns or unwinds, because the scope's body is given a `&'scope Scope` that
+    // points into that stack frame. It is therefore enough to show that the frame outlives every thread closure.
     //
-    // - Normal end: `wait_for_children` joins them (simulated), or waits for the
-    //   count (OS threads). The handles that are left own at most a result, and
-    //   cannot get out of `'scope`.
-    // - Panic in the scope's body: caught, and thrown again below the check.
-    //   If that has failed a simulated run, see its end, below.
-    // - Panic in a child: caught in `run_into`. One from the destructor of its
-    //   result unwinds `Child::run`, and drops `running` on its way.
-    // - A spawn that fails (no memory for a stack, too many threads, the
-    //   operating system refuses) drops the body, and `Running` with it, before it
-    //   returns or throws. So does one that never starts, since its life is over
-    //   or the caller is dying: `start` drops the body before it returns.
-    // - A thread that is killed before its first step drops the body unrun, on
-    //   its own stack, like any thread that is unwound.
-    // - Crash of the node, simulated: all of the scope's threads are in the life
-    //   of the one that opened it, so parent and children die together.
-    //   Unwinding goes from the youngest to the oldest, and a child is younger
-    //   than its parent. Then the parent's stack throws, out of the scope's body
-    //   or out of our own wait; both are caught, and all children are found gone.
-    // - The same, out of turn: a destructor of a third thread needs a lock that
-    //   the parent holds, and the parent is unwound first. `unwind_children` then
-    //   empties the stacks of its children, nested. If one of them is the thread
-    //   that is being unwound beneath us, it cannot be finished, as it waits for
-    //   us: `abandon` ends the run from there, and parks this OS thread for ever.
-    //   Parent and child are fibers of this one OS thread, so neither of them
-    //   runs again, and neither stack is ever freed.
-    // - End of the run: `tear_down` marks every thread as dead, and goes as in a
-    //   crash. Without a `tear_down`, all fibers are leaked as they are,
-    //   since dropping a `Fiber` leaks its coroutine.
-    // - The waiting itself fails, because `scope` was called where no thread may
-    //   wait (a destructor during a panic, an observer of a lock): `abandon`, by
-    //   `join` itself, by `unwind_children`, or by `assert_all_ended`.
-    // - The program catches the unwinding of a dead thread: `catch_unwind` in the
-    //   scope's body ends there, and we wait as above. The frame of `scope` is
-    //   below it. A dead thread spawns nothing.
-    // - Mode::Real and Mode::Outside: the wait for the count is a plain condition
-    //   without a time-out, and no crash cuts it short. Children notice that they
-    //   are dead at their next call, and unwind; one that makes none keeps the
-    //   parent's frame with it.
-    // - `abort` and `exit` end all threads together.
+    // Each closure is stored in a `Child` with a `Running` guard that is dropped after it. The guard is dropped either
+    // at the end of `Child::run`, once every call that held the closure or its result has returned, or as the last
+    // field if the closure never ran.
     //
-    // After its `Running` has gone, a child's stack holds only what `start`
-    // has put there, which is `'static`.
+    // `open_scope` has four exit points. All of them come after `assert_all_ended`, which returns only if no `Running`
+    // exists. No new guard can be created after that: `spawn` needs a `&'scope Scope`, which was available only to the
+    // scope's body (which has returned) and to the thread closures (which have been dropped). `abort_on_unwind` ensures
+    // that the frame is not exited earlier. It remains to show that every closure is eventually dropped:
+    //
+    // - Normal exit: `wait_for_children` joins the threads in a simulation, or waits for the count on OS threads. Any
+    //   remaining handles own at most a result, and cannot escape `'scope`.
+    // - Panic in the scope's body: The panic is caught, and resumed after the check. If it fails a simulated run, see
+    //   "End of the run" below.
+    // - Panic in a child: The panic is caught in `run_into`. A panic in the result's destructor unwinds through
+    //   `Child::run`, which drops `running`.
+    // - Failed spawn (no memory for a stack, too many threads, or an OS error): The closure and its `Running` are
+    //   dropped before the spawn returns or unwinds. Likewise, if the thread never starts because its incarnation has
+    //   ended or the caller has been killed, `start` drops the closure before returning.
+    // - Child killed before its first operation: The child drops the closure without running it, on its own stack, like
+    //   any other unwinding thread.
+    // - Simulated node crash: The children belong to the same incarnation as the parent, so they are all killed
+    //   together. Threads are unwound from newest to oldest, and a child is newer than its parent. The parent then
+    //   unwinds out of either the scope's body or our own wait. Both unwinds are caught, and by then no children
+    //   remain.
+    // - Simulated node crash, unwound out of order: If another thread's destructor needs a lock that the parent holds,
+    //   the parent is unwound first. `unwind_children` then unwinds the children in a nested call. If one of them is
+    //   the thread whose destructor is waiting for the parent, it can never finish, so `abandon` ends the run and parks
+    //   this OS thread forever. The parent and child are both fibers on this OS thread, so neither runs again and
+    //   neither stack is ever freed.
+    // - End of the run: `tear_down` marks every thread as dead and proceeds as in a crash. If `tear_down` is not
+    //   called, all fibers are leaked intact, since dropping a `Fiber` leaks its coroutine.
+    // - Failed wait: If `scope` was called where blocking is forbidden (in a destructor during a panic, or in a lock
+    //   observer), then `join`, `unwind_children` or `assert_all_ended` calls `abandon`.
+    // - The program catches a killed thread's unwind: A `catch_unwind` in the scope's body stops the unwind before it
+    //   reaches the scope's frame, and we wait as described above. A killed thread cannot spawn new threads.
+    // - `Mode::Real` and `Mode::Outside`: We wait for the count on a plain condition variable, with no timeout, and a
+    //   crash does not interrupt the wait. Killed children unwind at their next call into labsim. A child that never
+    //   makes such a call keeps the parent's frame alive.
+    // - `abort` and `exit` terminate all threads together.
+    //
+    // Once its `Running` has been dropped, a child's stack holds only the values that `start` put there, which are
+    // `'static`.
     unsafe { std::mem::transmute::<Box<dyn FnOnce() + Send + 'scope>, Box<dyn FnOnce() + Send + 'static>>(body) }
 }
 
@@ -430,8 +420,7 @@ impl<T, N> ScopedJoinHandle<'_, T, N> {
     ///
     /// # Errors
     ///
-    /// If it panicked (see [`scope`]), or never
-    /// started because its node was down.
+    /// Returns an error if the thread panicked (see [`scope`]), or if it never started because its node was down.
     #[track_caller]
     pub fn join(self) -> Result<T> {
         let ended = self.handle.join();
@@ -443,7 +432,7 @@ impl<T, N> ScopedJoinHandle<'_, T, N> {
         }
     }
 
-    /// True once the thread has ended, in whichever way.
+    /// Returns true if the thread has finished, whether it returned, panicked or was killed.
     #[track_caller]
     pub fn is_finished(&self) -> bool {
         self.handle.is_finished()

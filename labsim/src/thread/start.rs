@@ -1,6 +1,6 @@
-//! Starts and joins threads, both simulated ones and OS threads.
+//! Starts and joins both simulated threads and OS threads.
 //!
-//! Scopes are in `scope.rs`.
+//! Scoped threads are implemented in `scope.rs`.
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -20,10 +20,10 @@ use crate::sim::{self, Core, NewThread, ThreadKey};
 use crate::sync::opaque;
 use crate::{decision, dispatch, real};
 
-/// What [`JoinHandle::join`] returns: the thread's value, or an error if it panicked or its node crashed.
+/// The result of [`JoinHandle::join`]: the thread's return value, or an error if it panicked or its node crashed.
 pub type Result<T> = std::thread::Result<T>;
 
-/// The name and the stack of a thread that is yet to be started, as `std::thread::Builder`.
+/// Configures the name and stack size of a new thread, like `std::thread::Builder`.
 #[derive(Debug)]
 #[must_use = "a `Builder` does nothing until you call `spawn`"]
 pub struct Builder<N = Named> {
@@ -39,8 +39,8 @@ impl<N> Default for Builder<N> {
 }
 
 impl<N> Builder<N> {
-    /// Creates a builder for an unnamed thread. Reports call it by its number, where `#1` is the first that a run
-    /// spawns.
+    /// Creates a builder for an unnamed thread. Reports identify unnamed threads by number, where `#1` is the first
+    /// thread spawned in the run.
     pub fn new() -> Self {
         Self::named("")
     }
@@ -63,11 +63,12 @@ impl<N> Builder<N> {
     ///
     /// # Errors
     ///
-    /// If the operating system refuses the thread. Inside a run, simulated or real, that fails the run instead.
+    /// Returns an error if the operating system cannot create the thread. Inside a simulated or real-time run, the run
+    /// fails instead.
     ///
     /// # Panics
     ///
-    /// If the name contains a zero byte.
+    /// Panics if the name contains a null byte.
     #[track_caller]
     pub fn spawn<F, T>(self, body: F) -> io::Result<JoinHandle<T, N>>
     where
@@ -78,9 +79,9 @@ impl<N> Builder<N> {
         self.start(dispatch::direct_node_calls::acting_incarnation(), Duration::ZERO, Location::caller(), boxed(body))
     }
 
-    /// Starts the thread after at least `delay`, on the node incarnation `incarnation` (one period from a start to a crash),
-    /// or on no node if that is `Ok(None)`. If the node is down, the returned handle belongs to a thread that never
-    /// runs.
+    /// Starts the thread after at least `delay`. The thread belongs to the given node incarnation (the period from a
+    /// start to the next crash), or to no node if `incarnation` is `Ok(`None`)`. If the node is down, this returns a
+    /// handle to a thread that never runs.
     pub(crate) fn start<T: Send + 'static>(
         self,
         incarnation: std::result::Result<Option<Incarnation>, Down>,
@@ -144,17 +145,16 @@ fn start_os_thread(
     builder.spawn(body).map(|started| Some((Handle::Outside(started.thread().clone()), End::Outside(started))))
 }
 
-/// Boxes a thread's closure, so that the code that starts it is compiled once for each `T` and not for each closure.
-/// The compile time saved matters more than the allocation.
+/// Boxes a thread's closure, so that the spawning code is compiled once per `T` instead of once per closure. The
+/// shorter compile time is worth the extra allocation.
 ///
-/// `black_box` prevents a tail call, so that the body stays on the stack and reports can name its
-/// line.
+/// `black_box` prevents a tail call, so that the closure's frame stays on the stack and reports can show its line.
 pub(crate) fn boxed<T>(body: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnOnce() -> T + Send> {
     Box::new(move || std::hint::black_box(body()))
 }
 
-/// Prepares a spawn: takes a simulation step, and returns the random delay before the new thread may start. Returns
-/// `None` if the thread must not start, because its node has crashed or the caller was killed.
+/// Begins a spawn operation, and returns the random delay before the new thread may start. Returns `None` if the thread
+/// must not start because its node has crashed or the caller has been killed.
 fn prepare(name: &str, incarnation: Option<Incarnation>, place: CallSite) -> Option<Duration> {
     dispatch::begin_operation(place);
     if dispatch::in_simulation(|core| core.is_muted(place)) == Some(true) {
@@ -162,17 +162,17 @@ fn prepare(name: &str, incarnation: Option<Incarnation>, place: CallSite) -> Opt
     }
     let Some(incarnation) = incarnation else { return Some(Duration::ZERO) };
     dispatch::on_world(|world| {
-        // Other threads have run since the life was looked up.
+        // Other threads may have run since the incarnation was looked up, so check that it is still current.
         let mut nodes = world.nodes.lock();
         let drawn = nodes.is_current(incarnation).then(|| nodes.draw_start_delay(world.seed, incarnation.node))?;
-        drop(nodes); // The text reads the node's name.
+        drop(nodes); // Unlock first, because `text` looks up the node's name.
         let text = |delay| format!("`{name}` of {} starts {delay} late", world.name_if_free(incarnation.node));
         Some(drawn.map_or(Duration::ZERO, |drawn| decision::delay(drawn, text)))
     })
 }
 
-/// Runs a thread's closure and catches its panic. The panic is passed on to the run, even if it bypassed the panic
-/// hook, as one from `resume_unwind` does. `place` is where the thread was spawned.
+/// Runs a thread's closure and catches any panic. The panic is reported to the run even if it bypassed the panic hook,
+/// as `resume_unwind` does. `place` is where the thread was spawned.
 pub(super) fn run_body<T>(place: CallSite, body: impl FnOnce() -> T) -> Result<T> {
     let ended = catch_unwind(AssertUnwindSafe(body));
     if let Err(payload) = &ended {
@@ -195,7 +195,8 @@ pub struct JoinHandle<T, N = Named> {
     result: Slot<T>,
 }
 
-/// What `join` waits on, which depends on whether the thread is simulated, an OS thread, or was never started.
+/// The object that `join` waits on. There is a variant for each execution mode, and one for a thread that never
+/// started.
 enum End {
     Simulated(ThreadKey),
     Real(real::Ended),
@@ -213,8 +214,8 @@ impl<T, N> JoinHandle<T, N> {
     ///
     /// # Errors
     ///
-    /// If it panicked (see [`Rules::caught_panics`](crate::Rules::caught_panics)), or if its
-    /// node crashed first. What it did before it died may have taken effect.
+    /// Returns an error if the thread panicked (see [`Rules::caught_panics`](crate::Rules::caught_panics)), or if its
+    /// node crashed before it finished. Any work that the thread did up to that point may have taken effect.
     #[track_caller]
     pub fn join(self) -> Result<T> {
         let place = Location::caller();
@@ -240,7 +241,7 @@ impl<T, N> JoinHandle<T, N> {
         ended.unwrap_or_else(|| Err(Box::new("the thread's node crashed") as Box<dyn Any + Send>))
     }
 
-    /// True once the thread has ended, in whichever way.
+    /// Returns true if the thread has finished, whether it returned, panicked or was killed.
     #[track_caller]
     pub fn is_finished(&self) -> bool {
         let place = Location::caller();

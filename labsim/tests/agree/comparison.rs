@@ -11,27 +11,26 @@ use super::run;
 /// If a program has at most this many possible outcomes, the simulations are expected to reach every one.
 const FEW: usize = 8;
 
-/// How much work to spend on one test program: limits on the model's states, on seeds and on runs on OS threads.
+/// Limits on the work spent on one test program: model states, seeds and OS-thread runs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Effort {
-    /// The most model states to explore. A program with more states is skipped.
+    /// The maximum number of model states to explore. A program with more states is skipped.
     pub(crate) states_max: usize,
     /// The number of simulations that are always run.
     pub(crate) seeds_min: u64,
-    /// The regular number of seeds to simulate a program with. Fewer are used, but at least `seeds_min`, if they
-    /// already produce every outcome that the model predicts.
+    /// The normal number of seeds per program. Testing stops early, though not before `seeds_min`, once the seeds have
+    /// produced every outcome that the model predicts.
     pub(crate) seeds: u64,
-    /// The most additional seeds to try after the regular ones, for as long as the simulations have not produced an
-    /// outcome that they are expected to reach.
+    /// The maximum number of extra seeds to try if an expected outcome is still missing after the normal ones.
     pub(crate) seeds_more: u64,
-    /// The number of runs on plain OS threads, outside of any labsim run.
+    /// The number of runs on plain OS threads, outside any labsim run.
     pub(crate) outside_runs: u64,
     /// The number of runs on OS threads under `run_real`.
     pub(crate) real_world_runs: u64,
 }
 
-/// Statistics of the comparison between simulations and OS threads, summed over all test programs. An outcome that a
-/// program produces many times counts once.
+/// Statistics from comparing simulations with OS threads, summed over all test programs. Each distinct outcome of a
+/// program is counted once.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Tally {
     pub(crate) programs: u64,
@@ -47,21 +46,21 @@ pub(crate) struct Tally {
     pub(crate) at_points: u64,
     /// The number of outcomes that some simulation produced.
     pub(crate) simulated: u64,
-    /// The number of outcomes that a simulation produced, but that the model predicts only with a thread switch where
-    /// the simulator has no preemption point.
+    /// The number of simulated outcomes that, according to the model, require a thread switch somewhere other than a
+    /// preemption point.
     pub(crate) beyond_points: u64,
-    /// The number of outcomes that runs on OS threads could produce: those that the model allows for the programs that
-    /// cannot deadlock, since only these are run there.
+    /// The number of outcomes that the model allows for the programs that were run on OS threads. Only programs that
+    /// cannot deadlock are run that way.
     pub(crate) possible_on_os: u64,
     /// The number of outcomes that runs on OS threads produced.
     pub(crate) on_os: u64,
     /// The number of outcomes that OS threads produced but no simulation can, because they need a thread switch at a
     /// place where the simulator never preempts.
     pub(crate) on_os_between_points: u64,
-    /// The number of OS-thread outcomes that a simulation could produce, but no seed did.
+    /// The number of OS-thread outcomes that are possible in a simulation but were not produced by any seed.
     pub(crate) missed: u64,
-    /// The outcomes, as text, that a simulation could produce but no seed did. They are collected only for programs
-    /// with at most `FEW` such outcomes, where the seeds should reach them all.
+    /// Descriptions of the outcomes that are possible in a simulation but were not produced by any seed. These are
+    /// collected only for programs with at most `FEW` possible outcomes, where the seeds should reach them all.
     pub(crate) unreached: Vec<String>,
     /// The number of test programs whose simulations covered all outcomes that the model predicts for the simulator.
     pub(crate) complete: u64,
@@ -74,7 +73,7 @@ pub(crate) struct Tally {
 ///
 /// # Errors
 ///
-/// Describes the difference, with the outcome that shows it.
+/// If a run disagrees with the model, returns a description that includes the offending outcome.
 pub(crate) fn examine(program: &Program, effort: Effort, tally: &mut Tally) -> Result<(), String> {
     let explored = |grain| explore(program, grain, effort.states_max);
     let Some((possible, at_points)) = explored(Grain::Operations).zip(explored(Grain::Points)) else {
@@ -96,8 +95,8 @@ pub(crate) fn examine(program: &Program, effort: Effort, tally: &mut Tally) -> R
     let may_deadlock = possible.iter().any(|outcome| outcome.end.is_none());
     let on_os = if may_deadlock { BTreeSet::new() } else { run_on_os(&program, effort, &possible)? };
 
-    // What OS threads do, a later seed does if none of the first did. And of a
-    // program with few outcomes, the seeds reach every one.
+    // Try more seeds until they have reproduced the outcomes seen on OS threads or, if the program has only a few
+    // possible outcomes, all of those.
     let must_reach: BTreeSet<&Outcome> = match at_points.len() {
         ..=FEW => at_points.iter().collect(),
         _ => on_os.intersection(&at_points).collect(),
@@ -152,11 +151,11 @@ fn run_on_os(
     Ok(on_os)
 }
 
-/// Shrinks a test program that disagrees with the model. Returns the smallest one that still does, and its
-/// disagreement.
+/// Shrinks a test program that disagrees with the model. Returns the smallest program that still disagrees, and a
+/// description of the disagreement.
 pub(crate) fn smallest(mut program: Program, mut difference: String, effort: Effort) -> (Program, String) {
-    // A difference may be rare: each candidate gets all of the seeds. What they
-    // do not reach is no difference.
+    // A disagreement may be rare, so run each candidate with all the normal seeds. Extra seeds are not needed, because
+    // an unreached outcome does not count as a disagreement.
     let effort = Effort { seeds_min: effort.seeds, seeds_more: 0, ..effort };
     let mut smaller = program.smaller();
     while let Some(candidate) = smaller.next() {

@@ -1,7 +1,7 @@
 //! Tests the known differences between simulations and OS threads, each with the smallest program that shows it.
 //!
-//! If a test of this file fails, a difference may be gone. Then remove the test, and the exception in `main.rs` or
-//! `outcome_enumeration.rs`.
+//! A failure in this file may mean that a difference no longer exists. In that case, remove both the test and the
+//! corresponding exception in `main.rs` or `outcome_enumeration.rs`.
 //!
 //! `main.rs` searches for unknown differences.
 
@@ -20,8 +20,8 @@ use super::run;
 /// Enough seeds to reach every outcome, since each of these programs has only a few.
 const SEEDS: u64 = 1000;
 
-/// A test case for an interleaving that OS threads can have and simulations cannot. Its parts are a name, the main
-/// thread's operations, the other thread's operations, and the results that the main thread gets in that interleaving.
+/// A test case for an interleaving that is possible on OS threads but not in a simulation. The fields are a name, the
+/// main thread's operations, the other thread's operations, and the main thread's results in that interleaving.
 type Hidden = (&'static str, &'static [Op], &'static [Op], [Ret; 2]);
 
 /// Test cases for the interleavings that simulations miss. Each has two consecutive operations between which an OS
@@ -53,7 +53,7 @@ const BETWEEN_POINTS: [Hidden; 4] = [
     ),
 ];
 
-/// Returns the results of the main thread's operations, without those that were skipped or return nothing.
+/// Returns the results of the main thread's operations, omitting operations that were skipped or return nothing.
 fn results_of_main(outcome: &Outcome) -> Vec<Ret> {
     outcome.returned[MAIN].iter().copied().filter(|ret| !matches!(ret, Ret::Done | Ret::Skipped)).collect()
 }
@@ -72,8 +72,9 @@ fn no_preemption_happens_between_two_points() {
     }
 }
 
-/// Shows that seeds find a lost wake-up, as OS threads can. A flag is set without the lock, and its notification comes
-/// between the waiter's check and its wait. If the lock guards the flag, the bug cannot occur.
+/// Shows that some seeds reproduce a lost wakeup that can occur on OS threads. A flag is set without holding the lock,
+/// and the notification arrives between the waiter's check and its wait. The bug cannot occur if the lock protects the
+/// flag.
 #[test]
 fn some_seeds_miss_a_wake_up_by_a_flag_that_is_set_without_the_lock() {
     let setter = vec![Op::Store(0), Op::NotifyAll];
@@ -105,7 +106,7 @@ fn a_condition_with_two_locks_is_refused_outside_only() {
         while !*shared.0.lock() {
             thread::yield_now();
         }
-        // The other one is in its wait: only there does it open its lock.
+        // The other thread must now be waiting, since that is the only place where it releases its lock.
         let refused = catch_unwind(AssertUnwindSafe(|| {
             shared.2.wait_for(&mut shared.1.lock(), Duration::ZERO);
         }));
@@ -120,7 +121,8 @@ fn a_condition_with_two_locks_is_refused_outside_only() {
     assert!(waits_with_two_locks());
 }
 
-/// Shows that only a simulation reports a receive under a lock, which would block others. OS threads track no locks.
+/// Shows that receiving with a lock held, which could block other threads, is reported only in a simulation. Locks are
+/// not tracked on OS threads.
 #[test]
 fn receiving_with_a_lock_held_fails_in_a_simulation_only() {
     let receive = || {

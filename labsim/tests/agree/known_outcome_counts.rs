@@ -1,12 +1,11 @@
-//! Tests the model and the simulator against small programs whose outcomes were counted by hand. The model must have as
-//! many outcomes, and the seeds must reach them all.
+//! Tests the model and the simulator against small programs with a known number of outcomes. The model must predict
+//! that number, and the seeds must reach every outcome.
 
 use super::comparison::{Effort, Tally, examine};
 use super::outcome_enumeration::{Grain, explore};
 use super::program::{EACH, Op, Program};
 
-/// The numbers of seeds and of runs on OS threads for each hand-counted program. They are enough to reach every
-/// outcome.
+/// Enough seeds and OS-thread runs to reach every outcome of each program below.
 const EFFORT: Effort =
     Effort { states_max: 20_000, seeds_min: 300, seeds: 300, seeds_more: 3000, outside_runs: 30, real_world_runs: 10 };
 
@@ -14,7 +13,7 @@ struct Known {
     name: &'static str,
     scripts: &'static [&'static [Op]],
     capacities: [Option<usize>; EACH],
-    /// How many different outcomes the test program can have, including deadlocks, as counted by hand.
+    /// The expected number of distinct outcomes, including deadlocks, worked out independently of the model.
     outcomes: usize,
     deadlocks: usize,
 }
@@ -68,7 +67,7 @@ const KNOWN: [Known; 17] = [
         name: "a condition that is checked under the lock is not missed",
         scripts: &[&[Op::Lock(0), Op::Await(1)], &[Op::Lock(0), Op::Add(0), Op::Unlock(0), Op::NotifyOne]],
         capacities: UNBOUNDED,
-        // The waiter was first and is woken, or it need not wait.
+        // Either the waiter runs first and is woken, or it does not need to wait.
         outcomes: 2,
         deadlocks: 0,
     },
@@ -76,7 +75,7 @@ const KNOWN: [Known; 17] = [
         name: "one notification wakes one of two",
         scripts: &[&[Op::Lock(0), Op::Unlock(0), Op::NotifyOne], &[Op::Lock(0), Op::Wait], &[Op::Lock(0), Op::Wait]],
         capacities: UNBOUNDED,
-        // No thread waited yet, or either of them is woken.
+        // Either no thread is waiting yet, or one of the two is woken.
         outcomes: 3,
         deadlocks: 3,
     },
@@ -84,7 +83,7 @@ const KNOWN: [Known; 17] = [
         name: "one notification to all wakes two of two",
         scripts: &[&[Op::Lock(0), Op::Unlock(0), Op::NotifyAll], &[Op::Lock(0), Op::Wait], &[Op::Lock(0), Op::Wait]],
         capacities: UNBOUNDED,
-        // No thread waited yet, or one of them, or both.
+        // The notification wakes neither thread, only the first, only the second, or both.
         outcomes: 4,
         deadlocks: 3,
     },
@@ -113,7 +112,7 @@ const KNOWN: [Known; 17] = [
         name: "a bounded channel is full, unless it is read in between",
         scripts: &[&[Op::TrySend(0), Op::TrySend(0)], &[Op::Recv(0)]],
         capacities: [Some(1), None],
-        // Or the receiver came in between, and is gone.
+        // In the third outcome, the receiver takes a message and exits between the two sends.
         outcomes: 3,
         deadlocks: 0,
     },
@@ -121,7 +120,7 @@ const KNOWN: [Known; 17] = [
         name: "a send without a receiver fails",
         scripts: &[&[Op::Send(0), Op::Send(0)], &[Op::DropReceiver(0)]],
         capacities: [Some(1), None],
-        // Nothing, or one message, or (the channel being full) never two.
+        // At most the first send succeeds, because it fills the channel.
         outcomes: 2,
         deadlocks: 0,
     },
@@ -136,8 +135,9 @@ const KNOWN: [Known; 17] = [
         name: "a message, or none yet, or none ever",
         scripts: &[&[Op::TryRecv(0), Op::TryRecv(0)], &[Op::Send(0)]],
         capacities: UNBOUNDED,
-        // Empty twice, and the message comes, or finds nobody; empty, then the
-        // message; the message, then the end or nothing yet.
+        // If both receives find the channel empty, the send either succeeds or finds no receiver (two outcomes). If the
+        // first gets the message, the second finds the channel empty or disconnected (two more). In the fifth outcome,
+        // the second receive gets the message.
         outcomes: 5,
         deadlocks: 0,
     },

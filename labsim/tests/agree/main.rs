@@ -1,54 +1,50 @@
 //! Tests that simulations and OS threads agree, by checking the outcomes of random programs against a model.
 //!
-//! labsim's claim is that a program means the same under a seed and on the real
-//! machine. Here random small programs run on OS threads, again and again, and
-//! in simulations under many seeds; and a model, which knows only what the
-//! operations are documented to do, enumerates every outcome that each program
-//! may have. An outcome is all that a program can notice: what each operation of
-//! each thread returned, and the end, or that the threads wait for ever. Then
+//! labsim promises that a program has the same semantics in a simulation as on a real machine. To check this, small
+//! random programs are run repeatedly on OS threads and in simulations with many seeds. A model based only on the
+//! documented behavior of each operation enumerates every outcome that a program may have. An *outcome* is everything
+//! the program can observe: the result of each operation, and either the final state or a deadlock.
 //!
-//! - no world does what the model rules out;
-//! - the seeds reach every outcome that OS threads had, except for a few rare ones; if a program
-//!   has few outcomes, they reach all that the simulation can have;
-//! - and the share of the model's outcomes that each of them reaches is counted.
+//! - No run may produce an outcome that the model rules out.
+//! - The seeds must reach every outcome seen on OS threads, apart from a few rare ones. If a program has only a few
+//!   outcomes, the seeds must reach all those that are possible in a simulation.
+//! - The test also measures what fraction of the model's outcomes the simulations and the OS threads each reach.
 //!
-//! | file | is about |
+//! | File | Topic |
 //! |---|---|
 //! | `program.rs` | operations, programs, outcomes, and how to add an operation |
-//! | `outcome_enumeration.rs` | what operations mean, and every outcome of a program |
-//! | `run.rs` | a program on threads, in each world |
-//! | `comparison.rs` | one program in all worlds, and the count |
-//! | `known_outcome_counts.rs` | programs whose outcomes were counted by hand |
-//! | `known_differences.rs` | where the worlds differ, each with its smallest program |
+//! | `outcome_enumeration.rs` | the model, which enumerates a program's outcomes |
+//! | `run.rs` | running a program in each execution mode |
+//! | `comparison.rs` | comparing a program's outcomes across modes, and collecting statistics |
+//! | `known_outcome_counts.rs` | programs with a known number of outcomes |
+//! | `known_differences.rs` | minimal programs for the known differences between the modes |
 //!
-//! # A long run
+//! # Running more programs
 //!
-//! The suite's programs are the same each time. `LABSIM_AGREE_PROGRAMS` sets how
-//! many there are, `LABSIM_AGREE_RNG` which, `LABSIM_AGREE_SEEDS` how many seeds
-//! each gets:
+//! By default, the same programs are generated every time. `LABSIM_AGREE_PROGRAMS` sets the number of programs,
+//! `LABSIM_AGREE_RNG` seeds the program generator, and `LABSIM_AGREE_SEEDS` sets the number of seeds per program:
 //!
 //! ```text
 //! LABSIM_AGREE_PROGRAMS=5000 LABSIM_AGREE_RNG=2 cargo test -p labsim-tests --test agree random -- --nocapture
 //! ```
 //!
-//! # Where the worlds differ on purpose
+//! # Intentional differences
 //!
-//! - To receive, or to wait for room, with a lock held fails a simulation. The programs do not do
-//!   it.
-//! - A simulated thread loses the processor at points, and not everywhere. An
-//!   atomic operation and an unlock right after it are one step there, since
-//!   there is a point before the first and one after the second. So a simulation
-//!   does not have every outcome: the model counts those that it can have apart
-//!   (`Grain::Points`), and only these are asked of the seeds.
-//! - OS threads wake the thread that has waited longest, and another one may take the lock first; a
-//!   seed wakes any waiter. The model allows both.
-//! - Programs that may wait for ever run in simulations only.
+//! - Receiving, or blocking on a full channel, while holding a lock fails a simulation. The generated programs never do
+//!   this.
+//! - A simulated thread can be preempted only at preemption points. For example, an atomic operation followed by an
+//!   unlock is indivisible, because the nearest points are before the atomic operation and after the unlock. Some
+//!   outcomes are therefore impossible in a simulation. The model computes the possible ones separately
+//!   (`Grain::Points`), and the seeds are expected to reach only those.
+//! - On OS threads, the longest-waiting thread is woken, though another thread may still acquire the lock first. A
+//!   simulation may wake any waiter. The model allows both.
+//! - Programs that can deadlock are run only in simulations.
 //!
-//! `known_differences.rs` has a program for the first two, and for one difference that is not on purpose:
-//! parking_lot refuses a condition that is used with two locks, and labsim's own conditions do not.
+//! `known_differences.rs` demonstrates the first two differences, as well as an unintentional one: parking_lot panics
+//! if a condition variable is used with two locks, whereas labsim's own implementation does not.
 //!
-//! Read-write locks, barriers, channels of capacity 0, selection, parking, the clock and dying
-//! threads are not compared.
+//! The comparison does not cover read-write locks, barriers, zero-capacity channels, `select`, parking, the clock or
+//! killed threads.
 
 mod comparison;
 mod known_differences;
@@ -64,14 +60,13 @@ use proptest::test_runner::{Config, RngSeed, TestCaseError, TestError, TestRunne
 use comparison::{Effort, Tally, examine, smallest};
 use program::any_program;
 
-/// How many random programs are tested, unless `LABSIM_AGREE_PROGRAMS` says otherwise.
+/// The default number of random programs to test. `LABSIM_AGREE_PROGRAMS` overrides it.
 const PROGRAMS: u64 = 100;
 
-/// The number of programs between two progress reports of a long test run.
+/// The number of programs tested between progress reports.
 const PROGRAMS_PER_NEWS: u64 = 1000;
 
-/// How thoroughly each random program is checked: the limit on the model's states, and the numbers of seeds and of runs
-/// on OS threads.
+/// The limits on model states, seeds and OS-thread runs for each random program.
 const EFFORT: Effort =
     Effort { states_max: 20_000, seeds_min: 60, seeds: 300, seeds_more: 10_000, outside_runs: 60, real_world_runs: 15 };
 
@@ -79,12 +74,12 @@ const EFFORT: Effort =
 /// simulations.
 const SIMULATED_PERCENT_MIN: u64 = 60;
 
-/// The test fails if more than this percentage of the outcomes seen on OS threads could occur in a simulation, but did
-/// under no seed. Some are missed because an OS can starve a thread for long, which the simulator seldom does.
+/// The maximum percentage of OS-thread outcomes that the seeds may miss even though a simulation could produce them. A
+/// few are missed because an OS can starve a thread for a long time, which the simulator rarely does.
 const MISSED_PERCENT_MAX: u64 = 3;
 
-/// How many predicted outcomes, per 100 test programs, may be produced by no seed before the test fails. Only the
-/// outcomes of programs that have few of them count. Some are missed because the simulator seldom starves a thread.
+/// The maximum number of predicted outcomes that the seeds may miss per 100 test programs. Only outcomes of programs
+/// with few possible outcomes are counted. A few are missed because the simulator rarely starves a thread.
 const UNREACHED_PERCENT_MAX: u64 = 2;
 
 fn number(variable: &str, otherwise: u64) -> u64 {
@@ -102,7 +97,7 @@ fn random_programs_have_the_same_outcomes_in_all_worlds() {
         cases: u32::try_from(programs).expect("fewer programs than 4 billion"),
         failure_persistence: None,
         rng_seed: RngSeed::Fixed(number("LABSIM_AGREE_RNG", 1)),
-        max_shrink_iters: 0, // `smallest` knows programs better.
+        max_shrink_iters: 0, // `smallest` shrinks programs better than proptest can.
         ..Config::default()
     };
     let tally = RefCell::new(Tally::default());

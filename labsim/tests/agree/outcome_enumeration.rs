@@ -1,24 +1,22 @@
 //! Lists every outcome that a test program may have, using only the documented meaning of its operations.
 //!
-//! The model is a set of states and of steps between them, and [`explore`]
-//! follows every one. There is no time in it: a time-out may pass at any moment
-//! while the thread waits, and not at all if the wait ends otherwise first. What
-//! the operations mean:
+//! The model is a state machine, and [`explore`] follows every transition. It has no notion of time, so a timeout may
+//! expire at any point during a wait, or not at all if the wait ends for another reason first. The operations have the
+//! following semantics:
 //!
-//! - a lock has one holder. Any thread that asks while it is free gets it: there is no queue, and a
-//!   woken thread has no priority;
-//! - a wait releases the lock and begins in one step. It ends by a notification or a time-out,
-//!   never without. `notify_one` wakes any one of the threads that wait at that moment, and has no
-//!   effect if there is none;
-//! - a channel is a queue. A send waits, or fails, while it is full; a receive while it is empty.
-//!   Without receivers a send fails, and unread messages are dropped; without senders a receive
-//!   fails once everything is read;
-//! - a time-out fails an operation only if it could not be done;
-//! - atomic words are one memory, the same for all;
-//! - a thread has ended once all that it owned is gone.
+//! - A lock has at most one holder, and any thread can acquire a free lock. There is no queue, and a woken thread has
+//!   no priority.
+//! - A condition variable wait atomically releases the lock and blocks. It ends only with a notification or a timeout.
+//!   `notify_one` wakes an arbitrary waiting thread, and has no effect if there is none.
+//! - A channel is a queue. A send blocks or fails while the queue is full, and a receive does so while it is empty.
+//!   Once all receivers are dropped, sends fail and unread messages are dropped. Once all senders are dropped, receives
+//!   fail as soon as the queue is empty.
+//! - An operation times out only if it cannot proceed.
+//! - Atomics are sequentially consistent.
+//! - A thread has finished once everything it owned has been dropped.
 //!
-//! Steps have one of two sizes, see [`Grain`]. Their difference is what the simulation does not
-//! show, since it has no points there.
+//! The model can switch threads at two granularities (see [`Grain`]). Outcomes that appear only at the finer one are
+//! impossible in a simulation, which lacks the necessary preemption points.
 
 use std::collections::{BTreeSet, HashSet};
 
@@ -34,8 +32,8 @@ pub(crate) enum Grain {
     Points,
 }
 
-/// Lists every outcome that `program` can have, by trying all interleavings of its threads in the model. `grain` says
-/// where threads may switch. Returns `None` if that takes more than `states_max` states.
+/// Enumerates every possible outcome of `program` by trying all thread interleavings in the model. `grain` determines
+/// where threads may switch. Returns `None` if there are more than `states_max` states.
 pub(crate) fn explore(program: &Program, grain: Grain, states_max: usize) -> Option<BTreeSet<Outcome>> {
     let model = Model { program, grain };
     let start = model.start();
@@ -73,8 +71,7 @@ struct State {
     counters: [u8; EACH],
     channels: [Channel; EACH],
     words: [u8; EACH],
-    /// The thread that has to continue before any other may run, because the simulator has no preemption point where it
-    /// stands. `None` if any thread may go next.
+    /// The thread that must run next because it is between two preemption points, or `None` if any thread may run.
     alone: Option<usize>,
 }
 
@@ -90,7 +87,7 @@ enum Phase {
     Unborn,
     /// The thread can begin its next operation, or retry one that had to wait, such as taking a lock.
     Ready,
-    /// The thread waits on the condition variable.
+    /// The thread is waiting on the condition variable.
     Waiting,
     /// The thread's wait on the condition variable has ended, and it has yet to take the mutex again.
     Woken {
@@ -157,14 +154,14 @@ impl Model<'_> {
         }
     }
 
-    /// Returns the states that one step of a thread can lead to from `state`.
+    /// Returns the states that are reachable from `state` in one transition.
     fn next(&self, state: &State) -> Vec<State> {
         if let Some(thread) = state.alone {
             return self.steps(state, thread);
         }
         let threads = 0..state.threads.len();
-        // A step that no other thread can notice may be explored first. After it other threads may
-        // run: the point before this step is now the one after it.
+        // A transition that no other thread can observe can be explored first. Any thread may run afterward, because
+        // the preemption point before the transition has effectively moved to after it.
         if let Some(thread) = threads.clone().find(|thread| self.is_private(state, *thread)) {
             let mut next = self.steps(state, thread);
             next.iter_mut().for_each(|after| after.alone = None);
@@ -182,14 +179,15 @@ impl Model<'_> {
         op.needs().is_some_and(|lock| state.holders[lock] != Some(thread))
     }
 
-    /// Returns true if the next operation of `thread` is independent of all other threads, which can neither notice nor
-    /// block it. The model then need not try it in different orders.
+    /// Returns true if no other thread can observe or block `thread`'s next operation. The model does not need to try
+    /// different orderings of such an operation.
     fn is_private(&self, state: &State, thread: usize) -> bool {
         state.threads[thread].phase == Phase::Ready
             && self.op(state, thread).is_some_and(|op| matches!(op, Op::Add(_)) || Self::is_skipped(state, thread, op))
     }
 
-    /// Returns the states that the next step of `thread` can lead to, which are none if it is blocked or not running.
+    /// Returns the states that `thread`'s next transition can lead to. The list is empty if the thread is blocked or
+    /// not running.
     fn steps(&self, state: &State, thread: usize) -> Vec<State> {
         let op = self.op(state, thread);
         let mut next = match (state.threads[thread].phase, op) {
@@ -220,7 +218,8 @@ impl Model<'_> {
         next
     }
 
-    /// Returns the states that can result if `thread` performs `op` now, which are none if it must wait.
+    /// Returns the states that can result if `thread` performs `op` now. The list is empty if the operation would
+    /// block.
     fn begin(&self, state: &State, thread: usize, op: Op) -> Vec<State> {
         let mark = Program::mark(thread, state.threads[thread].returned.len());
         let done = |ret| vec![state.done(thread, ret)];
@@ -301,7 +300,7 @@ impl Model<'_> {
         let (was, is) = (&before.threads[thread], &after.threads[thread]);
         match is.phase {
             Phase::Waiting | Phase::Woken { .. } | Phase::Ended | Phase::Unborn => return true,
-            // Before it waits again, a wait with a time-out reads the clock.
+            // A timed wait reads the clock before it blocks again, which is a preemption point.
             Phase::Checking { timed_out } => {
                 let op = self.op(after, thread);
                 return matches!(op, Some(Op::AwaitFor(least)) if !timed_out && after.counters[0] < least);
@@ -315,8 +314,8 @@ impl Model<'_> {
     }
 }
 
-/// Models the moment at which `thread` checks the condition of its `Condvar` operation `op`, and either waits or goes
-/// on. Returns the states that can follow.
+/// Models `thread` checking the condition of the `Condvar` operation `op`, after which it either waits or continues.
+/// Returns the possible next states.
 fn check(state: &State, thread: usize, op: Op, timed_out: bool) -> Vec<State> {
     let wait = || {
         state.changed(|state| {
@@ -328,7 +327,7 @@ fn check(state: &State, thread: usize, op: Op, timed_out: bool) -> Vec<State> {
         Op::Await(least) if state.counters[0] >= least => vec![state.done(thread, Ret::Done)],
         Op::AwaitFor(least) if state.counters[0] >= least => vec![state.done(thread, Ret::Is(false))],
         Op::AwaitFor(_) if timed_out => vec![state.done(thread, Ret::Is(true))],
-        // The time may be up already.
+        // The timeout may have expired already.
         Op::AwaitFor(_) => vec![wait(), state.done(thread, Ret::Is(true))],
         _ => vec![wait()],
     }

@@ -1,22 +1,21 @@
 //! Defines small concurrent test programs as lists of operations, with their outcomes and a random generator.
 //!
-//! A program is a list of operations for each thread, on two locks with a
-//! counter each, a condition, two channels and two atomic words. Thread 0 is the
-//! main thread: it starts the others and joins them. Each operation is one call
-//! into labsim, and has one result.
+//! A program consists of a list of operations for each thread. The threads share two lock-protected counters, a
+//! condition variable, two channels and two atomics. Thread 0 is the main thread, which spawns and joins the others.
+//! Each operation is a single call into labsim and has a single result.
 //!
-//! [`Program::new`] makes a program out of any scripts, by leaving out what has no meaning (an
-//! unlock of what is not locked) and adding what Rust does at the end of a scope: guards open, ends
-//! of channels go. What remains is well-formed, so a smaller program is one too, which shrinking
-//! relies on. Two things are left out because labsim refuses them: to receive, or to wait for room,
-//! with a lock held.
+//! [`Program::new`] turns arbitrary scripts into a well-formed program. It removes meaningless operations, such as
+//! unlocking a lock that is not held, and adds the drops of guards and channel ends that Rust performs at the end of a
+//! scope. Shrinking relies on this to keep smaller programs well-formed. Receives and blocking sends with a lock held
+//! are also removed, because labsim rejects them.
 //!
-//! # A new operation
+//! # Adding an operation
 //!
-//! needs a variant of [`Op`], a line in its `Display`, one in [`Op::is_allowed`] if it is not
-//! allowed everywhere, one in a strategy below; its call in `run.rs`; its meaning in `outcome_enumeration.rs`
-//! (`begin`, and `starts_with_a_point` or `ends_with_a_point`). A new kind of object takes a field
-//! of `Shared` in `run.rs` and of `State` in `outcome_enumeration.rs` besides.
+//! 1. Add a variant to [`Op`], to its `Display` implementation and to one of the strategies below. If the operation is
+//!    not always valid, also update [`Op::is_allowed`].
+//! 2. Add the call to `run.rs`.
+//! 3. Define its semantics in `outcome_enumeration.rs` (`begin`, and `starts_with_a_point` or `ends_with_a_point`).
+//! 4. For a new kind of object, add a field to `Shared` in `run.rs` and to `State` in `outcome_enumeration.rs`.
 
 use std::fmt;
 
@@ -27,11 +26,10 @@ use proptest::sample::select;
 /// The index of the main thread, which starts the others.
 pub(crate) const MAIN: usize = 0;
 
-/// The most operations in one thread of a generated test program, not counting spawns, unlocks and the clean-up at its
-/// end.
+/// The maximum number of operations per thread in a generated program, not counting spawns, unlocks and final cleanup.
 const OPS_MAX: usize = 5;
 
-/// How many locks, how many channels and how many atomics a test program has.
+/// The number of objects of each kind (locks, channels and atomics) in a test program.
 pub(crate) const EACH: usize = 2;
 
 /// One operation of a test program, which is a call into labsim. Numbers select objects and threads, and the `Condvar`
@@ -92,8 +90,8 @@ pub(crate) enum Ret {
     Skipped,
 }
 
-/// All that a test program can observe of one run: the result of each operation, and the final values or a deadlock.
-/// Runs with equal outcomes look the same to the program.
+/// Everything that a test program can observe about a run: the result of each operation, and the final values or a
+/// deadlock. The program cannot distinguish between runs with equal outcomes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct Outcome {
     /// For each thread, the results of the operations that it has completed.
@@ -118,8 +116,8 @@ impl Program {
         Self { threads: threads.collect(), capacities }
     }
 
-    /// Returns smaller variants of the program, for shrinking. Each lacks the last thread, one operation, or a
-    /// channel's bound.
+    /// Returns smaller variants of the program for shrinking. Each variant removes the last thread, one operation, or a
+    /// channel's capacity limit.
     pub(crate) fn smaller(&self) -> impl Iterator<Item = Program> + use<> {
         let Program { threads, capacities } = self;
         let mut smaller = Vec::new();
@@ -138,7 +136,7 @@ impl Program {
             capacities[channel] = None;
             smaller.push(Self::new(threads, capacities));
         }
-        // What is added to any program comes back if it is taken away.
+        // `Program::new` adds required operations back, so keep only the variants that are actually smaller.
         let size = |program: &Program| {
             let bounds = program.capacities.iter().flatten().count();
             bounds + program.threads.iter().map(Vec::len).sum::<usize>()
@@ -147,8 +145,8 @@ impl Program {
         smaller.into_iter().filter(move |program| size(program) < limit)
     }
 
-    /// Returns the value that a test program stores in an atomic or sends on a channel, in the operation at index `at`
-    /// of `thread`. It is non-zero and unique, so a result shows which operation wrote it.
+    /// Returns the value that `thread`'s operation at index `at` stores in an atomic or sends on a channel. The value
+    /// is nonzero and unique, so it identifies the operation that wrote it.
     pub(crate) fn mark(thread: usize, at: usize) -> u8 {
         u8::try_from(thread * 20 + at + 1).expect("short programs")
     }
@@ -164,7 +162,7 @@ impl Program {
     }
 }
 
-/// Tracks what a thread has locked, dropped and spawned so far, to tell which of its next operations are valid.
+/// Tracks what a thread has locked, dropped and spawned so far, to determine which operations are valid next.
 struct Scope {
     /// For each lock, whether the thread may be holding it at this position in its list of operations.
     held: [bool; EACH],
@@ -186,7 +184,7 @@ fn complete(thread: usize, threads: usize, script: &[Op], capacities: &[Option<u
         unjoined: others.clone(),
     };
     let mut ops = Vec::new();
-    // Threads that the script does not start are started first.
+    // Begin by spawning any threads that the script does not spawn itself.
     for other in others {
         if !script.contains(&Op::Spawn(other)) {
             ops.push(Op::Spawn(other));
@@ -235,7 +233,7 @@ impl Scope {
 
 impl Op {
     /// Returns true if a thread may perform this operation next, given what it has locked, dropped and spawned so far
-    /// (`scope`). Channel waits with a lock held are ruled out too, since labsim refuses them.
+    /// (`scope`). Channel waits with a lock held are ruled out too, since labsim rejects them.
     fn is_allowed(self, scope: &Scope, capacities: &[Option<usize>; EACH]) -> bool {
         let any_held = scope.held.contains(&true);
         let has_end = self.sends_into().is_none_or(|channel| !scope.senders_gone[channel])
@@ -291,8 +289,8 @@ impl Op {
 
 /// Generates random test programs of two or three threads.
 pub(crate) fn any_program() -> impl Strategy<Value = Program> {
-    // Threads that all use the same few things meet more often. Three threads have many more
-    // outcomes to search than two; but two threads cannot distinguish one notification from two.
+    // Threads interact more often if they all use the same few objects. Three threads produce many more outcomes to
+    // explore than two, but are needed to distinguish waking one waiter from waking both.
     let two_or_three = prop_oneof![3 => Just(2), 2 => Just(3)];
     prop_oneof![
         2 => any_program_of(any_lock_phrase().boxed(), two_or_three.clone().boxed(), 5),
@@ -319,7 +317,7 @@ fn any_program_of(
     (scripts, capacity(), capacity()).prop_map(|(scripts, first, second)| Program::new(&scripts, [first, second]))
 }
 
-/// Generates a single operation, or a short sequence that belongs together, such as lock, add and unlock.
+/// Generates a single operation or a short sequence of related ones, such as lock, add and unlock.
 fn any_phrase() -> impl Strategy<Value = Vec<Op>> {
     prop_oneof![2 => any_lock_phrase(), 1 => any_channel_phrase()]
 }

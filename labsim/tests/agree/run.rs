@@ -1,8 +1,8 @@
 //! Runs a test program in a simulation, under `run_real`, or on plain OS threads.
 //!
-//! Every operation is one call into labsim, the same in each world. Everything else bypasses
-//! labsim, so that it is no step: the log of the results, and on OS threads a loop now and then
-//! that varies their order.
+//! Each operation makes the same single call into labsim in every mode. Everything else bypasses labsim so that it adds
+//! no simulator operations. This includes logging the results, and the occasional spin loop that varies the
+//! interleaving on OS threads.
 
 use std::hint::{black_box, spin_loop};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -17,14 +17,15 @@ use labsim::{Config, FailureKind, run_real, simulate};
 
 use super::program::{EACH, MAIN, Op, Outcome, Program, Ret};
 
-/// The step limit of a simulation, which is more than any test program needs.
+/// The operation limit for a simulation, which is higher than any test program needs.
 const STEPS_MAX: u64 = 10_000;
 
-/// The time-outs from which each timed operation of a simulated test program gets one, in microseconds. A step takes
-/// about a microsecond, so some expire at once, some in the middle of the program, and the last outlasts it.
+/// The possible timeouts for a timed operation in a simulation, in microseconds. An operation takes about a
+/// microsecond, so some timeouts expire immediately, some expire partway through the program, and the last one outlasts
+/// it.
 const SIMULATED_TIMEOUTS_US: [u64; 8] = [0, 1, 2, 4, 8, 16, 40, 10_000];
 
-/// Time-outs on OS threads. Short, since they take real time.
+/// The possible timeouts on OS threads. They are short because they take real time.
 const REAL_TIMEOUTS_US: [u64; 4] = [0, 20, 100, 400];
 
 /// The time after which a run on OS threads counts as stuck, even on a slow machine.
@@ -34,7 +35,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 ///
 /// # Errors
 ///
-/// If it ended in any other way than by its last operation or in a deadlock.
+/// Returns an error if the run neither completes nor deadlocks.
 pub(crate) fn in_simulation(program: &Arc<Program>, seed: u64) -> Result<Outcome, String> {
     let run = Run::new(program, Pace { seed, real: false });
     let log = Arc::clone(&run.log);
@@ -47,15 +48,15 @@ pub(crate) fn in_simulation(program: &Arc<Program>, seed: u64) -> Result<Outcome
     Ok(Outcome { returned: log.taken(), end })
 }
 
-/// Runs `program` `runs` times on plain OS threads, outside of any labsim run.
+/// Runs `program` `runs` times on plain OS threads, outside any labsim run.
 ///
 /// # Errors
 ///
-/// If a thread panicked, or waits for ever: then the rest is not run.
+/// Yields an error if a thread panics or hangs. The remaining runs are then skipped.
 pub(crate) fn outside(program: &Arc<Program>, runs: u64) -> impl Iterator<Item = Result<Outcome, String>> {
     let program = Arc::clone(program);
     let (outcome_tx, outcome_rx) = mpsc::channel();
-    // A thread of its own, so that one that waits for ever can be left behind.
+    // Use a separate thread, so that it can be abandoned if the program hangs.
     std::thread::spawn(move || {
         for seed in 0..runs {
             let run = Run::new(&program, Pace { seed, real: true });
@@ -72,7 +73,7 @@ pub(crate) fn outside(program: &Arc<Program>, runs: u64) -> impl Iterator<Item =
 ///
 /// # Errors
 ///
-/// If a thread panicked, or waits for ever.
+/// Returns an error if a thread panics or hangs.
 pub(crate) fn in_a_real_world(program: &Arc<Program>, seed: u64) -> Result<Outcome, String> {
     let run = Run::new(program, Pace { seed, real: true });
     let log = Arc::clone(&run.log);
@@ -90,8 +91,8 @@ impl Log {
     }
 }
 
-/// Varies the timing of a test program from run to run. From a seed it derives the time-out of each operation and, on
-/// OS threads, a short delay before it.
+/// Varies a test program's timing from run to run. The seed determines each operation's timeout and, on OS threads, a
+/// short delay before the operation.
 #[derive(Clone, Copy)]
 struct Pace {
     seed: u64,
@@ -140,7 +141,7 @@ struct Shared {
     words: [AtomicU32; EACH],
 }
 
-/// One run of one program, as all of its threads see it.
+/// The state shared by all threads during one run of a program.
 #[derive(Clone)]
 struct Run {
     program: Arc<Program>,
@@ -149,7 +150,7 @@ struct Run {
     pace: Pace,
 }
 
-/// The ends of channels that one thread owns.
+/// The channel ends that one thread owns.
 #[derive(Default)]
 struct Ends {
     senders: [Option<Sender<u8>>; EACH],
@@ -308,8 +309,8 @@ impl Run {
     }
 
     fn spawn(&self, thread: usize, ends: Ends) -> JoinHandle<()> {
-        // A new OS thread is slow: half of the time its parent waits until it runs, or the parent
-        // would be done before any other thread begins.
+        // OS threads are slow to start, so the parent would usually finish before any other thread began. To avoid
+        // that, it waits for the new thread half of the time.
         let is_awaited = self.pace.real && self.pace.draw(thread, usize::MAX).is_multiple_of(2);
         let runs = Arc::new(AtomicBool::new(!is_awaited));
         let (run, begun) = (self.clone(), Arc::clone(&runs));

@@ -1,4 +1,4 @@
-//! Tests the failure report that `check` prints, and that the command in it repeats the failure.
+//! Tests the failure report that `check` prints, including that the suggested command reproduces the failure.
 
 use std::process::Command;
 

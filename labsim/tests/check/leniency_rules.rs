@@ -1,5 +1,5 @@
-//! Tests each field of `Rules`, turned on and turned off. The rules say what a simulation tolerates, such as a wait
-//! under a lock or a caught panic.
+//! Tests each field of `Rules`, both enabled and disabled. The rules define what a simulation tolerates, such as
+//! waiting with a lock held or catching a panic.
 
 use std::panic::catch_unwind;
 

@@ -1,4 +1,4 @@
-//! Tests `labsim::check` and `std_like`, which serve programs that were written for OS threads.
+//! Tests `labsim::check` and `std_like`, which are used to test programs written for OS threads.
 
 mod failure_output;
 mod leniency_rules;

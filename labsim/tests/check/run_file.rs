@@ -1,4 +1,4 @@
-//! Tests the writing and reading of run files. A run file stores a shrunk failing run, so that it can be replayed.
+//! Tests writing and reading run files. A run file stores a shrunk failing run so that it can be replayed.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use proptest::test_runner::RngSeed;
 
 use super::assert_says;
 
-/// A run file of version 1, which every later release has to read.
+/// A version 1 run file, which every later release must be able to read.
 const VERSION_1: &str = "labsim run, version 1
 test: adversary_2b --only 3
 seed: 17

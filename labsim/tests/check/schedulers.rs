@@ -15,7 +15,7 @@ fn both(one: impl FnOnce() + Send, other: impl FnOnce() + Send) {
     thread::scope(|scope| drop((scope.spawn(one), scope.spawn(other))));
 }
 
-/// Returns the seeds below 1000 under which `body` fails. A seed runs only when the iterator reaches it.
+/// Returns a lazy iterator over the seeds below 1000 for which `body` fails.
 fn failing_seeds(scheduler: Scheduler, body: fn()) -> impl Iterator<Item = u64> {
     let config = move |seed| Config { scheduler: Some(scheduler), ..Config::lenient(seed) };
     (0..1000).filter(move |seed| simulate(config(*seed), body).result.is_err())

@@ -19,7 +19,8 @@ fn kinds(file: &RunFile) -> Vec<Kind> {
     file.story.iter().map(|decision| decision.name.kind()).collect()
 }
 
-/// Lets three threads increment a counter 30 times in all, and returns it. The code has a race that can lose updates.
+/// Runs three threads that increment a counter 30 times in total, and returns the final value. The code has a race that
+/// can lose updates.
 pub(super) fn sum() -> u32 {
     let sum = Mutex::new(0);
     let add = |_| {
@@ -90,7 +91,7 @@ fn a_smaller_run_that_fails_elsewhere_is_not_taken() {
 
 #[test]
 fn other_random_numbers_may_stand_in_for_a_decision() {
-    // The operation matters only since it uses up a number.
+    // This decision affects the result only because it consumes a random number.
     let body = || {
         let draws = || {
             decision::keeps(Name(Kind::Operation, 0, 0), String::new).then(rand::next_u64);

@@ -51,8 +51,8 @@ fn stds_thread_locals_are_shared_within_a_run_and_new_in_the_next() {
     assert_eq!((0..20).map(thread_of).collect::<HashSet<_>>().len(), 20);
 }
 
-/// Allocates a number on the heap and returns the raw pointer, for tests that store such a pointer in a static. The
-/// tests never free it, so they stay sound even if labsim is wrong.
+/// Allocates a number on the heap and returns a raw pointer for a test to store in a static. The tests never free the
+/// memory, so they remain sound even if labsim has a bug.
 fn allocated() -> *mut u64 {
     Box::into_raw(Box::new(7))
 }

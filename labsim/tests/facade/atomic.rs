@@ -89,7 +89,7 @@ fn some_seed_comes_between_a_load_and_a_store() {
     assert!((0..SEARCH_SEEDS).any(|seed| sum_under(seed) == 2));
 }
 
-/// Shows that a spin loop advances virtual time. If steps cost no time, the timer would never fire.
+/// Shows that a spin loop advances virtual time. If operations took no time, the timer would never expire.
 #[test]
 fn a_loop_that_only_loads_sees_a_timer_pass() {
     for rate in Preemption::ALL {

@@ -1,4 +1,4 @@
-//! Tests `Barrier`, which no thread leaves before all have arrived.
+//! Tests that `Barrier` releases no thread until all of them have arrived.
 
 use labsim::FailureKind;
 use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};
@@ -23,7 +23,7 @@ fn all_threads_leave_a_barrier_together_and_one_leads() {
                         if barrier.wait().is_leader() {
                             leaders.fetch_add(1, SeqCst);
                         }
-                        // The others may have come to the next round already.
+                        // The other threads may already have arrived for the next round.
                         let came = came.load(SeqCst);
                         let all = round * THREADS;
                         assert!((all..all + THREADS).contains(&came), "{came} have come in round {round}");

@@ -1,4 +1,4 @@
-//! Tests channels: the order of messages, capacity, time-outs and disconnection.
+//! Tests channels: the order of messages, capacity, timeouts and disconnection.
 
 use labsim::channel::{
     self, RecvError, RecvTimeoutError, SendError, SendTimeoutError, Sender, TryRecvError, TrySendError,

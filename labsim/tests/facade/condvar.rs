@@ -16,8 +16,8 @@ struct Waiters {
 
 #[derive(Default)]
 struct Shared {
-    /// How many threads are waiting on the `Condvar`, or have been. Each one counts itself and holds this mutex until
-    /// its wait begins, so no thread is seen here before it really waits.
+    /// The number of threads that have started waiting on the `Condvar`. Each thread increments the count and then
+    /// holds this mutex until its wait begins, so other threads never see the increment too early.
     begun: Mutex<usize>,
     called: Condvar,
     woken: AtomicUsize,
@@ -50,8 +50,8 @@ impl Waiters {
     }
 }
 
-/// Runs the test body `scenario` in simulations and on plain OS threads. It leaves out `run_real`, where a waiting
-/// thread may be interrupted to check whether its node has crashed.
+/// Runs `scenario` in simulations and on plain OS threads. Skips `run_real`, where a waiting thread may be interrupted
+/// to check whether its node has crashed.
 fn in_simulations_and_outside(scenario: impl Fn() + Clone + Send + 'static) {
     in_simulations(scenario.clone());
     scenario();
@@ -70,7 +70,7 @@ fn notify_one_wakes_exactly_one() {
     });
 }
 
-/// Shows that `notify_one` wakes no second waiter, however much time passes.
+/// Shows that `notify_one` does not wake a second waiter, no matter how much time passes.
 #[test]
 fn notify_one_leaves_the_others_waiting() {
     in_simulations(|| {
@@ -170,15 +170,16 @@ fn a_notified_wait_has_not_timed_out() {
         });
         for turn in 1..=2 {
             wait_until(|| *shared.begun.lock() == turn);
-            // In a real world a notification may come while the thread checks that it is still
-            // alive. So notify until a thread is woken.
+            // Under `run_real`, the waiter may be checking whether it was killed just when the notification is sent, so
+            // keep notifying until a thread is woken.
             wait_until(|| shared.called.notify_one());
         }
         assert!(!waiter.join().unwrap(), "a time-out, long before it was due");
     });
 }
 
-/// Shows that `wait_while` returns at once if its condition is false. No other thread exists to end a wait.
+/// Shows that `wait_while` returns immediately if its condition is false. There is no other thread, so the test would
+/// hang if the call blocked.
 #[test]
 fn a_condition_that_does_not_hold_is_not_waited_for() {
     everywhere(|| {
@@ -226,8 +227,8 @@ fn a_condition_that_still_holds_is_waited_for_again() {
     });
 }
 
-/// Shows that no notification is lost when it coincides with a time-out: if `notify_one` returns true, exactly one
-/// waiter's `wait_for` says that it did not time out.
+/// Shows that a notification is not lost when it coincides with a timeout. If `notify_one` returns true, exactly one
+/// waiter's `wait_for` reports that it did not time out.
 #[test]
 fn a_time_out_does_not_swallow_a_notification() {
     in_simulations(|| {
@@ -244,7 +245,7 @@ fn a_time_out_does_not_swallow_a_notification() {
     });
 }
 
-/// Shows that on OS threads the notifier reports as many wake-ups as the waiter sees, even if they race with time-outs.
+/// Shows that on OS threads the notifier reports as many wakeups as the waiter sees, even if they race with timeouts.
 #[test]
 fn real_waiters_and_notifiers_count_the_same_wake_ups() {
     const WAITS: usize = 5_000;
@@ -267,7 +268,7 @@ fn real_waiters_and_notifiers_count_the_same_wake_ups() {
     });
 }
 
-/// Shows that no wake-up is lost when two OS threads take many turns through a `Condvar`.
+/// Shows that no wakeup is lost when two OS threads repeatedly take turns using a `Condvar`.
 #[test]
 fn a_real_ping_pong_ends() {
     const ROUNDS: u32 = 300;
@@ -279,7 +280,7 @@ fn a_real_ping_pong_ends() {
                 let mut ball = shared.0.lock();
                 shared.1.wait_while(&mut ball, |ball| *ball % 2 != odd);
                 *ball += 1;
-                drop(ball); // The other one is to find it open.
+                drop(ball); // Unlock first, so that the woken thread finds the mutex free.
                 shared.1.notify_one();
             }
         };

@@ -1,5 +1,5 @@
-//! Tests three things about whole runs: that a lock or channel of one run panics if another uses it, that waiting
-//! threads end with their run, and that seeds find races.
+//! Tests three properties of whole runs: using a lock or channel from another run panics, blocked threads end when
+//! their run ends, and trying many seeds finds races.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,10 +15,10 @@ use proptest::test_runner::{RngSeed, TestRunner};
 use super::{LONG, SCENARIO_SEEDS, SEARCH_SEEDS, assert_failed, failure_of, panic_of, wait_until};
 use crate::spawn_with;
 
-// Objects of another world.
+// Using objects from another world.
 
-/// Returns eight closures, each of which owns a lock or another synchronization object and uses it when called. Tests
-/// call one in two different runs, to check that the object then refuses the second.
+/// Returns eight closures, each of which owns a synchronization object and uses it when called. Tests call the same
+/// closure in two different runs to check that the second use is rejected.
 fn uses() -> [Box<dyn Fn() + Send + Sync>; 8] {
     let (lock, once, value, barrier) = (RwLock::new(7), Once::new(), OnceLock::from(7), Barrier::new(1));
     let (locked, tried, notified, awaited) = (Mutex::new(7), Mutex::new(7), Condvar::new(), Condvar::new());
@@ -50,7 +50,7 @@ fn the_objects_of_os_threads_fail_in_a_simulation() {
     for each in uses().map(Arc::new) {
         each();
         let theirs = Arc::clone(&each);
-        run_real(Config::seed(0), move || theirs()).result.unwrap(); // OS threads too.
+        run_real(Config::seed(0), move || theirs()).result.unwrap(); // Allowed, since `run_real` also uses OS threads.
         assert_failed(&failure_of(0, move || each()), FailureKind::Panic, "belongs to OS threads");
     }
 }
@@ -141,10 +141,10 @@ fn a_real_world_is_not_started_inside_a_simulation() {
 
 // How a world ends.
 
-/// A wait that outlasts every test, but is within a run's time limit.
+/// A duration that is longer than any test, but still within a run's time limit.
 const FOR_EVER: Duration = Duration::from_secs(3000);
 
-/// Named functions that each block for ever, one for each way in which a thread can wait.
+/// Named functions that each block forever, one for each way in which a thread can wait.
 const WAITS: [(&str, fn()); 16] = [
     ("sleep", || thread::sleep(FOR_EVER)),
     ("recv", || receive(|rx| _ = rx.recv())),
@@ -174,7 +174,7 @@ const ENDINGS: [Ending; 3] = [
     ("a watcher says so", Some(FailureKind::Raised), || labsim::fail("on purpose", ())),
 ];
 
-/// Starts a thread that blocks for ever inside the initialiser of a `Once`, and then calls `wait` with that `Once`.
+/// Starts a thread that blocks forever inside the initializer of a `Once`, and then calls `wait` with that `Once`.
 fn wait_for_another(wait: fn(&Once)) {
     let shared = Arc::new((Once::new(), AtomicBool::new(false)));
     spawn_with("initialiser", &shared, move |shared| {
@@ -198,8 +198,8 @@ fn send(wait: fn(channel::Sender<u32>)) {
     wait(tx);
 }
 
-/// Starts a thread that blocks in `wait`, and then ends the run by calling `ending`. That thread owns the sender
-/// `gone`, so the test sees the channel close when the thread is unwound.
+/// Starts a thread that blocks in `wait`, and then ends the run by calling `ending`. The blocked thread owns the sender
+/// `gone`, so the test sees the channel close when that thread is unwound.
 fn end_while_waiting(wait: fn(), ending: fn(), gone: mpsc::Sender<()>) {
     let begun = Arc::new(AtomicBool::new(false));
     spawn_with("waiting", &begun, move |begun| {
@@ -213,7 +213,7 @@ fn end_while_waiting(wait: fn(), ending: fn(), gone: mpsc::Sender<()>) {
     ending();
 }
 
-/// Asserts that the run ended with a failure of `kind`, or passed if that is `None`. Also asserts that its blocked
+/// Asserts that the run failed with the given `kind`, or passed if `kind` is `None`. Also asserts that the blocked
 /// thread was unwound, which closes the channel `gone`.
 #[track_caller]
 fn assert_over(scenario: &str, outcome: Outcome<()>, kind: Option<FailureKind>, gone: &mpsc::Receiver<()>) {
@@ -306,10 +306,10 @@ fn a_run_reports_its_first_failure() {
     }
 }
 
-// Bugs that seeds find.
+// Finding bugs by trying many seeds.
 
-/// Lets two threads increment a counter, and returns it. Each unlocks between its read and write, so an update can be
-/// lost.
+/// Runs two threads that increment a counter, and returns the final value. Each thread unlocks between its read and its
+/// write, so an update can be lost.
 fn add_carelessly() -> u32 {
     let sum = Arc::new(Mutex::new(0));
     let add = |sum: &Mutex<u32>| {
@@ -340,7 +340,7 @@ fn no_update_is_lost_without_preemption() {
 }
 
 /// A test program that waits on a `Condvar` for a flag that another thread sets. If `check_under_the_lock` is false, it
-/// has a bug: it reads the flag without the lock, so the wake-up can be lost.
+/// has a bug: it reads the flag without the lock, so the wakeup can be lost.
 fn wait_for_flag(check_under_the_lock: bool) {
     let shared = Arc::new((Mutex::new(()), Condvar::new(), AtomicBool::new(false)));
     spawn_with("setter", &shared, move |shared| {
@@ -353,7 +353,7 @@ fn wait_for_flag(check_under_the_lock: bool) {
     if check_under_the_lock {
         changed.wait_while(&mut lock.lock(), |()| !flag.load(SeqCst));
     } else if !flag.load(SeqCst) {
-        // The flag may be set and notified here, before this thread waits.
+        // The other thread may set the flag and notify at this point, before this thread starts waiting.
         changed.wait(&mut lock.lock());
     }
 }
@@ -381,10 +381,10 @@ fn no_wake_up_is_lost_if_the_flag_is_checked_under_the_lock() {
 
 // Random programs.
 
-/// One thing that a thread of a random program does.
+/// An action performed by a thread in a random program.
 #[derive(Clone, Copy, Debug)]
 enum Act {
-    /// Adds the amount to the counter with this index. The test also keeps the total of all that was added.
+    /// Adds the amount to the counter with this index. The test also tracks the total amount added.
     Add(usize, u32),
     /// Moves 1 from the counter `from` to the other counter, unless `from` is at zero.
     Move {
@@ -394,8 +394,8 @@ enum Act {
     TryAdd(usize, u64),
     /// Sends the thread's next sequence number to the main thread.
     Send,
-    /// Waits on a `Condvar` until the first of the two shared counters reaches the `u32`, for at most the `u64` in
-    /// microseconds.
+    /// Waits on a `Condvar` until the first shared counter reaches a target value. The fields are the target and a
+    /// timeout in microseconds.
     Await(u32, u64),
     Sleep(u64),
     Yield,
@@ -413,7 +413,7 @@ fn any_act() -> impl Strategy<Value = Act> {
     ]
 }
 
-/// What the threads of a random program share.
+/// The state shared by a random program's threads.
 #[derive(Default)]
 struct Ledger {
     counters: [Mutex<u32>; 2],
@@ -437,12 +437,12 @@ impl Ledger {
                 });
             }
             Act::Move { from } => {
-                // Always in one order, or two of these would wait for each other.
+                // Always lock in the same order, or two concurrent moves could deadlock.
                 let (mut a, mut b) = (self.counters[0].lock(), self.counters[1].lock());
                 let (source, target) = if from == 0 { (&mut a, &mut b) } else { (&mut b, &mut a) };
                 let moved = (**source).min(1);
                 **source -= moved;
-                thread::yield_now(); // No other thread may see this state.
+                thread::yield_now(); // The locks must hide this intermediate state from other threads.
                 **target += moved;
             }
             Act::Await(sum, micros) => {
@@ -496,7 +496,7 @@ fn run_program(scripts: &[Vec<Act>]) {
 
 #[test]
 fn random_programs_keep_their_invariants_and_their_hash() {
-    // The cases are the same each time, like everything else under a seed.
+    // Use a fixed seed, so that the generated cases are the same every time.
     let config = ProptestConfig {
         cases: 100,
         failure_persistence: None,

@@ -1,7 +1,7 @@
 //! Tests that labsim's channels drop unread messages at the same moments as crossbeam's and std's.
 //!
-//! Each script runs on the real library first, and labsim must give the same log in every world. So these tests fail
-//! if a new version of crossbeam-channel or std changes its behaviour.
+//! Each script runs against the real library first, and labsim must produce the same log in every execution mode. These
+//! tests therefore fail if a new version of crossbeam-channel or std changes its behavior.
 
 use std::sync::{Arc, Mutex};
 
@@ -23,12 +23,11 @@ impl Drop for Message {
     }
 }
 
-/// One sender or receiver of a channel, wrapped in a closure so that the same test can drive labsim's, crossbeam's and
-/// std's channels. A call tries to send the given message, or for a receiver tries to receive, and returns the result
-/// as text.
+/// A sender or receiver, wrapped in a closure so that the same test can drive labsim, crossbeam and std channels.
+/// Calling it tries to send the given message (or to receive one) and returns the result as text.
 type End = Box<dyn Fn(Message) -> String>;
 
-/// A function that makes the ends of a channel: two senders, and then one or two receivers.
+/// A function that creates a channel and returns its ends: two senders, followed by one or two receivers.
 type Ends = fn(Option<usize>) -> Vec<End>;
 
 macro_rules! as_in_crossbeam {
@@ -111,9 +110,9 @@ fn channels_like_stds_drop_messages_when_stds_do() {
     assert_same(as_in_std!(std), as_in_std!(labsim::std_like));
 }
 
-/// Runs a scenario in which the receiver of a full channel is dropped while three threads are blocked in `send`, or
-/// about to be. Evaluates to the number of sends that failed, and the number of queued messages that are still alive
-/// while one more sender exists.
+/// Drops the receiver of a full channel while three threads are blocked in `send` or about to block. Evaluates to the
+/// number of failed sends and the number of queued messages that have not been dropped, counted while one sender still
+/// exists.
 macro_rules! receiver_goes_before_waiting_senders {
     ($bounded:path, $capacity:expr) => {{
         let ((tx, rx), token) = ($bounded($capacity), Arc::new(()));

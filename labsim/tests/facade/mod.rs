@@ -1,31 +1,31 @@
-//! Tests that labsim's public interface behaves alike in simulations, under `run_real`, and on plain OS threads.
+//! Tests that labsim's public API behaves the same in simulations, under `run_real`, and on plain OS threads.
 //!
-//! A test is a short scenario with labsim's threads, locks, channels and clock. The helpers below
-//! run it in simulations under many seeds, in a real world, and outside of both. What only a
-//! simulation can guarantee (exact times, what no seed may do) is tested there alone.
+//! Each test is a short scenario that uses labsim's threads, locks, channels and clock. The helpers below run it in
+//! simulations with many seeds, under `run_real`, and on plain OS threads. Properties that only a simulation can
+//! guarantee, such as exact timing or that something never happens, are tested only in simulations.
 //!
-//! No test asserts an upper bound on real time: the machine may be busy.
+//! No test asserts an upper bound on real time, because the machine may be busy.
 //!
-//! | file | is about |
+//! | File | Topic |
 //! |---|---|
 //! | `mutex.rs` | locks |
 //! | `rwlock.rs` | readers and writers, and which of them goes first |
-//! | `lock_guards.rs` | guards that map, upgrade or give way; fair and reentrant locks |
+//! | `lock_guards.rs` | mapping, upgrading and bumping guards; fair and reentrant locks |
 //! | `thread_identity.rs` | ids, builders, thread-locals |
-//! | `select_ready.rs` | selections that claim nothing, or are biased |
-//! | `once.rs` | initialisation that runs once, and values that are made once |
-//! | `barrier.rs` | threads that wait for each other |
-//! | `condvar.rs` | every wait, which threads are woken, and what the calls return |
-//! | `atomic.rs` | single words, and that each operation is a step |
-//! | `channel.rs` | messages, room, and ends that are gone |
-//! | `message_drop_timing.rs` | when unread messages are dropped, beside crossbeam's and std's channels |
-//! | `select.rs` | channels without room, timers, and one of several channels |
+//! | `select_ready.rs` | `Select::ready` and biased selection |
+//! | `once.rs` | one-time initialization |
+//! | `barrier.rs` | barriers |
+//! | `condvar.rs` | each wait method, which threads are woken, and return values |
+//! | `atomic.rs` | atomics, and preemption at each access |
+//! | `channel.rs` | message order, capacity and disconnection |
+//! | `message_drop_timing.rs` | when unread messages are dropped, compared with crossbeam and std |
+//! | `select.rs` | zero-capacity channels, timer channels and `select!` |
 //! | `crossbeam_usage.rs` | code that compiles with both crossbeam and labsim |
 //! | `thread.rs` | spawn, join, park, names |
-//! | `scope.rs` | threads that borrow |
-//! | `time.rs` | moments, and virtual time |
-//! | `timer.rs` | the timer that can be reset and stopped |
-//! | `isolation_endings_races.rs` | one program in two worlds: wrong use, the end, scheduling |
+//! | `scope.rs` | scoped threads |
+//! | `time.rs` | `Instant` and virtual time |
+//! | `timer.rs` | the resettable `Timer` |
+//! | `isolation_endings_races.rs` | isolation between runs, how runs end, and finding races |
 
 mod atomic;
 mod barrier;
@@ -55,20 +55,20 @@ use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, Failure, FailureKind, run_real, simulate};
 
-/// How many seeds each test body is simulated with. The seeds differ in the order of the threads.
+/// The number of seeds that each test body is simulated with. Each seed schedules the threads differently.
 const SCENARIO_SEEDS: u64 = 50;
 
 /// How many seeds a test tries when it expects that at least one of them exposes a bug, such as a lost update.
 const SEARCH_SEEDS: u64 = 200;
 
-/// A time-out that is meant to expire. It is short, since it takes real time on OS threads.
+/// A timeout that is meant to expire. It is short, since it takes real time on OS threads.
 const SHORT: Duration = Duration::from_millis(5);
 
 /// A timeout that is never meant to expire, however slow the machine is.
 const LONG: Duration = Duration::from_secs(60);
 
-/// How much longer than expected a wait may take in virtual time before a test fails. It allows for the few simulation
-/// steps around the wait, which each cost a little time.
+/// The amount of virtual time by which a wait may overrun before a test fails. This allows for the few simulator
+/// operations around the wait, each of which takes a little time.
 const STEPS: Duration = Duration::from_micros(500);
 
 /// Runs the test body `scenario` in simulations, under `run_real`, and on plain OS threads.
@@ -160,7 +160,7 @@ fn receive_all(capacity: usize) {
     producer.join().unwrap();
 }
 
-/// Checks that `call` waits for [`SHORT`] at least, and returns what it returned.
+/// Checks that `call` takes at least [`SHORT`], and returns its result.
 #[track_caller]
 fn waits<R>(call: impl FnOnce() -> R) -> R {
     let (result, took) = timed(call);

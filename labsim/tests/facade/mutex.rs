@@ -1,4 +1,4 @@
-//! Tests `Mutex`: exclusion, `try_lock`, time-outs and deadlock reports.
+//! Tests `Mutex`: exclusion, `try_lock`, timeouts and deadlock reports.
 
 use labsim::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use labsim::sync::{Arc, Mutex, locks_held};
@@ -56,7 +56,7 @@ fn try_lock_for_gives_up_when_its_time_is_over() {
     });
 }
 
-/// Shows that `try_lock_for` times out within a few steps of its deadline in virtual time.
+/// Shows that, in virtual time, `try_lock_for` times out within a few operations of its deadline.
 #[test]
 fn try_lock_for_gives_up_no_later_than_it_must() {
     in_simulations(|| {
@@ -142,8 +142,8 @@ fn locks_held_returns_where_locks_were_taken() {
     });
 }
 
-/// Shows that under some seed two threads that take two locks in opposite orders really deadlock, and that the failure
-/// message names both as holders.
+/// Shows that two threads that acquire two locks in opposite orders actually deadlock with some seed, and that the
+/// failure message names both lock holders.
 #[test]
 fn some_seed_shows_a_deadlock_and_names_the_holders() {
     let failure = (0..SEARCH_SEEDS).find_map(|seed| {

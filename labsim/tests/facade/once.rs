@@ -1,4 +1,4 @@
-//! Tests `Once` and `OnceLock`: which thread initialises, which ones wait, and what a panic leaves behind.
+//! Tests `Once` and `OnceLock`: which thread runs the initializer, which threads wait, and what happens after a panic.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -121,7 +121,7 @@ fn a_maker_that_panics_outside_leaves_it_to_the_next() {
 #[test]
 fn an_initialiser_that_needs_itself_is_reported_at_once() {
     let failure = failure_of(0, || {
-        thread::spawn("sleeper", || thread::sleep(LONG)); // Rules out the ordinary deadlock report.
+        thread::spawn("sleeper", || thread::sleep(LONG)); // A pending timer prevents the usual deadlock report.
         let value = OnceLock::new();
         *value.get_or_init(|| *value.get_or_init(|| 7))
     });

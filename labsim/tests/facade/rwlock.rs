@@ -17,7 +17,7 @@ fn readers_are_inside_together() {
         let readers = spawn_many(3, &shared, move |_, shared| {
             let number = shared.0.read();
             shared.1.fetch_add(1, SeqCst);
-            wait_until(|| shared.1.load(SeqCst) == 3); // With the lock held.
+            wait_until(|| shared.1.load(SeqCst) == 3); // Wait while still holding the read lock.
             *number
         });
         readers.into_iter().for_each(|reader| assert_eq!(reader.join().unwrap(), 7));
@@ -132,7 +132,7 @@ fn a_reader_that_comes_while_a_writer_waits_lets_it_go_first() {
         let number = Arc::new(RwLock::new(7));
         let reading = number.read();
         let writer = spawn_with("writer", &number, move |number| *number.write() += 1);
-        wait_until(|| number.try_read().is_none()); // It waits.
+        wait_until(|| number.try_read().is_none()); // This means that the writer is now waiting.
         let late = spawn_with("late", &number, move |number| *number.read());
         assert!(number.try_read().is_none());
         assert_eq!(*reading, 7);
@@ -149,7 +149,7 @@ fn a_reader_goes_on_when_the_writer_before_it_gives_up() {
         let reading = number.read();
         let writer = spawn_with("writer", &number, move |number| number.try_write_for(2 * SHORT).is_some());
         let late = spawn_with("late", &number, move |number| *number.read());
-        // Whether it came before the writer or behind it.
+        // The reader succeeds whether it arrived before or after the writer.
         assert_eq!(late.join().unwrap(), 7);
         assert!(!writer.join().unwrap());
         drop(reading);
@@ -172,7 +172,7 @@ fn a_writer_goes_on_when_the_time_of_the_reader_before_it_is_up() {
         wait_until(|| !rx.is_empty());
         let up = rx.try_recv().unwrap();
         wait_until(|| Instant::now() >= up);
-        // A few steps more, without a yield: the reader's turn has come by then.
+        // Perform a few more operations without yielding, so that the timed-out reader is ready to run.
         (0..rand::below(10)).for_each(|_| _ = Instant::now());
         *writing += 1;
         drop(writing);
@@ -182,8 +182,8 @@ fn a_writer_goes_on_when_the_time_of_the_reader_before_it_is_up() {
     });
 }
 
-/// Shows that when a writer unlocks while a reader and another writer wait, some seeds let the reader go first and
-/// others the writer. So neither kind starves.
+/// Shows that if a reader and a writer are both waiting when a writer unlocks, either one may go first depending on the
+/// seed. This means that neither readers nor writers starve.
 #[test]
 fn after_a_writer_some_seed_lets_readers_in_and_some_another_writer() {
     let scenario = || {
@@ -193,7 +193,7 @@ fn after_a_writer_some_seed_lets_readers_in_and_some_another_writer() {
         let (theirs, saw) = (Arc::clone(&order), Arc::clone(&seen));
         let reader = thread::spawn("reader", move || saw.store(theirs.read().len(), SeqCst));
         let writer = spawn_with("writer", &order, move |order| order.write().push(1));
-        (0..100).for_each(|_| thread::yield_now()); // Both wait.
+        (0..100).for_each(|_| thread::yield_now()); // Let both threads start waiting.
         drop(writing);
         writer.join().unwrap();
         reader.join().unwrap();
@@ -204,7 +204,7 @@ fn after_a_writer_some_seed_lets_readers_in_and_some_another_writer() {
     assert!(outcomes.iter().eq(&[0, 1]), "readers saw only {outcomes:?}");
 }
 
-/// Shows that a writer gets the lock although two readers overlap so that one of them always holds it.
+/// Shows that a writer gets the lock even if two readers overlap so that one of them always holds it.
 #[test]
 fn readers_that_keep_coming_do_not_keep_a_writer_out() {
     in_simulations(|| {
@@ -216,7 +216,7 @@ fn readers_that_keep_coming_do_not_keep_a_writer_out() {
                     && !*is_over
                 {
                     let mine = entries.fetch_add(1, SeqCst) + 1;
-                    // Until the other one is inside, or must wait for a writer.
+                    // Keep the read lock until the other reader has acquired it too, or is blocked by a writer.
                     wait_until(|| entries.load(SeqCst) > mine || stop.try_read().is_none_or(|stop| *stop));
                 }
             })
@@ -247,7 +247,7 @@ fn a_thread_that_locks_again_is_reported_at_once() {
     ];
     for scenario in again {
         let failure = failure_of(0, move || {
-            thread::spawn("sleeper", || thread::sleep(LONG)); // Rules out the ordinary deadlock report.
+            thread::spawn("sleeper", || thread::sleep(LONG)); // A pending timer prevents the usual deadlock report.
             scenario(&RwLock::new(7));
         });
         assert_failed(&failure, FailureKind::Deadlock, "`main` tried to relock");
@@ -255,7 +255,7 @@ fn a_thread_that_locks_again_is_reported_at_once() {
     }
     in_simulations(|| {
         let number = RwLock::new(7);
-        let (one, two) = (number.read(), number.read()); // No harm without a writer.
+        let (one, two) = (number.read(), number.read()); // Reading twice is fine if no writer is waiting.
         assert_eq!(*one, *two);
         assert!(number.try_write().is_none());
     });

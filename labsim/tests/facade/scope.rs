@@ -163,8 +163,8 @@ fn an_unjoined_panic_outside_fails_the_scope() {
     assert!(ended.load(SeqCst));
 }
 
-/// Shows that, on plain OS threads, a scope whose closure panics first waits for its threads, which may borrow from its
-/// stack frame, and only then passes the panic on.
+/// Shows that if a scope's closure panics on a plain OS thread, the scope waits for its threads before it propagates
+/// the panic, since they may borrow from its stack frame.
 #[test]
 fn a_scope_whose_body_panics_outside_waits_for_its_threads() {
     let ended = AtomicBool::new(false);

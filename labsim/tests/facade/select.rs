@@ -97,7 +97,7 @@ fn the_last_receiver_to_go_gives_offered_messages_back() {
             .collect();
         let last = rx.clone();
         drop(rx);
-        thread::sleep(SHORT); // In a simulation they all wait now.
+        thread::sleep(SHORT); // In a simulation, all the senders are blocked after this.
         drop(last);
         for (n, sender) in (1..4).zip(senders) {
             assert_eq!(sender.join().unwrap(), (Err(SendError(n)), Err(SendTimeoutError::Disconnected(n))));
@@ -117,7 +117,8 @@ fn the_last_sender_to_go_ends_a_receive_without_room() {
     });
 }
 
-/// Shows that, with many senders, receivers and time-outs, exactly the successfully sent messages arrive, once each.
+/// Shows that every successfully sent message arrives exactly once and no others arrive, even with many senders,
+/// receivers and timeouts.
 #[test]
 fn a_rendezvous_loses_and_doubles_nothing() {
     everywhere(|| {
@@ -501,7 +502,7 @@ fn the_seed_picks_one_of_the_ready_operations() {
     assert_eq!(run(17), run(17));
 }
 
-/// Shows that `select!` does not swallow a wake-up. If a message on one channel wakes it but it receives from another,
+/// Shows that `select!` does not swallow a wakeup. If a message on one channel wakes it but it receives from another,
 /// it wakes another thread that waits on the first channel.
 #[test]
 fn a_wake_up_that_a_selection_does_not_use_is_passed_on() {
@@ -512,7 +513,7 @@ fn a_wake_up_that_a_selection_does_not_use_is_passed_on() {
         let only = thread::spawn("only b", move || b_too.recv_timeout(LONG));
         thread::sleep(SHORT);
         b_tx.send(2).unwrap();
-        let _ = a_tx.send(1); // It is gone if it has taken the other.
+        let _ = a_tx.send(1); // This fails if `both` has already received from `b` and exited.
         let both = both.join().unwrap().unwrap();
         let (only, took) = timed(|| only.join().unwrap());
         if both == 1 {

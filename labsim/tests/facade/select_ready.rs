@@ -1,4 +1,4 @@
-//! Tests `Select::ready`, which takes no message, biased selects, and a `Select` used by another thread.
+//! Tests `Select::ready` (which does not consume a message), biased selection, and using a `Select` on another thread.
 
 use labsim::channel::{Receiver, Select, bounded, never, select, select_biased};
 use labsim::thread;

@@ -64,7 +64,7 @@ fn a_handle_refers_to_its_own_thread_only() {
         let (tx, rx) = channel::unbounded::<()>();
         let second = thread::spawn("second", move || rx.recv().is_err());
         assert!(first.is_finished() && !second.is_finished());
-        assert_eq!(first.join().unwrap(), 1); // While the second one still waits.
+        assert_eq!(first.join().unwrap(), 1); // The second thread is still blocked here.
         drop(tx);
         assert!(second.join().unwrap());
     });
@@ -147,7 +147,7 @@ fn a_kept_unpark_costs_no_time() {
     });
 }
 
-/// Shows that unparks do not add up, so two of them let only one `park` return.
+/// Shows that unparks do not accumulate, so two of them let only one `park` return.
 #[test]
 fn two_unparks_are_worth_one_park() {
     in_both_worlds(|| {
@@ -175,7 +175,7 @@ fn a_virtual_park_ends_on_time_or_with_an_unpark() {
     });
 }
 
-/// Shows that an unpark ends neither a sleep nor a receive.
+/// Shows that an unpark does not interrupt a sleep or a receive.
 #[test]
 fn an_unpark_ends_nothing_but_a_park() {
     in_both_worlds(|| {
@@ -214,7 +214,7 @@ fn sleep_takes_at_least_its_time() {
         let deadline = Instant::now() + SHORT;
         thread::sleep_until(deadline);
         assert!(Instant::now() >= deadline);
-        thread::sleep_until(deadline); // It has passed.
+        thread::sleep_until(deadline); // The deadline has already passed.
         thread::sleep(Duration::ZERO);
     });
 }

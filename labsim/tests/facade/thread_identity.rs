@@ -1,4 +1,4 @@
-//! Tests a thread's id, name, stack size and thread-locals.
+//! Tests a thread's ID, name, stack size and thread-locals.
 
 use std::cell::RefCell;
 

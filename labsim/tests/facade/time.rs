@@ -58,8 +58,8 @@ fn a_moment_off_the_clock_does_not_exist() {
     assert!(panic_of(|| Instant::now() - Duration::from_secs(1 << 34)).contains("before the start of the run"));
 }
 
-/// Shows that a virtual `Instant` prints as seconds with three decimals, cut off and not rounded. So a run's first
-/// reading prints as `0.000s`.
+/// Shows that a virtual `Instant` prints as seconds, truncated to three decimal places. A run's first clock reading
+/// therefore prints as `0.000s`.
 #[test]
 fn a_virtual_moment_shows_seconds_and_whole_milliseconds() {
     in_simulations(|| {
@@ -67,7 +67,7 @@ fn a_virtual_moment_shows_seconds_and_whole_milliseconds() {
         assert_eq!(start.to_string(), "0.000s");
         assert_eq!((start + Duration::from_millis(12_345)).to_string(), "12.345s");
         assert_eq!(format!("{:?}", start + Duration::from_millis(3_600_007)), "3600.007s");
-        // Cut off, not rounded: an event is never shown later than it was.
+        // Truncating instead of rounding means that an event never appears later than it happened.
         assert_eq!((start + Duration::from_micros(1_900)).to_string(), "0.001s");
     });
 }
@@ -105,7 +105,7 @@ fn a_virtual_sleep_takes_its_time_and_a_step_or_two() {
     });
 }
 
-/// Shows that threads sleep concurrently in virtual time, and not one after another.
+/// Shows that sleeping threads wait concurrently in virtual time, not one after another.
 #[test]
 fn a_hundred_sleepers_take_as_long_as_one() {
     for seed in 0..5 {
@@ -136,7 +136,7 @@ fn sleepers_wake_in_the_order_of_their_moments() {
     });
 }
 
-/// Shows that a loop that polls the clock reaches its deadline, because its own steps advance virtual time.
+/// Shows that a loop that polls the clock reaches its deadline, because its own operations advance virtual time.
 #[test]
 fn a_loop_until_a_moment_ends_by_its_own_steps() {
     for seed in 0..5 {

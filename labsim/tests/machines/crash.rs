@@ -136,7 +136,7 @@ fn crashing_a_node_that_is_down_does_nothing() {
     });
 }
 
-// Lives.
+// Incarnations.
 
 #[test]
 fn a_restart_begins_a_new_incarnation_without_threads() {

@@ -1,4 +1,4 @@
-//! Tests what a node's crash does to read-write locks, `Once` and `OnceLock` initialisers, and barriers.
+//! Tests what a node's crash does to read-write locks, `Once` and `OnceLock` initializers, and barriers.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
@@ -11,7 +11,7 @@ use crate::{spawn_on, spawn_with};
 
 // Read-write locks.
 
-/// Returns a `RwLock` that contains 7 and that three parked threads of `node` hold for reading.
+/// Returns an `RwLock` containing 7 that is read-locked by three parked threads on `node`.
 fn read_by_three(node: Node) -> Arc<RwLock<u32>> {
     let number = Arc::new(RwLock::new(7));
     for _ in 0..3 {
@@ -176,7 +176,7 @@ fn a_dying_destructor_that_needs_a_lock_that_a_live_thread_reads_fails_the_run()
     );
 }
 
-// Initialisers.
+// Initializers.
 
 #[test]
 fn another_takes_over_when_the_initialiser_dies() {

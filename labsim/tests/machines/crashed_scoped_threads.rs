@@ -30,7 +30,7 @@ impl Frame {
 
 impl Drop for Frame {
     fn drop(&mut self) {
-        // Abort, not panic: a thread that uses this would go on with freed memory.
+        // Abort instead of panicking, because unwinding would leave the other thread using freed memory.
         if self.users.load(Ordering::SeqCst) > 0 {
             eprintln!("a frame has gone that a scoped thread uses");
             std::process::abort();
@@ -38,8 +38,8 @@ impl Drop for Frame {
     }
 }
 
-/// Three things that the thread which opened a `thread::scope` may be doing when its node crashes. Each has a
-/// description, and a function that the thread calls inside the scope to get there.
+/// Three things that a scope's parent thread may be doing when its node crashes. Each entry is a description and the
+/// function that the parent calls inside the scope.
 const PARENTS: [(&str, fn()); 3] =
     [("in its body", thread::park), ("at the end of the scope", || ()), ("in a loop", spin)];
 
@@ -80,7 +80,7 @@ fn a_crash_takes_the_children_and_then_the_frame_they_borrow_from() {
     }
 }
 
-/// No scoped thread outlives a crash, even if the crash comes while the threads start or end.
+/// No scoped thread outlives a crash, even if the crash happens while the threads are starting or exiting.
 #[test]
 fn a_crash_at_any_moment_leaves_no_child() {
     let mut caught = 0;
@@ -239,8 +239,8 @@ fn a_child_whose_destructor_needs_its_parents_lock_ends_the_run() {
                 });
             });
         },
-        // The lock is free by the time the parent gets to the end of its scope, and still the child
-        // is not unwound yet.
+        // In this case the lock is free when the parent reaches the end of its scope, but the child has still not
+        // finished unwinding.
         |number| {
             thread::scope(|scope| {
                 let _held = number.lock();
@@ -256,7 +256,7 @@ fn a_child_whose_destructor_needs_its_parents_lock_ends_the_run() {
         let failure = failure(1, move || {
             let node = Node::new("doomed");
             node.spawn("parent", move || {
-                let frame = Frame::default(); // Never freed, with all of this stack.
+                let frame = Frame::default(); // Never dropped, because this whole stack is leaked.
                 frame.users.fetch_add(1, Ordering::SeqCst);
                 scenario(&Mutex::new(7));
             });

@@ -1,4 +1,4 @@
-//! Tests what a crash does to waiting threads: locks are freed, wake-ups go to other waiters, and channels disconnect.
+//! Tests what a crash does to waiting threads: locks are freed, wakeups go to other waiters, and channels disconnect.
 
 use labsim::node::Node;
 use labsim::sync::{Arc, Condvar, Mutex};
@@ -19,7 +19,7 @@ fn a_lock_held_by_a_dead_thread_goes_to_a_waiter_on_another_node() {
             *number = 1;
             let never = Condvar::new();
             let unrelated = Mutex::new(());
-            never.wait(&mut unrelated.lock()); // With the other lock held.
+            never.wait(&mut unrelated.lock()); // Block while still holding the first lock.
             *number = 2;
         });
         thread::sleep(MS);
@@ -71,7 +71,7 @@ fn a_notification_is_passed_on_when_the_chosen_waiter_is_killed() {
         assert!(shared.1.notify_one());
         let chosen_is_next = !dead.is_finished() && !live.is_finished();
         doomed.crash();
-        // If the dead thread had taken the ticket already, there is none left.
+        // The killed thread may already have taken the ticket, leaving none for the survivor.
         if *shared.0.lock() == 1 || live.is_finished() {
             live.join().expect("there is a ticket, and no waiter was woken");
             return chosen_is_next;
@@ -132,7 +132,7 @@ fn room_in_a_channel_is_passed_on_when_the_chosen_sender_is_killed() {
     });
 }
 
-/// Lets other threads run, by yielding a random number of times that is below `steps`.
+/// Lets other threads run by yielding a random number of times, fewer than `steps`.
 fn run_a_moment(steps: u64) {
     (0..labsim::rand::below(steps)).for_each(|_| thread::yield_now());
 }
@@ -191,8 +191,8 @@ fn a_send_succeeds_exactly_if_the_message_was_taken() {
     }
 }
 
-/// When some senders on a channel crash, the receivers still get all messages of the surviving sender. No message
-/// arrives twice, and none arrives that was not sent.
+/// When some of a channel's senders crash, the receivers still get every message from the surviving sender. No message
+/// is duplicated, and only messages that were sent arrive.
 #[test]
 fn a_receiver_goes_on_when_the_sender_that_it_met_is_killed() {
     let fell = run_seeds(|| {

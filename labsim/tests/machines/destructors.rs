@@ -157,8 +157,8 @@ fn a_dying_destructor_gets_a_lock_of_another_dead_thread() {
     run_seeds(|| {
         let node = Node::new("doomed");
         let locks: Arc<[Mutex<u32>; 3]> = Arc::default();
-        // Each holds one lock and wants the next one's in its destructor, so
-        // that the youngest thread's unwinding nests two levels deep.
+        // Each thread holds one lock and acquires the next thread's lock in its destructor, so unwinding the youngest
+        // thread triggers two levels of nested unwinding.
         for at in 0..3 {
             let locks = Arc::clone(&locks);
             node.spawn("holder", move || {
@@ -336,7 +336,7 @@ fn catching_in_a_loop_around_any_call_is_reported() {
     catches_for_ever(|| _ = channel::after(1000 * MS).recv());
 }
 
-/// A guard that, when it is dropped, sends its name and the value of `std::thread::panicking`.
+/// A guard that sends its name and the value of `std::thread::panicking` when it is dropped.
 struct DropReporter(&'static str, std::sync::mpsc::Sender<(&'static str, bool)>);
 
 impl Drop for DropReporter {
@@ -362,7 +362,8 @@ fn threads_that_return_from_a_crash_drop_their_values_like_threads_that_are_unwo
             spawn("travels", Duration::ZERO, || labsim::links::travel_unless_killed(LONG)),
             spawn("has travelled", Duration::ZERO, || {
                 let has_arrived = labsim::links::travel_unless_killed(Duration::from_millis(1));
-                // The crash has to unwind this thread a second time, which it would not do during a panic.
+                // Catch the first unwind so that the crash must unwind this thread again, which it would not do while a
+                // panic was in progress.
                 let _ = catch_unwind(|| thread::sleep(LONG));
                 thread::sleep(LONG);
                 has_arrived

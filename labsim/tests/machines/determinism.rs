@@ -74,7 +74,7 @@ fn different_seeds_are_different_runs() {
     let outcomes: Vec<_> = (0..1000).map(busy).collect();
     let hashes: BTreeSet<u64> = outcomes.iter().map(|outcome| outcome.hash).collect();
     assert!(hashes.len() > 990, "only {} different hashes in 1000", hashes.len());
-    // The hash begins with the seed; what the runs did must differ as well.
+    // The hash includes the seed, so also check that the runs actually behaved differently.
     let scenarios: BTreeSet<_> = outcomes.iter().map(|outcome| (outcome.steps, outcome.elapsed)).collect();
     assert!(scenarios.len() > 990, "only {} different scenarios in 1000", scenarios.len());
 }

@@ -13,7 +13,7 @@ use proptest::prelude::*;
 use super::{MS, run, run_seeds};
 use crate::spawn_on;
 
-/// Crashes the node and brings it up again.
+/// Crashes and restarts the node.
 fn reboot(node: Node) {
     node.crash();
     node.restart();
@@ -37,7 +37,7 @@ fn an_observer_sees_each_step_and_may_crash_its_node() {
             disk.append("log", b"kept");
             disk.sync();
             disk.truncate("log", 2);
-            disk.sync(); // The node has crashed before this.
+            disk.sync(); // The observer crashes the node before this sync.
         });
         assert!(writer.join().is_err());
         node.restart();

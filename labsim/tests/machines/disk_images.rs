@@ -30,7 +30,7 @@ fn an_image_is_what_a_crash_leaves() {
                     _ => disk.append(file, &[number as u8; 3]),
                 }
                 if rand::below(2) == 0 {
-                    disk.image(); // An earlier image makes no difference.
+                    disk.image(); // Taking an image now must not affect later images.
                 }
             }
             let (image, version) = (disk.image(), disk.version());
@@ -56,7 +56,7 @@ fn equal_versions_are_equal_images() {
         disk.sync();
         let first = disk.image();
         assert_eq!((disk.version(), &first), (1, &image(&[("a", b"1")])));
-        disk.sync(); // Nothing to do.
+        disk.sync(); // There is nothing to sync.
         disk.append("a", b"2");
         assert_eq!((disk.version(), disk.image()), (1, first.clone()));
         disk.sync();
@@ -92,8 +92,8 @@ fn images_share_what_has_not_changed() {
     });
 }
 
-/// Copying a disk's synced contents (its image) does not affect the scheduling of threads. So a callback that observes
-/// disk writes, which must not block, can copy the disk of any node.
+/// Taking an image of a disk's synced contents does not affect thread scheduling. A disk observer, which must not
+/// block, can therefore take an image of any node's disk.
 #[test]
 fn an_image_is_no_step() {
     let steps = |takes_image: bool| {
@@ -137,7 +137,7 @@ fn a_restored_disk_is_durable_at_once() {
         assert_eq!((disk.version(), disk.image()), (2, new.clone()), "there is nothing to make durable");
         disk.append("b", b"er");
         node.crash();
-        disk.restore(&image(&[("b", b"by the dead")])); // Its life is over.
+        disk.restore(&image(&[("b", b"by the dead")])); // Ignored, because this handle's incarnation has ended.
         node.restart();
         assert_eq!((node.disk().read("b"), node.disk().image()), (b"new".to_vec(), new));
         node.disk().append("b", b"er");

@@ -117,7 +117,7 @@ fn locking_twice_names_both_places() {
     assert!(failure.place.as_ref().unwrap().contains(&at(again)), "{failure}");
 }
 
-/// The report of a thread that locks a mutex twice has a backtrace, since the bug may be in a caller.
+/// The report for locking a mutex twice includes a backtrace, since the bug may be in a caller.
 #[test]
 fn locking_twice_has_a_stack() {
     #[inline(never)]
@@ -144,7 +144,7 @@ fn a_lock_with_a_time_out_may_be_tried_by_its_holder() {
     assert!(outcome.result.unwrap());
 }
 
-// Locks held where they must not be.
+// Waiting while holding a lock.
 
 /// Asserts that a run fails if a thread calls `wait` while it holds a lock. The failure message must describe the wait
 /// with the words in `doing`, such as "sleeps".
@@ -168,21 +168,21 @@ fn held(wait: impl FnOnce() + Send + 'static, doing: &str) {
 
 #[test]
 fn every_wait_with_a_lock_held_is_reported() {
-    /// Returns a channel that has a message, and no room for another.
+    /// Returns a full channel that contains one message.
     fn full() -> (channel::Sender<u32>, channel::Receiver<u32>) {
         let (tx, rx) = channel::bounded(1);
         tx.send(0).unwrap();
         (tx, rx)
     }
     held(|| thread::sleep(MS), "sleeps");
-    held(|| _ = full().1.recv(), "receives"); // Even though a message is there.
+    held(|| _ = full().1.recv(), "receives"); // Reported even though a message is available.
     held(|| _ = channel::unbounded::<()>().1.recv_timeout(MS), "receives");
     held(|| _ = full().0.send(1), "waits to send");
     held(|| assert_no_lock_held("makes a call"), "makes a call");
     held(|| labsim::select! { recv(channel::after(MS)) -> _ => () }, "selects");
     held(|| labsim::select! { recv(channel::never::<()>()) -> _ => (), default(MS) => () }, "selects");
     held(|| _ = channel::after(MS).recv(), "receives");
-    held(|| _ = channel::bounded(0).0.send(1), "waits to send"); // Even though it fails at once.
+    held(|| _ = channel::bounded(0).0.send(1), "waits to send"); // Reported even though the send would not block.
 }
 
 #[test]
@@ -198,7 +198,7 @@ fn a_lock_that_was_released_is_not_held() {
         thread::sleep(MS);
         let (tx, rx) = channel::bounded(1);
         let lock = a.lock();
-        tx.send(1).unwrap(); // There is room: it does not wait.
+        tx.send(1).unwrap(); // The channel has space, so this does not block.
         labsim::select! { recv(channel::never::<()>()) -> _ => (), default => () }
         drop(lock);
         rx.recv().unwrap();
@@ -372,7 +372,8 @@ fn a_destructor_that_waits_during_a_panic_does_not_hang() {
     assert_says(&failure, FailureKind::Panic, &["the first"]);
 }
 
-/// A panic outside a simulation reaches the earlier panic hook. The hook is global, so the test has its own process.
+/// A panic outside a simulation reaches the previously installed panic hook. The hook is global, so this test runs in
+/// its own process.
 #[test]
 fn a_panic_outside_of_any_world_goes_to_the_previous_hook() {
     alone(panic_outside);

@@ -1,6 +1,6 @@
 //! Tests that a `Disk` backed by a real folder gives the same guarantees as a simulated disk.
 //!
-//! The tests of `kvraft/cluster` kill processes and fill disks.
+//! Killed processes and full disks are covered by the tests in `kvraft/cluster`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -71,7 +71,7 @@ fn outdated_data_is_removed() {
     }
     assert!(fs::metadata(folder.path().join("journal")).unwrap().len() < 20 << 20);
     assert!(blobs(folder.path()).len() < 20);
-    std::mem::forget(disk.stage(&[&vec![0; LARGE]])); // As after a crash.
+    std::mem::forget(disk.stage(&[&vec![0; LARGE]])); // Leave a staged file behind, as a crash would.
     let id = disk.id();
     drop(disk);
     let disk = Disk::open(&folder).unwrap();
@@ -137,7 +137,7 @@ const DAMAGES: [(&str, Damage); 6] = [
     ("a shorter file", |journal, at, _, _| journal.truncate(at)),
 ];
 
-/// The length of `bytes` without the zeros at their end.
+/// Returns the length of `bytes`, excluding trailing zeros.
 fn used(bytes: &[u8]) -> usize {
     bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1)
 }
@@ -151,7 +151,8 @@ fn damage_is_refused_or_else_reported_and_kept_aside() {
             let _ = note_tx.send(note.to_string());
         }
     });
-    // Where the journal ends after each sync, and what the file has then. The last record has a sector of zeros.
+    // Record the journal's length and the file's contents after each sync. The last record contains a whole sector of
+    // zeros.
     let (disk, mut syncs) = (Disk::open(&folder).unwrap(), Vec::new());
     for bytes in [vec![], vec![1; 30], vec![0; 1100], vec![2; 700], vec![3; 5], vec![4; 9], vec![0; 1100]] {
         if !bytes.is_empty() {
@@ -166,7 +167,7 @@ fn damage_is_refused_or_else_reported_and_kept_aside() {
 
     let (mut draws, mut kept) = (Stream::new(1, "damage", 0, 0), Vec::new());
     for (name, damage) in DAMAGES.iter().cycle().take(360) {
-        // Half of the places are in the first frame of a record, which says how long the record is.
+        // Half of the time, corrupt a record's first frame, which stores the record's length.
         let in_frame = syncs[draws.below(syncs.len() as u64 - 1) as usize].0 + draws.below(26) as usize;
         let (at, mut journal) =
             (if draws.chance(0.5) { in_frame } else { draws.below(end as u64) as usize }, whole.clone());
@@ -185,7 +186,7 @@ fn damage_is_refused_or_else_reported_and_kept_aside() {
         let (cut_at, _) = syncs.iter().find(|(_, synced)| *synced == log).expect("the file is that of a sync");
         let is_in_last_record = *cut_at >= syncs[syncs.len() - 2].0;
         assert!(is_in_last_record || !name.contains("noise"), "{name} at {at} has cost several records");
-        // Records that have left no trace look as if they had never been written.
+        // Records that were completely erased cannot be detected, so expect a report only if some bytes remain.
         if used(&journal) > *cut_at {
             let note = note_rx.try_recv().unwrap_or_else(|_| panic!("{name} at {at} is not reported"));
             assert!(note.contains("acknowledged writes may be lost"), "{note}");
@@ -256,7 +257,7 @@ fn a_disk_waits_for_a_free_file_descriptor() {
     disk.replace_staged("snapshot", disk.stage(&[&vec![1; LARGE]]));
     use_up();
     assert_eq!(disk.read("snapshot").len(), LARGE);
-    // The second sync finds the journal outdated, and makes a new one.
+    // The second sync replaces the journal, because most of its contents are obsolete.
     disk.replace("state", vec![1; 17 << 20]);
     disk.sync();
     disk.replace("state", vec![2]);

@@ -115,7 +115,7 @@ fn reordering_adds_its_delay_to_some() {
     assert!((2800..3200).contains(&late), "{late} of 10000 reordered at p = 0.3");
 }
 
-// What a fate depends on.
+// What determines a message's fate.
 
 /// Configures `link` to lose, delay, duplicate and reorder messages.
 fn bad(link: &mut Link) {
@@ -202,7 +202,7 @@ fn losses_do_not_depend_on_the_delay() {
     assert_eq!(plain, losses(|link| link.duplicate = 0.5));
 }
 
-// Changing.
+// Changing a link's settings.
 
 #[test]
 fn a_change_counts_for_messages_that_leave_later() {
@@ -271,7 +271,7 @@ fn an_instant_link_is_one_that_neither_delays_nor_holds() {
     });
 }
 
-// Holding.
+// Holding messages on a link.
 
 #[test]
 fn a_link_that_is_not_held_lets_through_at_once() {
@@ -296,7 +296,7 @@ fn a_held_link_lets_everything_through_when_it_is_released() {
                 tx.send(()).unwrap();
             });
         }
-        // Neither time nor a cut nor another link's release opens it.
+        // Waiting, cutting the link and releasing the reverse link must all leave the messages held.
         thread::sleep(10 * MS);
         links::change(a, b, |link| link.up = false);
         links::change(b, a, |link| link.held = true);

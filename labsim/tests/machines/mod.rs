@@ -1,26 +1,26 @@
 //! Tests labsim's guarantees about nodes: how they crash, what survives a crash, and how failures are reported.
 //!
-//! A test states one guarantee in its name. Where it depends on the seed whether the interesting
-//! case occurs at all, the test runs many seeds and asserts that some of them had it. Times are
-//! virtual, except in `os_threads.rs`, where nothing depends on how long the machine takes.
+//! Each test's name states the guarantee it checks. If the interesting case occurs only with some seeds, the test runs
+//! many seeds and asserts that at least one hit it. All times are virtual except in `os_threads.rs`, whose tests do not
+//! depend on the machine's speed.
 //!
-//! | file | is about |
+//! | File | Topic |
 //! |---|---|
-//! | `crash.rs` | dead at once, and the lives of a node |
-//! | `crashed_waiters.rs` | what a crash does to locks, conditions and channels |
-//! | `crashed_lock_holders.rs` | the same for read-write locks, initialisers and barriers |
+//! | `crash.rs` | the immediate effect of a crash, and node incarnations |
+//! | `crashed_waiters.rs` | how a crash affects mutexes, condition variables and channels |
+//! | `crashed_lock_holders.rs` | how a crash affects read-write locks, initializers and barriers |
 //! | `destructors.rs` | destructors of dying threads, and code that catches the unwinding |
 //! | `pause.rs` | what a pause delays, and what it does not |
-//! | `node_clock_drift.rs` | nodes whose clocks go wrong |
+//! | `node_clock_drift.rs` | nodes with inaccurate clocks |
 //! | `crashed_scoped_threads.rs` | scoped threads, and the frames they borrow from |
-//! | `disk.rs` | what a crash leaves of files |
-//! | `disk_images.rs` | the same without a crash, and on another disk |
-//! | `links.rs` | the fates of messages |
+//! | `disk.rs` | which writes survive a crash |
+//! | `disk_images.rs` | copying and restoring a disk's synced contents |
+//! | `links.rs` | message loss, delay, duplication and reordering |
 //! | `failure_reports.rs` | the reports of failed runs |
 //! | `observed_mutexes.rs` | observed locks, listeners, and `fail` |
 //! | `log_notes.rs` | notes |
-//! | `determinism.rs` | one seed is one run, and streams are independent |
-//! | `os_threads.rs` | the same machines on OS threads |
+//! | `determinism.rs` | reproducible runs and independent random streams |
+//! | `os_threads.rs` | the same features on OS threads |
 
 mod crash;
 mod crashed_lock_holders;
@@ -73,12 +73,12 @@ fn must_hit(scenario: impl Fn() -> bool + Send + Copy + 'static) {
     assert!(hits > 0, "none of {SEEDS} seeds killed the chosen waiter before it ran");
 }
 
-/// Lets other threads run until they wait. Unlike a sleep, this is allowed with a lock held.
+/// Lets other threads run until they block. Unlike sleeping, this is allowed while holding a lock.
 fn let_others_run() {
     (0..100).for_each(|_| thread::yield_now());
 }
 
-/// Starts three threads on `node` that take steps for ever, and returns the counter of their steps.
+/// Starts three threads on `node` that increment a counter forever, and returns the counter.
 fn count_steps(node: &Node) -> Arc<AtomicU32> {
     let steps = Arc::new(AtomicU32::new(0));
     for _ in 0..3 {
@@ -108,7 +108,7 @@ fn failure_of<T: Send + 'static>(config: Config, body: impl FnOnce() -> T + Send
     }
 }
 
-/// Runs `destructor` during a crash, while the thread `dying` of a new node `doomed` unwinds.
+/// Runs `destructor` during a crash, as a thread named `dying` unwinds on a new node named `doomed`.
 fn at_a_crash(destructor: impl FnMut() + Send + 'static) {
     let node = Node::new("doomed");
     node.spawn("dying", move || {

@@ -10,10 +10,10 @@ use crate::spawn_with;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// The tolerance for measured durations, since each scheduler step adds a little simulated time.
+/// The tolerance for measured durations, needed because each simulator operation takes a little virtual time.
 const STEPS: Duration = MS;
 
-/// Every blocking call with a timeout, as its name and a function that waits one second with it.
+/// Every blocking call that takes a timeout. Each entry is a name and a function that uses the call to wait one second.
 const WAITS: [(&str, fn()); 11] = [
     ("sleep", || thread::sleep(SECOND)),
     ("sleep_until", || thread::sleep_until(Instant::now() + SECOND)),
@@ -104,7 +104,7 @@ fn assert_takes(what: &str, wait: fn(), change: impl Fn(Node) + Send + Copy + 's
 #[test]
 fn a_change_of_the_rate_moves_every_wait_that_is_under_way() {
     for (name, wait) in WAITS {
-        // 400 ms are over, 600 to go.
+        // The rate changes after 400 ms, with 600 ms of the wait remaining.
         for (rate_ppm, expected) in [(500_000, 800 * MS), (-400_000, 1400 * MS)] {
             assert_takes(name, wait, move |node| node.set_clock_rate(rate_ppm), expected - STEPS.min(MS / 2));
         }
@@ -249,7 +249,8 @@ fn a_deadline_counts_on_the_clock_of_the_waiting_node() {
 }
 
 /// Simulates a read lease with the given clock drifts, and returns whether two leaders could overlap. The leader serves
-/// reads until the lease ends on its clock. The follower waits as long on its own before it lets another server lead.
+/// reads until the lease expires on its clock. The follower waits for the lease to expire on its own clock before it
+/// lets another server lead.
 fn lease_is_broken(leader_ppm: i32, follower_ppm: i32) -> bool {
     const LEASE: Duration = Duration::from_millis(100);
     const MARGIN: Duration = Duration::from_millis(1);

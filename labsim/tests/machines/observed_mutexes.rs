@@ -45,9 +45,9 @@ fn half_a_change_is_never_published() {
     });
 }
 
-/// Tests reading a mutex with `node::visit`, which returns `Crashed` instead of showing a half-made change. Another
-/// thread crashes while it holds the lock if `is_within`, or else after unlocking. Returns the result of the read, and
-/// the values that the mutex published at its unlocks.
+/// Reads a mutex with `node::visit`, which returns `Crashed` instead of exposing a partial update. Another thread
+/// crashes while holding the lock if `is_within` is true, and after unlocking otherwise. Returns the result of the read
+/// and the values that the mutex published.
 fn visit_of_a_node_that_crashes(is_within: bool) -> (Result<u32, Crashed>, Vec<u32>) {
     let (lock, heard) = observed();
     let (node, theirs) = (Node::new("server"), Arc::clone(&lock));
@@ -107,8 +107,8 @@ fn a_half_made_change_is_not_published_after_a_crash() {
     });
 }
 
-/// A thread that crashes while it waits on a `Condvar` does not hold the mutex. So other threads can still lock the
-/// mutex, and its value does not count as half-changed.
+/// A thread that crashes while waiting on a `Condvar` does not hold the mutex. Other threads can therefore still lock
+/// it, and its value does not count as partially updated.
 #[test]
 fn a_thread_killed_in_a_condition_wait_leaves_no_half_made_change() {
     fn check() {

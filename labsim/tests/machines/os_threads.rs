@@ -1,7 +1,7 @@
 //! Tests nodes, crashes, pauses and clocks on OS threads, in real time.
 //!
-//! Nothing here depends on how long the machine takes: a test joins threads that must end, and
-//! waits for events that must happen. Only a test that would hang reaches `TIMEOUT`.
+//! These tests do not depend on the machine's speed. They only join threads that are guaranteed to end, and wait for
+//! events that are guaranteed to happen. A test reaches `TIMEOUT` only if it hangs.
 
 use std::sync::Mutex as Plain;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -18,7 +18,7 @@ use crate::{spawn_on, spawn_with};
 /// The time limit after which a run counts as hung.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A time that is longer than any run may take.
+/// A duration longer than any run's time limit.
 const FOR_EVER: Duration = Duration::from_secs(3600);
 
 #[track_caller]
@@ -123,7 +123,7 @@ fn a_dead_thread_finishes_what_it_has_selected() {
             let make = || {
                 theirs.0.store(true, Ordering::SeqCst);
                 while !theirs.1.load(Ordering::SeqCst) {
-                    thread::yield_now(); // At which it would end otherwise.
+                    thread::yield_now(); // A killed thread would normally unwind at this call.
                 }
                 7
             };
@@ -141,8 +141,8 @@ fn a_dead_thread_finishes_what_it_has_selected() {
     });
 }
 
-/// A `select!` never blocks in a destructor that runs because its thread has crashed: its sends and receives fail at
-/// once.
+/// A `select!` never blocks in a destructor that runs because its thread has crashed: its sends and receives fail
+/// immediately.
 #[test]
 fn a_selection_in_a_dying_destructor_does_not_wait() {
     ends_in(|| {
@@ -235,15 +235,15 @@ fn a_crash_ends_a_scope_wherever_its_parent_is() {
     }
 }
 
-/// On OS threads, a crashed thread ends only at its next call into labsim. So the parent of a scoped thread that makes
-/// no such call has to wait, and keeps the borrowed stack frame alive until then.
+/// On OS threads, a crashed thread ends only at its next call into labsim. If a scoped thread makes no such call, its
+/// parent must keep waiting so that the borrowed stack frame stays alive.
 #[test]
 fn a_dead_parent_waits_for_a_child_that_makes_no_call() {
     run(|| {
         let node = Node::new("doomed");
         let (is_released, is_gone) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
         let (release, goes) = (Arc::clone(&is_released), Arc::clone(&is_gone));
-        // Set when the child is past its last call into labsim: in a call it would still die.
+        // Set after the child's last call into labsim. Before that point, a crash would still unwind the child.
         let is_past_calls = Arc::new(AtomicBool::new(false));
         let (is_busy, (began, _begins)) = (Arc::clone(&is_past_calls), channel::unbounded());
         let parent = node.spawn("parent", move || {
@@ -312,7 +312,7 @@ fn a_dead_incarnation_cannot_change_its_disk() {
     run(|| {
         let node = Node::new("server");
         let (released, died) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
-        let (tx, rx) = std::sync::mpsc::channel(); // No call into labsim, either.
+        let (tx, rx) = std::sync::mpsc::channel(); // Use a std channel to avoid calling into labsim.
         let theirs = (Arc::clone(&released), Arc::clone(&died));
         let ended = node.spawn("deaf", move || {
             let disk = node.disk();
@@ -323,7 +323,7 @@ fn a_dead_incarnation_cannot_change_its_disk() {
             disk.append("log", b"kept");
             disk.sync();
             tx.send(()).unwrap();
-            // It makes no call into labsim, so it does not notice its death.
+            // This loop never calls into labsim, so the thread does not notice the crash.
             while !theirs.0.load(Ordering::SeqCst) {
                 std::thread::yield_now();
             }
@@ -482,7 +482,7 @@ fn a_paused_thread_that_gets_a_lock_leaves_it_to_others() {
                 }
             },
         );
-        // The same of one that comes back from a condition.
+        // The same applies to a thread that reacquires the lock after a `Condvar` wait.
         let shared = Arc::new((Mutex::new(()), Condvar::new()));
         let theirs = Arc::clone(&shared);
         stays_after(
@@ -513,7 +513,7 @@ fn a_paused_thread_stays_at_its_next_call() {
         let at_pause = calls.load(Ordering::SeqCst);
         thread::sleep(20 * MS);
         let later = calls.load(Ordering::SeqCst);
-        // One that it was on its way to.
+        // Allow for one call that was already in progress when the node was paused.
         assert!(later <= at_pause + 1, "{at_pause} calls, and later {later}");
         let late = node.spawn("late", || ());
         thread::sleep(10 * MS);
@@ -583,8 +583,8 @@ fn a_paused_thread_ends_with_the_run() {
     assert!(dropped.load(Ordering::SeqCst));
 }
 
-// Clocks. A slow one makes waits longer than they can be otherwise, and a fast
-// one counts more than the machine's does.
+// Clocks. The tests check that a slow clock lengthens waits, and that a fast clock reports more elapsed time than the
+// machine's clock.
 
 #[test]
 fn every_wait_of_a_node_with_a_slow_clock_takes_longer() {

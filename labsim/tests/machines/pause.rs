@@ -12,7 +12,7 @@ use labsim::{Config, FailureKind, channel, rand, simulate, thread, watch};
 use super::{MS, OnDrop, count_steps, failure, run, run_seeds};
 use crate::spawn_on;
 
-// Nothing runs.
+// A paused node does not run.
 
 #[test]
 fn a_paused_node_takes_not_one_more_step_until_it_is_resumed() {
@@ -107,7 +107,7 @@ fn an_observer_that_pauses_its_node_stops_it_with_the_lock_open() {
     });
 }
 
-// Nothing is lost.
+// Nothing is lost during a pause.
 
 #[test]
 fn a_time_out_that_passes_in_a_pause_is_found_afterwards() {
@@ -148,7 +148,7 @@ fn messages_and_notifications_wait_until_a_node_is_resumed() {
         let (tx, rx) = channel::unbounded();
         let shared = Arc::new((Mutex::new(false), Condvar::new()));
         let theirs = Arc::clone(&shared);
-        // It times out before the message comes, but runs only after that.
+        // The timeout expires before the message arrives, but the receiver does not run until both have happened.
         let receives = node.spawn("receiver", move || rx.recv_timeout(10 * MS));
         let waits = node.spawn("waiter", move || theirs.1.wait_while(&mut theirs.0.lock(), |output| !*output));
         let parks = node.spawn("parker", thread::park);
@@ -206,7 +206,7 @@ fn pausing_and_resuming_twice_is_as_once_and_a_node_that_is_down_is_not_paused()
     });
 }
 
-// Crashes, and the end.
+// Crashes and the end of a run.
 
 #[test]
 fn a_crash_of_a_paused_node_ends_its_threads_and_its_pause() {
@@ -328,7 +328,7 @@ fn a_pause_with_a_timer_left_is_no_deadlock() {
     });
 }
 
-// One seed is one run.
+// Determinism.
 
 #[test]
 fn a_run_with_pauses_and_wrong_clocks_is_the_same_twice() {
@@ -367,7 +367,8 @@ fn a_run_with_pauses_and_wrong_clocks_is_the_same_twice() {
     assert_eq!(hashes.len(), 200);
 }
 
-/// Pauses a node for 20 s while one of its threads waits for a lock. After the pause the holder syncs for `rest`.
+/// Pauses a node for 20 s while one of its threads is waiting for a lock. After the pause, the lock holder performs a
+/// disk sync that lasts for `rest`.
 fn wait_for_a_lock_across_a_pause(rest: std::time::Duration) -> Result<(), FailureKind> {
     let outcome = simulate(Config::seed(1), move || {
         let node = Node::new("worker");

@@ -1,4 +1,4 @@
-//! Tests the stall of a thread after an unlock.
+//! Tests stalling a thread after it releases a lock.
 
 use labsim::node::Node;
 use labsim::stall::{self, Stall};
@@ -97,7 +97,7 @@ fn a_stalled_visit_does_not_outlive_its_node() {
 fn a_thread_stalls_itself_until_its_handle_is_used_or_its_time_is_over() {
     let outcome = simulate(Config::seed(1), || {
         stall::current_thread(5 * SECOND, |stall| stall.end_within(SECOND));
-        let unused = labsim::elapsed().as_secs(); // The handle had no effect before the stall began.
+        let unused = labsim::elapsed().as_secs(); // Using the handle before the stall began had no effect.
         let handle = Arc::new(std::sync::OnceLock::<Stall>::new());
         let theirs = Arc::clone(&handle);
         thread::spawn("waker", move || {

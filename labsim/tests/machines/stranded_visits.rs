@@ -9,7 +9,7 @@ use labsim::{Config, FailureKind, channel, run_real, simulate, thread};
 
 const MOMENT: Duration = Duration::from_millis(5);
 
-/// Runs `call` on a node that crashes and restarts a moment later, and checks that the test's thread goes on.
+/// Runs `call` on a node that crashes and restarts a moment later, and checks that the calling thread continues.
 fn ends_with_the_crash(call: fn()) {
     let server = Node::new("server");
     thread::spawn("fault", move || {

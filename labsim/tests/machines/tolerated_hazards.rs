@@ -1,4 +1,4 @@
-//! Tests `watch::tolerate`, which lets a run go on after a risky act such as a wait under a lock. Also tests
+//! Tests `watch::tolerate`, which lets a run continue after a hazard such as waiting with a lock held. Also tests
 //! `Node::visit`.
 
 use std::sync::Arc;
@@ -13,9 +13,9 @@ use crate::spawn_on;
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// Simulates `body`, and collects the risky acts (hazards) that labsim notices, such as waiting while holding a lock.
-/// The run continues after a hazard if `answer` is true, and fails otherwise. Returns each hazard with its source line,
-/// and the kind of failure, if any.
+/// Simulates `body` and collects the hazards that labsim detects, such as waiting while holding a lock. The run
+/// continues after a hazard if `answer` is true, and fails otherwise. Returns each hazard with its source line, and the
+/// kind of failure, if any.
 fn tolerating(answer: bool, body: impl FnOnce() + Send + 'static) -> (Vec<(HazardKind, u32)>, Option<FailureKind>) {
     let seen = Arc::new(std::sync::Mutex::new(Vec::new()));
     let theirs = Arc::clone(&seen);

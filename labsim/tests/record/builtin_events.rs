@@ -120,10 +120,10 @@ fn crashes_restarts_and_pauses_are_events() {
     let record = recorded(1, || {
         let node = Node::new("S");
         node.pause();
-        node.pause(); // It is.
+        node.pause(); // The node is already paused, so no event is recorded.
         node.resume();
         node.crash();
-        node.crash(); // It is down.
+        node.crash(); // The node is already down, so no event is recorded.
         node.restart();
     });
     assert_eq!(kinds(&record), ["pause", "resume", "crash", "restart"]);

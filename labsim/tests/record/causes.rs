@@ -1,5 +1,5 @@
-//! Tests which earlier event labsim records as the cause of each event. Many seeds run, since thread order must not
-//! matter.
+//! Tests which earlier event labsim records as the cause of each event. The tests use many seeds, since the result must
+//! not depend on thread scheduling.
 
 use labsim::channel::unbounded;
 use labsim::node::{Node, NodeId};
@@ -10,8 +10,8 @@ use labsim::{links, thread, watch};
 use super::{MS, SEEDS, only, recorded, say};
 use crate::spawn_with;
 
-/// Runs `body` with many seeds, and asserts that the record lists the event of kind `cause` as the only cause of the
-/// event of kind `effect`. With `None`, that event must have no cause.
+/// Runs `body` with many seeds, and asserts that the `cause` event is recorded as the only cause of the `effect` event.
+/// If `cause` is `None`, the `effect` event must have no cause.
 #[track_caller]
 fn assert_caused(cause: Option<&str>, effect: &str, body: impl Fn() + Copy + Send + 'static) {
     for seed in 0..SEEDS {
@@ -70,8 +70,8 @@ fn a_notified_thread_takes_over_the_cause() {
     });
 }
 
-/// A `Condvar` notification sent while the mutex is held takes effect only at the unlock. So the recorded cause of the
-/// woken thread's next event is the event emitted at that unlock, by the mutex's listener.
+/// A `Condvar` notification sent while the mutex is held takes effect only at the unlock. The woken thread's next event
+/// is therefore caused by the event that the mutex's listener emits at that unlock.
 #[test]
 fn a_notification_with_a_lock_held_takes_effect_at_the_unlock() {
     assert_caused(Some("published"), "sees", || {
@@ -177,7 +177,7 @@ fn events_after_a_time_out_are_caused_by_the_timer() {
                 say("unaware");
                 links::travel(MS);
             });
-            thread::sleep(7 * MS); // A thread of no node.
+            thread::sleep(7 * MS); // No timer event is recorded, since this thread is not on a node.
             sleeper.join().unwrap();
         });
         let timer = only(&record, "timer");

@@ -70,7 +70,7 @@ fn a_class_may_be_given_later() {
         let not_kept = record::emit_as(Class::Milestone, "not kept", Vec::new);
         record::set_class(not_kept, Class::Detail);
         emit_many(Class::Normal, "normal", 500);
-        record::set_class(not_kept, Class::Milestone); // It is gone.
+        record::set_class(not_kept, Class::Milestone); // This event has already been dropped.
         record::amend(not_kept, || vec![("too", "late".into())]);
         record::set_class(1_000_000, Class::Normal);
     });

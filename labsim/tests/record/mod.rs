@@ -1,14 +1,14 @@
 //! Tests the `Record` of a run, which lists all events in order, with their causes.
 //!
-//! A test states one guarantee in its name.
+//! Each test's name states the guarantee it checks.
 //!
-//! | file | is about |
+//! | File | Topic |
 //! |---|---|
-//! | `mod.rs` | that a record is complete, and changes nothing |
+//! | `mod.rs` | recording is complete and does not affect the run |
 //! | `causes.rs` | the causes of events |
 //! | `builtin_events.rs` | the events that labsim itself emits |
-//! | `dropped_events.rs` | what is dropped, what is added later, and how it is serialized |
-//! | `value_flow.rs` | the events by which a report follows a value |
+//! | `dropped_events.rs` | dropping, amending and serializing events |
+//! | `value_flow.rs` | the events that reports use to trace a value |
 
 mod builtin_events;
 mod causes;

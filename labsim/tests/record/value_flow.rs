@@ -1,4 +1,4 @@
-//! Tests the `flow` events, by which a report follows a value through a program.
+//! Tests the `flow` events, which reports use to trace a value through a program.
 
 use labsim::record::{Value, flow};
 
