@@ -78,8 +78,8 @@ fn loses(outcome: &Outcome<u32>) -> bool {
 /// Runs the counter example under each seed, with `add` as the increment and the preemption rate `rate`. Returns how
 /// many seeds lose an update, and the first such seed.
 fn sweep(rate: Option<Preemption>, add: Add) -> (usize, Option<u64>) {
-    let red: Vec<u64> = (0..SEEDS).filter(|seed| loses(&run(*seed, rate, add))).collect();
-    (red.len(), red.first().copied())
+    let failing: Vec<u64> = (0..SEEDS).filter(|seed| loses(&run(*seed, rate, add))).collect();
+    (failing.len(), failing.first().copied())
 }
 
 /// Prints how many seeds lose an update at each preemption rate. Returns the first seed that fails when the rate is
@@ -90,8 +90,8 @@ fn compare_rates() -> Option<u64> {
     for rate in std::iter::once(Some(Preemption::Never)).chain(fixed) {
         println!("   {:<26} {:>4}", label(rate), sweep(rate, add_carelessly).0);
     }
-    let (red, first) = sweep(None, add_carelessly);
-    println!("   {:<26} {red:>4}", label(None));
+    let (failing, first) = sweep(None, add_carelessly);
+    println!("   {:<26} {failing:>4}", label(None));
     first
 }
 
@@ -130,14 +130,14 @@ fn main() -> ExitCode {
         [other, ..] => return usage(&format!("unexpected argument `{other}`")),
     };
 
-    let first_red = compare_rates();
-    match chosen.or(first_red) {
+    let first_failing = compare_rates();
+    match chosen.or(first_failing) {
         Some(seed) => replay(seed),
         None => println!("\n2. No seed loses an update: there is nothing to replay."),
     }
 
-    let (red, _) = sweep(None, add_carefully);
-    println!("\n3. With one critical section, {red} of {SEEDS} seeds lose an update.");
+    let (failing, _) = sweep(None, add_carefully);
+    println!("\n3. With one critical section, {failing} of {SEEDS} seeds lose an update.");
     ExitCode::SUCCESS
 }
 

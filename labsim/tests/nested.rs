@@ -130,7 +130,7 @@ fn the_outer_run_does_not_notice() {
 /// An outer simulation does not count as stalled while it waits for an inner one, even beyond its `stall_limit`.
 #[test]
 #[ignore = "waits for real timeouts"]
-fn a_wait_for_an_inner_run_is_no_stall() {
+fn a_wait_for_an_inner_run_is_not_a_stall() {
     alone(|| {
         let inner = || {
             let stalls = Config { stall_limit: 800 * MS, ..Config::seed(1) };

@@ -96,9 +96,9 @@ impl Drop for SpinsInDrop {
 #[test]
 fn waits_for_std_are_distinguished() {
     let programs: [(fn(), &str); 3] = [
-        (receives_for_ever, "a std::sync::mpsc channel; use labsim::channel"),
+        (receives_forever, "a std::sync::mpsc channel; use labsim::channel"),
         (waits_at_a_barrier, "a std::sync::Barrier; use labsim::sync::Barrier"),
-        (initialises_recursively, "OnceLock or LazyLock; use labsim::sync::OnceLock"),
+        (initializes_recursively, "OnceLock or LazyLock; use labsim::sync::OnceLock"),
     ];
     for (program, part) in programs {
         assert_names(&failure(run(short_stall_limit(1), program)), FailureKind::OutsideWorld, part);
@@ -125,10 +125,10 @@ fn a_loop_and_a_wait_are_distinguished_without_the_figures_of_linux() {
         assert!(used < Duration::from_millis(600), "after {used:?} of CPU time: {looping}");
     }
     // The wait must be recognized even though the abandoned loop is still using CPU time in this process.
-    assert_names(&failure(run(config(), receives_for_ever)), FailureKind::OutsideWorld, "a std::sync::mpsc channel");
+    assert_names(&failure(run(config(), receives_forever)), FailureKind::OutsideWorld, "a std::sync::mpsc channel");
 }
 
-fn receives_for_ever() {
+fn receives_forever() {
     let (_tx, rx) = std::sync::mpsc::channel::<()>();
     let _ = rx.recv();
 }
@@ -137,14 +137,14 @@ fn waits_at_a_barrier() {
     std::sync::Barrier::new(2).wait();
 }
 
-fn initialises_recursively() {
+fn initializes_recursively() {
     static TWICE: std::sync::LazyLock<u32> = std::sync::LazyLock::new(|| *TWICE + 1);
     println!("{}", *TWICE);
 }
 
 /// If a destructor loops forever while a crash unwinds its thread, the report still names that thread.
 #[test]
-fn a_destructor_that_spins_while_its_thread_is_crashed_is_named() {
+fn a_destructor_that_spins_while_its_thread_is_crashed_is_reported() {
     alone(|| {
         for (calls, kind, part) in [
             (true, FailureKind::Panic, "kept spinning in a destructor during unwinding"),
@@ -200,7 +200,7 @@ fn a_panic_during_a_panic_is_the_first_one() {
 }
 
 #[test]
-fn a_panic_that_a_destructor_catches_is_no_abort() {
+fn a_panic_that_a_destructor_catches_is_not_an_abort() {
     struct Catches;
     impl Drop for Catches {
         fn drop(&mut self) {
@@ -218,7 +218,7 @@ fn a_panic_that_a_destructor_catches_is_no_abort() {
 /// A loop that never calls labsim is reported as a busy loop. Holding a small amount of memory does not turn this into
 /// a memory failure.
 #[test]
-fn a_loop_without_a_call_is_named() {
+fn a_loop_without_a_call_is_reported() {
     alone(|| {
         let outcome = run(short_stall_limit(1), || {
             let _little = vec![1_u8; 1 << 20];
@@ -243,7 +243,7 @@ fn an_async_runtime_is_named_in_place_of_its_condvar() {
 }
 
 #[test]
-fn a_contended_std_mutex_is_named() {
+fn a_contended_std_mutex_is_reported() {
     let lock = Arc::new(std::sync::Mutex::new(()));
     let program = move || {
         let theirs = Arc::clone(&lock);
@@ -258,7 +258,7 @@ fn a_contended_std_mutex_is_named() {
 }
 
 #[test]
-fn blocking_input_is_named() {
+fn blocking_input_is_reported() {
     let program = || {
         let (reader, _writer) = std::io::pipe().unwrap();
         let mut reader = reader;
@@ -269,7 +269,7 @@ fn blocking_input_is_named() {
 
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
-fn std_sleep_and_std_spawn_are_named_at_once() {
+fn std_sleep_and_std_spawn_are_named_immediately() {
     let sleeps = failure(run(Config::seed(1), || std::thread::sleep(Duration::from_secs(3600))));
     assert_names(&sleeps, FailureKind::OutsideWorld, "use labsim::thread::sleep");
     let spawns = failure(run(Config::seed(1), || drop(std::thread::spawn(|| ()))));
@@ -278,7 +278,7 @@ fn std_sleep_and_std_spawn_are_named_at_once() {
 
 #[test]
 #[cfg(target_os = "linux")]
-fn growth_between_steps_is_stopped_and_freed() {
+fn growth_between_operations_is_stopped_and_freed() {
     let outcome = simulate(Config { memory_limit: 200 << 20, ..Config::seed(1) }, || {
         let mut hoard = Vec::new();
         loop {
@@ -307,7 +307,7 @@ fn careless() -> (Vec<u32>, u64, Duration, u64) {
 
 #[test]
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
-fn chance_and_clocks_of_std_obey_the_seed() {
+fn randomness_and_clocks_of_std_obey_the_seed() {
     let run = |seed| {
         simulate(Config::seed(seed), || {
             let other = thread::spawn("other", careless);
@@ -399,7 +399,7 @@ fn short_cpu_limit(seed: u64) -> Config {
 }
 
 #[test]
-fn steps_that_are_too_slow_are_named() {
+fn operations_that_are_too_slow_are_reported() {
     let config = Config { stacks: true, ..short_cpu_limit(1) };
     let outcome = run(config, || works_slowly(500_000));
     assert!(!outcome.abandoned && !outcome.fatal, "it takes steps");
@@ -417,7 +417,7 @@ fn steps_that_are_too_slow_are_named() {
 #[test]
 #[cfg(target_os = "linux")]
 #[ignore = "waits for real timeouts"]
-fn a_step_that_is_too_slow_is_given_up() {
+fn an_operation_that_is_too_slow_is_abandoned() {
     alone(|| {
         let config = Config { stall_limit: Duration::from_secs(3600), ..short_cpu_limit(1) };
         let failure = failure(run(config, || while std::hint::black_box(true) {}));
@@ -427,7 +427,7 @@ fn a_step_that_is_too_slow_is_given_up() {
 
 #[test]
 #[ignore = "waits for real timeouts"]
-fn destructors_that_are_too_slow_are_given_up() {
+fn destructors_that_are_too_slow_are_abandoned() {
     struct SlowInDrop;
     impl Drop for SlowInDrop {
         fn drop(&mut self) {
@@ -458,7 +458,7 @@ fn destructors_that_are_too_slow_are_given_up() {
 /// A thread that repeatedly blocks in the OS is reported, even though each wait stays below the stall limit.
 #[test]
 #[cfg(target_os = "linux")]
-fn repeated_waits_for_the_machine_are_named() {
+fn repeated_waits_for_the_machine_are_reported() {
     let outcome = run(short_cpu_limit(1), || {
         let socket = std::net::UdpSocket::bind("127.0.0.1:0").expect("a port is free");
         socket.set_read_timeout(Some(Duration::from_millis(300))).expect("it can wait");
@@ -477,7 +477,7 @@ fn repeated_waits_for_the_machine_are_named() {
 /// A run fails if a thread-local's destructor blocks after the simulated program has ended, since the simulation's OS
 /// thread then cannot exit.
 #[test]
-fn a_thread_local_whose_destructor_does_not_end_is_named() {
+fn a_thread_local_whose_destructor_does_not_end_is_reported() {
     struct Waits;
     impl Drop for Waits {
         fn drop(&mut self) {
@@ -534,18 +534,18 @@ mod faults {
     }
 
     #[test]
-    fn unmapped_memory_is_named() {
+    fn unmapped_memory_is_reported() {
         is_named("was killed by SIGSEGV", || {
-            let nobodys = std::hint::black_box(8_usize) as *mut u8;
+            let unmapped = std::hint::black_box(8_usize) as *mut u8;
             // SAFETY: This is deliberately unsound, in order to trigger a fault. `black_box` hides the invalid address
             // from the compiler.
-            unsafe { nobodys.write_volatile(1) };
+            unsafe { unmapped.write_volatile(1) };
         });
     }
 
     /// A write to a non-canonical address is also reported, even though the processor raises a different kind of fault.
     #[test]
-    fn an_invalid_address_is_named() {
+    fn an_invalid_address_is_reported() {
         is_named("was killed by SIG", || {
             let nowhere = std::hint::black_box(0x8000_0000_0000_0000_usize) as *mut u8;
             // SAFETY: This deliberately triggers a fault, as above.
@@ -554,7 +554,7 @@ mod faults {
     }
 
     #[test]
-    fn an_illegal_instruction_is_named() {
+    fn an_illegal_instruction_is_reported() {
         is_named("was killed by SIGILL", || {
             println!("what follows is no instruction");
             // SAFETY: This deliberately triggers a fault, as above.
@@ -569,7 +569,7 @@ mod faults {
 
     #[cfg(target_arch = "x86_64")]
     #[test]
-    fn a_division_by_zero_is_named() {
+    fn a_division_by_zero_is_reported() {
         is_named("was killed by SIGFPE", || {
             // SAFETY: This deliberately triggers a fault, as above.
             unsafe { std::arch::asm!("idiv {0:e}", in(reg) 0, inout("eax") 1 => _, inout("edx") 0 => _) };
@@ -582,9 +582,9 @@ mod faults {
     fn a_fault_of_another_os_thread_ends_the_process() {
         let Some(std::process::Output { status, .. }) = in_own_process() else {
             simulate(Config::seed(1), || ()).result.unwrap();
-            let nobodys = std::hint::black_box(8_usize) as *mut u8;
+            let unmapped = std::hint::black_box(8_usize) as *mut u8;
             // SAFETY: This deliberately triggers a fault, as above.
-            return unsafe { nobodys.write_volatile(1) };
+            return unsafe { unmapped.write_volatile(1) };
         };
         assert_eq!(std::os::unix::process::ExitStatusExt::signal(&status), Some(11), "{status:?}");
     }

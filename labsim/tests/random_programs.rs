@@ -234,7 +234,7 @@ fn summary(outcome: &Outcome<u64>) -> String {
 #[test]
 fn two_runs_of_a_seed_are_equal() {
     let count = std::env::var("LABSIM_MIXTURE_SEEDS").map_or(150, |text| text.parse().expect("a number of programs"));
-    let (mut digest, mut green, mut abandoned) = (0_u64, 0, 0);
+    let (mut digest, mut passed, mut abandoned) = (0_u64, 0, 0);
     for seed in 0..count {
         let (first, second) = (run(seed), run(seed));
         let differs = first.trace.steps.iter().zip(&second.trace.steps).position(|(one, other)| one != other);
@@ -243,7 +243,7 @@ fn two_runs_of_a_seed_are_equal() {
         for byte in summary(&first).bytes() {
             digest = (digest ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
         }
-        green += u64::from(first.result.is_ok());
+        passed += u64::from(first.result.is_ok());
         abandoned += u64::from(first.abandoned);
         if std::env::var_os("LABSIM_MIXTURE_SHOW").is_some()
             && let Err(failure) = &first.result
@@ -251,6 +251,6 @@ fn two_runs_of_a_seed_are_equal() {
             println!("{seed}: {failure:?}");
         }
     }
-    println!("{count} programs, {green} green, {abandoned} abandoned, digest {digest:016x}");
-    assert!(green > 0 && green < count, "{green} of {count} are green: too few, or too many");
+    println!("{count} programs, {passed} green, {abandoned} abandoned, digest {digest:016x}");
+    assert!(passed > 0 && passed < count, "{passed} of {count} are green: too few, or too many");
 }

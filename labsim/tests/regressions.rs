@@ -27,7 +27,7 @@ fn a_closure_may_own_more_than_a_kilobyte() {
 }
 
 #[test]
-fn nothing_starts_in_a_incarnation_that_is_over() {
+fn nothing_starts_in_an_incarnation_that_is_over() {
     for seed in 0..200 {
         let outcome = simulate(every_step(seed), || {
             let node = Node::new("n");
@@ -65,7 +65,7 @@ fn a_thread_that_never_began_may_lock_in_its_destructors() {
 }
 
 #[test]
-fn a_listener_that_takes_steps_loses_no_wake_up() {
+fn a_listener_that_performs_operations_loses_no_wakeup() {
     for seed in 0..100 {
         let outcome = simulate(every_step(seed), || {
             watch::subscribe(|_, _: &u32| {
@@ -91,14 +91,14 @@ fn a_listener_may_crash_the_node_that_publishes() {
             let node = Node::new("n");
             watch::subscribe(move |_, _: &u32| node.crash());
             let shared = Arc::new(Mutex::observed(0, |number: &u32, watch| watch.publish(|| *number)));
-            let went_on = Arc::new(Mutex::new(false));
-            let marker = Arc::clone(&went_on);
+            let continued = Arc::new(Mutex::new(false));
+            let marker = Arc::clone(&continued);
             let publisher = spawn_on(node, "publisher", &shared, move |shared| {
                 *shared.lock() += 1;
                 *marker.lock() = true;
             });
             assert!(publisher.join().is_err());
-            assert!(!*went_on.lock(), "a dead thread went on");
+            assert!(!*continued.lock(), "a dead thread went on");
             *shared.lock()
         });
         assert_eq!(outcome.result.unwrap(), 1, "seed {seed}");
@@ -106,7 +106,7 @@ fn a_listener_may_crash_the_node_that_publishes() {
 }
 
 #[test]
-fn a_listener_that_waits_or_publishes_is_named() {
+fn a_listener_that_waits_or_publishes_is_reported() {
     let waits = simulate(Config::seed(1), || {
         watch::subscribe(|_, _: &u32| thread::sleep(MS));
         *Mutex::observed(0, |number: &u32, watch| watch.publish(|| *number)).lock() += 1;
@@ -213,7 +213,7 @@ fn a_value_of_a_listener_may_lock_and_sleep_in_its_destructor() {
 }
 
 #[test]
-fn slow_destructors_that_take_steps_are_no_stall() {
+fn slow_destructors_that_perform_operations_are_not_a_stall() {
     struct Slow;
     impl Drop for Slow {
         fn drop(&mut self) {

@@ -39,7 +39,7 @@ fn beside_heartbeat(config: Config, body: impl Fn() + Send + 'static) -> Outcome
 }
 
 #[test]
-fn a_leaked_lock_is_named() {
+fn a_leaked_lock_is_reported() {
     let program = || {
         let lock = Arc::new(Mutex::new(0));
         spawn_with("leaker", &lock, move |lock| std::mem::forget(lock.lock())).join().unwrap();
@@ -94,7 +94,7 @@ fn queue_of(notifies: bool) -> impl Fn() + Send + 'static {
 }
 
 #[test]
-fn a_lost_wake_up_is_reported() {
+fn a_lost_wakeup_is_reported() {
     for seed in 0..20 {
         let failure = failure(beside_heartbeat(Config::seed(seed), queue_of(false)));
         assert_eq!(failure.kind, FailureKind::Stuck, "{failure}");
@@ -239,7 +239,7 @@ fn assert_busy(program: impl Fn() + Send + 'static) {
 }
 
 #[test]
-fn every_loop_that_polls_is_named() {
+fn every_loop_that_polls_is_reported() {
     assert_busy(|| {
         loop {
             thread::yield_now();
@@ -269,7 +269,7 @@ fn every_loop_that_polls_is_named() {
 }
 
 #[test]
-fn a_thread_busy_in_many_places_is_no_loop() {
+fn a_thread_busy_in_many_places_is_not_a_loop() {
     // This thread stays as busy as a polling loop, but its operations are spread over a dozen source lines.
     let config = Config { busy_limit: 100_000, ..Config::seed(1) };
     let outcome = simulate(config, || {

@@ -69,7 +69,7 @@ pub use self::timers::{Timer, after, at, never, tick};
 #[track_caller]
 pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
     match mode() {
-        Mode::Simulated => simulated(None, Unread::GoWithReceivers),
+        Mode::Simulated => simulated(None, Unread::DropWithReceivers),
         Mode::Real | Mode::Outside => real_ends(crossbeam_channel::unbounded(), None),
     }
 }
@@ -93,7 +93,7 @@ pub fn unbounded<T>() -> (Sender<T>, Receiver<T>) {
 #[track_caller]
 pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     match mode() {
-        Mode::Simulated => simulated(Some(capacity), Unread::GoWithLastEnd),
+        Mode::Simulated => simulated(Some(capacity), Unread::DropWithLastEnd),
         Mode::Real | Mode::Outside => real_ends(crossbeam_channel::bounded(capacity), None),
     }
 }
@@ -103,7 +103,7 @@ pub fn bounded<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
 #[track_caller]
 pub(crate) fn bounded_as_in_std<T>(capacity: usize) -> (Sender<T>, Receiver<T>) {
     match mode() {
-        Mode::Simulated => simulated(Some(capacity), Unread::GoWithReceivers),
+        Mode::Simulated => simulated(Some(capacity), Unread::DropWithReceivers),
         Mode::Real | Mode::Outside => {
             real_ends(crossbeam_channel::bounded(capacity), (capacity > 0).then(|| Arc::new(Gate::new())))
         }
@@ -136,12 +136,12 @@ fn drop_unread<T>(messages: VecDeque<T>) {
 #[track_caller]
 fn mode_outside() -> Mode {
     let mode = mode();
-    assert!(mode != Mode::Simulated, "{MADE_OUTSIDE}");
+    assert!(mode != Mode::Simulated, "{CREATED_OUTSIDE}");
     mode
 }
 
-const MADE_OUTSIDE: &str = "this simulation used a channel that was created outside it; create the channel inside the \
-    simulation, and return results from the body";
+const CREATED_OUTSIDE: &str = "this simulation used a channel that was created outside it; create the channel inside \
+    the simulation, and return results from the body";
 
 /// The sending end of a channel. Clones send into the same channel.
 ///

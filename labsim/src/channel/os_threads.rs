@@ -28,7 +28,7 @@ pub(super) fn send<T>(tx: &Sender<T>, message: T, timeout: Timeout) -> Result<()
             real::stay(select! {
                 send(tx, message) -> sent => sent.map_err(SendTimeoutError::from),
                 recv(cancelled) -> _ => { real::die(); Err(SendTimeoutError::Disconnected(message)) }
-                default(timeout.in_machine_time()) => Err(SendTimeoutError::Timeout(message)),
+                default(timeout.in_real_time()) => Err(SendTimeoutError::Timeout(message)),
             })
         }
     }
@@ -50,7 +50,7 @@ pub(super) fn receive<T>(rx: &Receiver<T>, timeout: Timeout) -> Result<T, RecvTi
             real::stay(select! {
                 recv(rx) -> received => received.map_err(RecvTimeoutError::from),
                 recv(cancelled) -> _ => { real::die(); Err(RecvTimeoutError::Disconnected) }
-                default(timeout.in_machine_time()) => Err(RecvTimeoutError::Timeout),
+                default(timeout.in_real_time()) => Err(RecvTimeoutError::Timeout),
             })
         }
     }

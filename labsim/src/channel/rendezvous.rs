@@ -28,7 +28,7 @@ pub(super) struct Meeting<T> {
     ticket: u64,
     /// The blocked thread that was picked as the partner for this message, and whether it sends or receives. `None`
     /// means that the sender offers its message to any receiver.
-    called: Option<(Side, Waiter)>,
+    partner: Option<(Side, Waiter)>,
     /// The message being handed off. This is initially `None` if the sender is in a `select`, which evaluates the
     /// message only after choosing this channel.
     message: Option<T>,
@@ -48,13 +48,13 @@ impl<T> Queue<T> {
 
     /// Checks whether a thread at the channel's other end has picked the blocked thread `waiter` as its partner. If so,
     /// returns the ID of their `Meeting`, and whether the sender has supplied the message yet.
-    fn calling(&self, side: Side, waiter: Waiter) -> Option<(u64, bool)> {
-        let meeting = self.meetings.iter().find(|meeting| meeting.called == Some((side, waiter)))?;
+    fn meeting_for(&self, side: Side, waiter: Waiter) -> Option<(u64, bool)> {
+        let meeting = self.meetings.iter().find(|meeting| meeting.partner == Some((side, waiter)))?;
         Some((meeting.ticket, meeting.message.is_some()))
     }
 
     fn open_offers(&self) -> impl Iterator<Item = u64> {
-        let open = self.meetings.iter().filter(|meeting| meeting.called.is_none() && meeting.message.is_some());
+        let open = self.meetings.iter().filter(|meeting| meeting.partner.is_none() && meeting.message.is_some());
         open.map(|meeting| meeting.ticket)
     }
 }
@@ -78,14 +78,14 @@ impl<T> Channel<T> {
             }
             // A handoff needs the receiver to run, which is impossible while thread switches are not allowed.
             let is_alone = timeout == Timeout::Zero && core.must_not_switch();
-            let called = if is_alone { None } else { self.receivers_waiting.call_one(core) };
-            if called.is_none() && until.is_some_and(|until| core.clock_now() >= until) {
+            let partner = if is_alone { None } else { self.receivers_waiting.call_one(core) };
+            if partner.is_none() && until.is_some_and(|until| core.clock_now() >= until) {
                 return Err(SendTimeoutError::Timeout(message));
             }
             // Once a receiver has been picked, it is ready to run, so the timeout no longer applies.
-            let until = if called.is_some() { None } else { until };
-            let ticket = self.meet(called.map(|waiter| (Side::Receive, waiter)), Some(message));
-            self.onlookers.wake_all(core);
+            let until = if partner.is_some() { None } else { until };
+            let ticket = self.meet(partner.map(|waiter| (Side::Receive, waiter)), Some(message));
+            self.readiness_waiters.wake_all(core);
             match self.hand_over(core, ticket, until, place) {
                 None => return Ok(()),
                 Some(back) => message = back,
@@ -103,6 +103,7 @@ impl<T> Channel<T> {
         is_ready || (!core.must_not_switch() && self.list(side.other()).has_waiter(core))
     }
 
+    /// Reserves a ready operation by accepting a sender's offer or by picking a blocked thread as a partner.
     pub(super) fn claim_rendezvous(&self, core: &Core, side: Side) -> Claim {
         if side == Side::Receive {
             let offers: Vec<u64> = self.queue.lock().open_offers().collect();
@@ -112,23 +113,23 @@ impl<T> Channel<T> {
             }
         }
         match self.list(side.other()).call_one(core) {
-            Some(called) => Claim::Meeting(self.meet(Some((side.other(), called)), None)),
+            Some(partner) => Claim::Meeting(self.meet(Some((side.other(), partner)), None)),
             None => Claim::Closed,
         }
     }
 
     /// Checks whether a thread at the other end of this zero-capacity channel has picked the blocked thread `waiter` as
     /// its partner. If so, returns the operation that `waiter` must now complete.
-    pub(super) fn called_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim> {
-        let (ticket, is_made) = self.queue.lock().calling(side, waiter)?;
-        Some(if is_made { self.take_offer(core, ticket) } else { Claim::Meeting(ticket) })
+    pub(super) fn paired_claim_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim> {
+        let (ticket, has_message) = self.queue.lock().meeting_for(side, waiter)?;
+        Some(if has_message { self.take_offer(core, ticket) } else { Claim::Meeting(ticket) })
     }
 
     /// Unblocks the thread that picked `waiter` as its partner, so that it can find a new one. Called when `waiter` is
     /// being killed.
-    pub(super) fn pass_on_rendezvous(&self, core: &Core, side: Side, waiter: Waiter) {
-        let called = self.queue.lock().calling(side, waiter);
-        if let Some((ticket, _)) = called {
+    pub(super) fn release_partner(&self, core: &Core, side: Side, waiter: Waiter) {
+        let partner = self.queue.lock().meeting_for(side, waiter);
+        if let Some((ticket, _)) = partner {
             self.leave(core, ticket, side);
         }
     }
@@ -144,10 +145,11 @@ impl<T> Channel<T> {
         Claim::Taken(ticket)
     }
 
-    fn meet(&self, called: Option<(Side, Waiter)>, message: Option<T>) -> u64 {
+    /// Creates a `Meeting` and returns its ticket.
+    fn meet(&self, partner: Option<(Side, Waiter)>, message: Option<T>) -> u64 {
         let mut queue = self.queue.lock();
         let ticket = queue.new_ticket();
-        queue.meetings.push(Meeting { ticket, called, message, waiting: None });
+        queue.meetings.push(Meeting { ticket, partner, message, waiting: None });
         ticket
     }
 
@@ -155,7 +157,7 @@ impl<T> Channel<T> {
     /// Gives the message back if the deadline `until` passes, the paired receiver is killed, or all receivers are
     /// dropped.
     fn hand_over(&self, core: &Core, ticket: u64, until: Option<u64>, place: CallSite) -> Option<T> {
-        self.wait_for_the_other(core, ticket, Side::Send, until, place);
+        self.wait_for_partner(core, ticket, Side::Send, until, place);
         self.queue.lock().remove_meeting(ticket).and_then(|meeting| meeting.message)
     }
 
@@ -183,11 +185,11 @@ impl<T> Channel<T> {
                 return meeting.message;
             }
             drop(queue);
-            self.wait_for_the_other(core, ticket, Side::Receive, None, place);
+            self.wait_for_partner(core, ticket, Side::Receive, None, place);
         }
     }
 
-    fn wait_for_the_other(&self, core: &Core, ticket: u64, side: Side, until: Option<u64>, place: CallSite) {
+    fn wait_for_partner(&self, core: &Core, ticket: u64, side: Side, until: Option<u64>, place: CallSite) {
         let unwound = OnDrop(|| self.leave(core, ticket, side));
         let waiter = core.next_wait();
         let mut queue = self.queue.lock();
@@ -206,7 +208,7 @@ impl<T> Channel<T> {
         let other = meeting.waiting.take();
         let mut gone = None;
         if side == Side::Receive && meeting.message.is_some() {
-            meeting.called = None; // Keep the message, which still belongs to the surviving sender.
+            meeting.partner = None; // Keep the message, which still belongs to the surviving sender.
         } else {
             gone = queue.remove_meeting(ticket);
         }

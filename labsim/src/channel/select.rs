@@ -12,7 +12,7 @@ use send_wrapper::SendWrapper;
 
 use super::os_thread_timer::Alarm;
 use super::simulated_select::{Claim, Operation, Side, await_ready, choose};
-use super::{MADE_OUTSIDE, Receiver, ReceiverKind, Sender, SenderKind};
+use super::{CREATED_OUTSIDE, Receiver, ReceiverKind, Sender, SenderKind};
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
@@ -56,7 +56,7 @@ const EMPTY: &str = "no operations have been added to `Select`";
 pub struct Select<'a> {
     /// The operations on simulated channels. `SendWrapper` never panics here, since a simulation runs on one OS thread.
     simulated: Vec<SendWrapper<Operation<'a>>>,
-    machine: crossbeam_channel::Select<'a>,
+    crossbeam: crossbeam_channel::Select<'a>,
     /// The resettable timers (`Timer`) that this `Select` waits for when it runs on OS threads. Each comes with the
     /// index that `recv` returned for it.
     alarms: Vec<(usize, &'a Alarm)>,
@@ -77,7 +77,7 @@ impl<'a> Select<'a> {
 
     /// Creates an empty list of operations. If several are ready, the one that was added first is selected.
     pub fn new_biased() -> Self {
-        Self { machine: crossbeam_channel::Select::new_biased(), is_biased: true, ..Self::default() }
+        Self { crossbeam: crossbeam_channel::Select::new_biased(), is_biased: true, ..Self::default() }
     }
 
     /// Adds a send operation and returns its index. Operations are numbered from 0 in the order they are added.
@@ -86,7 +86,7 @@ impl<'a> Select<'a> {
             SenderKind::Simulated(channel) => {
                 self.simulated.push(SendWrapper::new(Operation { target: &**channel, side: Side::Send }))
             }
-            SenderKind::Real(tx, _) => _ = self.machine.send(tx),
+            SenderKind::Real(tx, _) => _ = self.crossbeam.send(tx),
         }
         self.add(address(tx))
     }
@@ -97,12 +97,12 @@ impl<'a> Select<'a> {
             ReceiverKind::Simulated(channel) => {
                 self.simulated.push(SendWrapper::new(Operation { target: &**channel, side: Side::Receive }))
             }
-            ReceiverKind::Real(rx, _) => _ = self.machine.recv(rx),
-            ReceiverKind::RealTimer(rx, _) => _ = self.machine.recv(rx),
-            ReceiverKind::Alarm(alarm, _) => self.alarms.push((self.machine.recv(&alarm.nudges), alarm)),
+            ReceiverKind::Real(rx, _) => _ = self.crossbeam.recv(rx),
+            ReceiverKind::RealTimer(rx, _) => _ = self.crossbeam.recv(rx),
+            ReceiverKind::Alarm(alarm, _) => self.alarms.push((self.crossbeam.recv(&alarm.nudges), alarm)),
             ReceiverKind::Never => {
                 static NEVER: crossbeam_channel::Receiver<()> = crossbeam_channel::never();
-                self.machine.recv(&NEVER); // Keeps crossbeam's indexes equal to ours.
+                self.crossbeam.recv(&NEVER); // Keeps crossbeam's indexes equal to ours.
                 self.disabled.push(self.added);
                 self.added += 1;
                 return self.added - 1;
@@ -130,7 +130,7 @@ impl<'a> Select<'a> {
         let at = at.expect("no operation has this index");
         self.ends.remove(at);
         self.alarms.retain(|(known_as, _)| *known_as != index);
-        if self.simulated.is_empty() { self.machine.remove(index) } else { drop(self.simulated.remove(at)) }
+        if self.simulated.is_empty() { self.crossbeam.remove(index) } else { drop(self.simulated.remove(at)) }
     }
 
     /// Selects an operation that is ready, without waiting. Fails if none is ready.
@@ -192,8 +192,8 @@ impl<'a> Select<'a> {
     fn find_ready(&mut self, timeout: Timeout) -> Option<usize> {
         let place = Location::caller();
         if mode() != Mode::Simulated {
-            let ready = self.on_machine(timeout, |select, time| {
-                let Ok(index) = select.machine.ready_timeout(time) else { return Waited::TimedOut };
+            let ready = self.wait_on_os_thread(timeout, |select, time| {
+                let Ok(index) = select.crossbeam.ready_timeout(time) else { return Waited::TimedOut };
                 match select.alarm(index) {
                     Some(alarm) if !alarm.is_due() => {
                         let _ = alarm.nudges.try_recv();
@@ -220,7 +220,7 @@ impl<'a> Select<'a> {
                 Some((index, State::Simulated(end, operations[at], claim)))
             })?
         } else {
-            self.on_machine(timeout, Self::claim_on_machine)?.unwrap_or_else(|index| (index, State::Dead))
+            self.wait_on_os_thread(timeout, Self::claim_on_os_thread)?.unwrap_or_else(|index| (index, State::Dead))
         };
         Some(SelectedOperation { index, state: Some(state) })
     }
@@ -230,7 +230,7 @@ impl<'a> Select<'a> {
     /// holds no lock.
     fn operations(&self, core: &Core, timeout: Timeout, place: CallSite) -> Vec<Operation<'a>> {
         core.point(place);
-        assert!(self.simulated.len() == self.ends.len(), "{MADE_OUTSIDE}");
+        assert!(self.simulated.len() == self.ends.len(), "{CREATED_OUTSIDE}");
         self.simulated.iter().for_each(|operation| operation.target.bind(core, place));
         if timeout != Timeout::Zero {
             let is_ready = || self.simulated.iter().any(|operation| operation.target.is_ready(core, operation.side));
@@ -243,9 +243,9 @@ impl<'a> Select<'a> {
         self.alarms.iter().find(|(known_as, _)| *known_as == index).map(|(_, alarm)| *alarm)
     }
 
-    fn claim_on_machine(&mut self, time: Duration) -> Waited<(usize, State<'a>)> {
+    fn claim_on_os_thread(&mut self, time: Duration) -> Waited<(usize, State<'a>)> {
         let ready =
-            if time.is_zero() { self.machine.try_select().ok() } else { self.machine.select_timeout(time).ok() };
+            if time.is_zero() { self.crossbeam.try_select().ok() } else { self.crossbeam.select_timeout(time).ok() };
         let Some(ready) = ready else { return Waited::TimedOut };
         let index = ready.index();
         let Some(alarm) = self.alarm(index) else {
@@ -258,14 +258,15 @@ impl<'a> Select<'a> {
     /// The wait loop of a `Select` on OS threads. Calls `wait` repeatedly until an operation is ready, or returns
     /// `None` after `timeout`. In a killed thread's destructor, where every operation fails, returns `Err` with the
     /// index of the first operation.
-    fn on_machine<R>(
+    fn wait_on_os_thread<R>(
         &mut self,
         timeout: Timeout,
         wait: impl Fn(&mut Self, Duration) -> Waited<R>,
     ) -> Option<Result<R, usize>> {
         assert!(self.simulated.is_empty(), "a channel that belongs to a simulation was selected outside of it");
-        let (begun, time) = (std::time::Instant::now(), timeout.in_machine_time());
-        let at_once = if mode() == Mode::Real { CHECK_EVERY } else { Duration::MAX };
+        let begun = std::time::Instant::now();
+        let time = timeout.in_real_time();
+        let check_interval = if mode() == Mode::Real { CHECK_EVERY } else { Duration::MAX };
         let alarms = self.alarms.clone();
         // This thread may consume the nudge that announces a timer reset. Nudge again on exit, so that other waiting
         // threads also notice the reset.
@@ -275,17 +276,19 @@ impl<'a> Select<'a> {
             if dispatch::is_dying() {
                 return Some(Err(self.ends.first()?.0));
             }
+
+            // Wake up in time for the timeout, the next cancellation check, or the earliest timer.
             let left = time.saturating_sub(begun.elapsed());
-            let mut this_time = left.min(at_once);
+            let mut wait_time = left.min(check_interval);
             for (_, alarm) in &alarms {
                 match alarm.time_left() {
                     Duration::ZERO => alarm.nudge(), // The timer has expired, so make its channel ready.
-                    time_left => this_time = this_time.min(time_left),
+                    time_left => wait_time = wait_time.min(time_left),
                 }
             }
-            match wait(self, this_time) {
+            match wait(self, wait_time) {
                 Waited::Ready(ready) => return Some(Ok(ready)),
-                Waited::TimedOut if left <= this_time => return real::stay(None),
+                Waited::TimedOut if left <= wait_time => return real::stay(None),
                 Waited::TimedOut | Waited::Nudged => {}
             }
         }

@@ -23,7 +23,7 @@ use crate::time::Instant;
 pub(super) struct Channel<T> {
     pub(super) owner: Owner,
     /// The source location at which the channel was created, for failure reports.
-    pub(super) made: CallSite,
+    pub(super) created_at: CallSite,
     /// The channel's capacity, or `None` if it is unbounded.
     pub(super) capacity: Option<usize>,
     unread: Unread,
@@ -34,7 +34,7 @@ pub(super) struct Channel<T> {
     pub(super) senders_waiting: WaitList,
     /// The threads that are waiting for this channel in `Select::ready`, which does not send or receive anything. They
     /// are all woken whenever the channel's state changes.
-    pub(super) onlookers: WaitList,
+    pub(super) readiness_waiters: WaitList,
 }
 
 /// Determines when a channel drops its unread messages.
@@ -42,9 +42,9 @@ pub(super) struct Channel<T> {
 pub(super) enum Unread {
     /// Unread messages are dropped as soon as the last receiver is dropped, as in std's channels and crossbeam's
     /// unbounded channel.
-    GoWithReceivers,
+    DropWithReceivers,
     /// Unread messages are dropped when all receivers and senders are gone, as in crossbeam's bounded channel.
-    GoWithLastEnd,
+    DropWithLastEnd,
 }
 
 pub(super) struct Queue<T> {
@@ -53,7 +53,7 @@ pub(super) struct Queue<T> {
     pub(super) receivers: usize,
     // The messages and buffer slots reserved by selected operations that have not been completed yet.
     pub(super) claimed: Vec<(u64, T)>,
-    pub(super) rooms_claimed: usize,
+    pub(super) slots_claimed: usize,
     /// The tick schedule, if the channel is a timer.
     clock: Option<Clock<T>>,
     /// The message handoffs currently in progress. Used only by zero-capacity channels.
@@ -81,7 +81,7 @@ impl<T> Queue<T> {
     }
 
     fn is_full(&self, capacity: Option<usize>) -> bool {
-        let occupied = self.messages.len() + self.claimed.len() + self.rooms_claimed;
+        let occupied = self.messages.len() + self.claimed.len() + self.slots_claimed;
         capacity.is_some_and(|capacity| occupied >= capacity)
     }
 
@@ -105,28 +105,29 @@ impl<T> Channel<T> {
     /// Creates a simulated channel with one sender and one receiver.
     #[track_caller]
     pub(super) fn new(capacity: Option<usize>, unread: Unread, clock: Option<Clock<T>>) -> Arc<Self> {
-        let (owner, made) = (Owner::new(), Location::caller());
-        sim::with(|core| owner.in_simulation(core, made));
+        let owner = Owner::new();
+        let created_at = Location::caller();
+        sim::with(|core| owner.in_simulation(core, created_at));
         let queue = Queue {
             messages: VecDeque::new(),
             senders: 1,
             receivers: 1,
             claimed: Vec::new(),
-            rooms_claimed: 0,
+            slots_claimed: 0,
             clock,
             meetings: Vec::new(),
             tickets: 0,
         };
-        let [receivers_waiting, senders_waiting, onlookers] = [const { WaitList::new() }; 3];
+        let [receivers_waiting, senders_waiting, readiness_waiters] = [const { WaitList::new() }; 3];
         Arc::new(Self {
             owner,
-            made,
+            created_at,
             capacity,
             unread,
             queue: Mutex::new(queue),
             receivers_waiting,
             senders_waiting,
-            onlookers,
+            readiness_waiters,
         })
     }
 
@@ -135,7 +136,7 @@ impl<T> Channel<T> {
     #[inline]
     fn became_ready(&self, core: &Core, side: Side) {
         self.list(side).wake_one(core);
-        self.onlookers.wake_all(core);
+        self.readiness_waiters.wake_all(core);
     }
 
     /// Sets the time of a timer's next tick. Returns whether an earlier tick was still pending.
@@ -143,28 +144,29 @@ impl<T> Channel<T> {
         let before = self.queue.lock().clock.as_mut().and_then(|clock| std::mem::replace(&mut clock.due, due));
         // Blocked threads are still waiting for the old deadline, so wake them to pick up the new one.
         self.receivers_waiting.wake_all(core);
-        self.onlookers.wake_all(core);
+        self.readiness_waiters.wake_all(core);
         before.is_some()
     }
 
     /// Called when a sender or receiver is dropped. Dropping the last sender or the last receiver disconnects the
     /// channel.
     pub(super) fn drop_end(&self, side: Side) {
-        let _also_if_killed = OnDrop(|| self.count_out(side));
+        let _also_if_killed = OnDrop(|| self.remove_end(side));
         dispatch::in_simulation(|core| {
             if core.config.rules.preempts_drops && !core.must_not_switch() && *self.queue.lock().ends(side) == 1 {
-                core.point(self.made);
+                core.point(self.created_at);
             }
         });
     }
 
-    fn count_out(&self, side: Side) {
+    /// Decrements the number of senders or receivers, and disconnects the channel if none are left.
+    fn remove_end(&self, side: Side) {
         let mut queue = self.queue.lock();
         *queue.ends(side) -= 1;
         if *queue.ends(side) > 0 {
             return;
         }
-        let is_discarded = queue.receivers == 0 && (self.unread == Unread::GoWithReceivers || queue.senders == 0);
+        let is_discarded = queue.receivers == 0 && (self.unread == Unread::DropWithReceivers || queue.senders == 0);
         let has_undeliverable = queue.receivers == 0 && !queue.messages.is_empty() && std::mem::needs_drop::<T>();
         // A message can own anything, even an end of this channel, so drop the messages only after unlocking the queue.
         let unread = if is_discarded { std::mem::take(&mut queue.messages) } else { VecDeque::new() };
@@ -173,12 +175,12 @@ impl<T> Channel<T> {
         dispatch::in_simulation(|core| {
             if self.owner.is_in(core) {
                 self.list(side.other()).wake_all(core);
-                self.onlookers.wake_all(core);
+                self.readiness_waiters.wake_all(core);
                 if side == Side::Receive && self.is_rendezvous() {
                     self.wake_offering(core);
                 }
                 if has_undeliverable {
-                    note_undeliverable(core, &self.owner, self.made, is_discarded);
+                    note_undeliverable(core, &self.owner, self.created_at, is_discarded);
                 }
             }
         });
@@ -215,10 +217,12 @@ impl<T> Channel<T> {
     /// Fails the run because the channel holds more unreceived messages than the configured limit.
     #[cold]
     fn fail_limit(&self, core: &Core, place: CallSite) {
-        let (limit, made, name) = (core.channel_limit(), self.made, core.current_name());
+        let limit = core.channel_limit();
+        let created_at = self.created_at;
+        let name = core.current_name();
         let message = format!(
-            "thread `{name}` sent to the channel created at {made}, which holds more than {limit} messages; is any \
-             thread receiving them?"
+            "thread `{name}` sent to the channel created at {created_at}, which holds more than {limit} messages; \
+             is any thread receiving them?"
         );
         core.fail(FailureKind::Limit, message, Some(place));
         core.stop_here(place);
@@ -270,7 +274,9 @@ impl<T> Channel<T> {
                 return Err(RecvTimeoutError::Disconnected); // A killed thread must not consume messages.
             }
             let mut queue = self.queue.lock();
-            let (message, has_senders, due) = (queue.pop(core, since), queue.senders > 0, queue.due());
+            let message = queue.pop(core, since);
+            let has_senders = queue.senders > 0;
+            let due = queue.due();
             drop(queue); // Unlock first, because waking a thread borrows the thread table.
             if let Some(message) = message {
                 self.became_ready(core, Side::Send);
@@ -301,8 +307,8 @@ impl<T> Channel<T> {
         place: CallSite,
     ) -> Result<(), SendTimeoutError<T>> {
         let message = match claim {
-            Claim::Room => {
-                self.queue.lock().rooms_claimed -= 1;
+            Claim::BufferSlot => {
+                self.queue.lock().slots_claimed -= 1;
                 message
             }
             Claim::Meeting(ticket) => match self.fill_meeting(core, ticket, message, place) {
@@ -338,19 +344,19 @@ impl<T> Channel<T> {
                 // The sender was killed before it supplied its message, so wait for another sender.
                 None => self.receive(core, until, place),
             },
-            Claim::Closed | Claim::Room => Err(RecvTimeoutError::Disconnected),
+            Claim::Closed | Claim::BufferSlot => Err(RecvTimeoutError::Disconnected),
         }
     }
 }
 
 /// Records, for deadlock reports, whether a channel without receivers still contains messages.
-fn note_undeliverable(core: &Core, owner: &Owner, made: CallSite, is_discarded: bool) {
-    let serial = owner.in_simulation(core, made);
+fn note_undeliverable(core: &Core, owner: &Owner, created_at: CallSite, is_discarded: bool) {
+    let serial = owner.in_simulation(core, created_at);
     let mut known = core.undeliverable.borrow_mut();
     if is_discarded {
         known.remove(&serial);
     } else {
-        known.insert(serial, made);
+        known.insert(serial, created_at);
     }
 }
 
@@ -381,8 +387,8 @@ impl<T> Selectable for Channel<T> {
         match side {
             Side::Send if queue.receivers == 0 => Claim::Closed,
             Side::Send => {
-                queue.rooms_claimed += 1;
-                Claim::Room
+                queue.slots_claimed += 1;
+                Claim::BufferSlot
             }
             Side::Receive => match queue.pop(core, since) {
                 Some(message) => {
@@ -397,24 +403,24 @@ impl<T> Selectable for Channel<T> {
 
     fn unclaim(&self, core: &Core, side: Side, claim: Claim) {
         match claim {
-            Claim::Room => {
-                self.queue.lock().rooms_claimed -= 1;
+            Claim::BufferSlot => {
+                self.queue.lock().slots_claimed -= 1;
                 self.became_ready(core, Side::Send);
             }
             // A reserved message already counts as received, so drop it instead of putting it back.
-            Claim::Taken(_) => drop(self.finish_receive(core, claim, None, self.made)),
+            Claim::Taken(_) => drop(self.finish_receive(core, claim, None, self.created_at)),
             Claim::Meeting(ticket) => self.leave(core, ticket, side),
             Claim::Closed => {}
         }
     }
 
-    fn called(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim> {
-        if self.is_rendezvous() { self.called_rendezvous(core, side, waiter) } else { None }
+    fn paired_claim(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim> {
+        if self.is_rendezvous() { self.paired_claim_rendezvous(core, side, waiter) } else { None }
     }
 
-    fn pass_on(&self, core: &Core, side: Side, waiter: Waiter) {
+    fn forward_wakeup(&self, core: &Core, side: Side, waiter: Waiter) {
         if self.is_rendezvous() {
-            self.pass_on_rendezvous(core, side, waiter);
+            self.release_partner(core, side, waiter);
         } else {
             self.list(side).wake_one(core);
         }
@@ -429,8 +435,8 @@ impl<T> Selectable for Channel<T> {
         }
     }
 
-    fn onlookers(&self) -> &WaitList {
-        &self.onlookers
+    fn readiness_waiters(&self) -> &WaitList {
+        &self.readiness_waiters
     }
 
     fn due(&self) -> Option<u64> {

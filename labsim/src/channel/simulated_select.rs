@@ -38,7 +38,7 @@ pub(super) enum Claim {
     /// collect the message.
     Taken(u64),
     /// The `select` has chosen a send, and has reserved space in the channel's queue for its message.
-    Room,
+    BufferSlot,
     /// The `select` has chosen a zero-capacity channel and paired this thread with a thread at the other end. Contains
     /// the ticket that identifies their `Meeting`.
     Meeting(u64),
@@ -61,18 +61,18 @@ pub(super) trait Selectable {
 
     /// Checks whether a thread at the other end has picked the blocked thread `waiter` as its partner, and returns the
     /// operation that `waiter` must then complete. This happens only on a zero-capacity channel.
-    fn called(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim>;
+    fn paired_claim(&self, core: &Core, side: Side, waiter: Waiter) -> Option<Claim>;
 
     /// Wakes another thread in place of `waiter`, which was woken by this channel but is now being killed. Otherwise,
     /// the wakeup would be lost.
-    fn pass_on(&self, core: &Core, side: Side, waiter: Waiter);
+    fn forward_wakeup(&self, core: &Core, side: Side, waiter: Waiter);
 
     /// Returns the wait list for the given side of the channel.
     fn list(&self, side: Side) -> &WaitList;
 
     /// Returns the list of threads waiting for this channel in `Select::ready`. These threads only check for readiness,
     /// without sending or receiving.
-    fn onlookers(&self) -> &WaitList;
+    fn readiness_waiters(&self) -> &WaitList;
 
     /// If this channel is a running timer, returns the virtual time at which it fires next.
     fn due(&self) -> Option<u64>;
@@ -108,6 +108,8 @@ pub(super) fn choose(
         if core.is_dying() && !operations.is_empty() {
             return Some((0, Claim::Closed)); // A killed thread must not send or receive messages.
         }
+
+        // Claim an operation before leaving the wait lists, because the choice determines which wakeups to forward.
         let chosen = pick(core, operations, is_biased, |operation| operation.target.is_ready(core, operation.side));
         let claim = chosen.map(|at| (at, operations[at].target.claim(core, operations[at].side, since)));
         if let Some(waiter) = last_wait.take() {
@@ -120,17 +122,19 @@ pub(super) fn choose(
             return None;
         }
 
+        // No operation is ready, so wait on all of the channels.
         let waiter = core.next_wait();
         for operation in operations {
             operation.list().add(core);
             // Waiting on a zero-capacity channel makes it ready for the opposite side.
-            operation.target.onlookers().wake_all(core);
+            operation.target.readiness_waiters().wake_all(core);
         }
         // If this thread is killed after being woken, forward the wakeup to another waiter.
         let unwound = OnDrop(|| {
             for Operation { target, side } in operations {
-                if !target.list(*side).remove(waiter) {
-                    target.pass_on(core, *side, waiter);
+                let was_woken = !target.list(*side).remove(waiter);
+                if was_woken {
+                    target.forward_wakeup(core, *side, waiter);
                 }
             }
         });
@@ -139,11 +143,11 @@ pub(super) fn choose(
 
         // If another thread picked this one as its partner on a zero-capacity channel, that operation must be selected,
         // because the other thread is relying on it.
-        let called = operations.iter().enumerate().find_map(|(at, operation)| {
-            let claim = operation.target.called(core, operation.side, waiter)?;
+        let paired_claim = operations.iter().enumerate().find_map(|(at, operation)| {
+            let claim = operation.target.paired_claim(core, operation.side, waiter)?;
             Some((at, claim))
         });
-        if let Some((at, claim)) = called {
+        if let Some((at, claim)) = paired_claim {
             // The same channel end may have been added more than once, so choose among the duplicates.
             let is_same = |other: &Operation<'_>| std::ptr::eq(other.list(), operations[at].list());
             let at = pick(core, operations, is_biased, is_same).unwrap_or(at);
@@ -163,7 +167,7 @@ pub(super) fn await_ready(
     until: Option<u64>,
     place: CallSite,
 ) -> Option<usize> {
-    let lists = || operations.iter().map(|operation| operation.target.onlookers());
+    let lists = || operations.iter().map(|operation| operation.target.readiness_waiters());
     loop {
         let is_ready = |operation: &Operation<'_>| core.is_dying() || operation.target.is_ready(core, operation.side);
         let ready = pick(core, operations, is_biased, is_ready);
@@ -205,7 +209,8 @@ fn leave_lists(core: &Core, operations: &[Operation<'_>], waiter: Waiter, chosen
     let taken = chosen.map(|at| operations[at].list());
     for list in operations.iter().map(Operation::list) {
         let is_taken = taken.is_some_and(|taken| std::ptr::eq(taken, list));
-        if !list.remove(waiter) && chosen.is_some() && !is_taken {
+        let was_woken = !list.remove(waiter);
+        if was_woken && chosen.is_some() && !is_taken {
             list.wake_one(core);
         }
     }

@@ -209,7 +209,7 @@ pub const fn never<T>() -> Receiver<T> {
 pub(super) fn silent<T>() -> Receiver<T> {
     Receiver(match mode() {
         // The sender count stays at 1 although no `Sender` exists, so the channel stays empty and connected.
-        Mode::Simulated => ReceiverKind::Simulated(Channel::new(Some(0), Unread::GoWithReceivers, None)),
+        Mode::Simulated => ReceiverKind::Simulated(Channel::new(Some(0), Unread::DropWithReceivers, None)),
         Mode::Real | Mode::Outside => ReceiverKind::Real(crossbeam_channel::never(), None),
     })
 }
@@ -217,5 +217,5 @@ pub(super) fn silent<T>() -> Receiver<T> {
 #[track_caller]
 fn simulated(due: Option<u64>, period: Option<Duration>) -> Receiver<Instant> {
     let clock = Clock { due, period, as_message: |moment| moment };
-    Receiver(ReceiverKind::Simulated(Channel::new(Some(1), Unread::GoWithReceivers, Some(clock))))
+    Receiver(ReceiverKind::Simulated(Channel::new(Some(1), Unread::DropWithReceivers, Some(clock))))
 }

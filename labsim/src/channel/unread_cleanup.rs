@@ -43,7 +43,7 @@ impl Gate {
             recv(self.closed) -> _ => Err(SendTimeoutError::Disconnected(message)),
             send(tx, message) -> sent => sent.map_err(SendTimeoutError::from),
             recv(cancelled) -> _ => { real::die(); Err(SendTimeoutError::Disconnected(message)) }
-            default(timeout.in_machine_time()) => Err(SendTimeoutError::Timeout(message)),
+            default(timeout.in_real_time()) => Err(SendTimeoutError::Timeout(message)),
         };
         drop(sending); // Unlock before this thread can be paused, so that it does not block the receiver.
         if waits_in_world { real::stay(sent) } else { sent }

@@ -164,7 +164,7 @@ macro_rules! lock {
             }
         }
 
-        sync::made_by_new!($lock);
+        sync::impl_default_and_from!($lock);
 
         impl<T: ?Sized + fmt::Debug> fmt::Debug for $lock<T> {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

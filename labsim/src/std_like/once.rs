@@ -29,8 +29,8 @@ impl Once {
 
     /// Like `call_once`, but runs `initialize` even if an earlier initializer panicked.
     #[track_caller]
-    pub fn call_once_force<F: FnOnce(&OnceState)>(&self, initialise: F) {
-        self.0.call_once_force(|state| initialise(&OnceState { poisoned: state.poisoned() }));
+    pub fn call_once_force<F: FnOnce(&OnceState)>(&self, initialize: F) {
+        self.0.call_once_force(|state| initialize(&OnceState { poisoned: state.poisoned() }));
     }
 }
 

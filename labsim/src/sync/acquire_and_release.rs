@@ -66,11 +66,12 @@ impl<'a> LockRequest<'a> {
             return Some(MappedGuard { data: lock(None).expect(FREE), hold });
         }
         self.parts().0.outside();
-        let within = (timeout != Timeout::Zero).then(|| timeout.in_machine_time());
+        let within = (timeout != Timeout::Zero).then(|| timeout.in_real_time());
         let data = if mode == Mode::Outside { lock(within) } else { take_real(|| lock(within)) };
         Some(MappedGuard { data: data?, hold: Hold(None) })
     }
 
+    /// Returns the lock's `owner` and `is_stale` fields.
     #[inline]
     fn parts(self) -> (&'a Owner, &'a AtomicBool) {
         match self {
@@ -86,6 +87,8 @@ impl<'a> LockRequest<'a> {
             }
             core.point_of(Point::Lock, place);
             let hold = self.acquire(core, place, timeout)?;
+
+            // A static lock may still contain data from an earlier run.
             let is_stale = self.parts().1;
             if is_stale.load(Ordering::Relaxed) {
                 is_stale.store(false, Ordering::Relaxed);
@@ -100,8 +103,14 @@ impl<'a> LockRequest<'a> {
     #[inline]
     pub(super) fn acquire(self, core: &Core, place: CallSite, timeout: Timeout) -> Option<Hold<'a>> {
         let is_taken = match self {
-            Self::Reentrant(lock) if lock.take_again(core, place) => return Some(Hold(Some(self))),
-            Self::Plain(lock) | Self::Fair(lock) | Self::Reentrant(lock) => lock.take(core, place, timeout),
+            Self::Reentrant(lock) => {
+                let was_held = lock.take_again(core, place);
+                if was_held {
+                    return Some(Hold(Some(self)));
+                }
+                lock.take(core, place, timeout)
+            }
+            Self::Plain(lock) | Self::Fair(lock) => lock.take(core, place, timeout),
             Self::Shared(lock, access) => lock.take(core, place, access, timeout),
         };
         let hold = is_taken.then(|| Hold(Some(self)))?;
@@ -129,6 +138,7 @@ impl<'a> LockRequest<'a> {
     }
 }
 
+/// Acquires a lock in a real-time run, where the thread can be paused or killed while it waits.
 fn take_real<D>(lock: impl Fn() -> Option<D>) -> Option<D> {
     loop {
         real::check();
@@ -154,11 +164,13 @@ impl Hold<'_> {
         }
     }
 
+    /// Releases the lock in the simulation, and gives the scheduler a chance to switch threads.
     pub(super) fn unlock(&mut self, is_fair: bool) {
         dispatch::in_simulation(|core| {
             if core.config.rules.preempts_drops
                 && let Some(place) = core.last_taken()
             {
+                // If the thread is killed at this preemption point, the lock must still be released.
                 let killed = OnDrop(|| _ = self.release(core, is_fair));
                 core.point_with_lock(place);
                 killed.cancel();
@@ -178,7 +190,11 @@ impl Hold<'_> {
         sim::with(|core| {
             core.tries_lock();
             core.point_of(Point::Lock, place);
-            lock.upgrade(core, place, timeout).then(|| *access = Access::Write).is_some()
+            let is_upgraded = lock.upgrade(core, place, timeout);
+            if is_upgraded {
+                *access = Access::Write;
+            }
+            is_upgraded
         })
     }
 

@@ -44,8 +44,9 @@ fn apply<W: Word, R>(word: &W, kind: Operation, operation: impl Fn(&W) -> R) -> 
     operation(word)
 }
 
+/// Marks the start of an atomic operation, where the thread may be preempted or killed.
 #[inline]
-fn step(place: CallSite) {
+fn preemption_point(place: CallSite) {
     dispatch::in_simulation(|core| {
         core.has_used_atomics.set(true);
         core.point_of(Point::Atomic, place);
@@ -55,14 +56,14 @@ fn step(place: CallSite) {
 
 /// Generates an atomic's read-modify-write methods, such as `fetch_add`. Each method gives the scheduler a chance to
 /// preempt the thread, and then calls the std method of the same name.
-macro_rules! steps {
+macro_rules! read_modify_write {
     ($value:ty: $($(#[$doc:meta])* $name:ident;)*) => {$(
         $(#[$doc])*
         /// Returns the value that the atomic held before this operation.
         #[inline]
         #[track_caller]
         pub fn $name(&self, value: $value, order: Ordering) -> $value {
-            step(Location::caller());
+            preemption_point(Location::caller());
             let before = apply(&self.word, Operation::Reads, |word| word.$name(value, order));
             note_store(&self.word);
             before
@@ -71,7 +72,7 @@ macro_rules! steps {
 }
 
 macro_rules! atomic {
-    ($name:ident $(<$t:ident>)?, $value:ty, $is_pointer:literal, $to_bits:expr, $of_bits:expr) => {
+    ($name:ident $(<$t:ident>)?, $value:ty, $is_pointer:literal, $to_bits:expr, $from_bits:expr) => {
         #[doc = concat!("A simulator-aware version of [`std::sync::atomic::", stringify!($name), "`].")]
         #[repr(transparent)]
         pub struct $name$(<$t>)? {
@@ -88,11 +89,11 @@ macro_rules! atomic {
             }
 
             fn set_bits(&self, bits: u64) {
-                self.store($of_bits(bits), Ordering::SeqCst);
+                self.store($from_bits(bits), Ordering::SeqCst);
             }
 
-            fn of_bits(bits: u64) -> Self {
-                Self::new($of_bits(bits))
+            fn from_bits(bits: u64) -> Self {
+                Self::new($from_bits(bits))
             }
         }
 
@@ -106,7 +107,7 @@ macro_rules! atomic {
             #[inline]
             #[track_caller]
             pub fn load(&self, order: Ordering) -> $value {
-                step(Location::caller());
+                preemption_point(Location::caller());
                 apply(&self.word, Operation::Reads, |word| word.load(order))
             }
 
@@ -114,12 +115,12 @@ macro_rules! atomic {
             #[inline]
             #[track_caller]
             pub fn store(&self, value: $value, order: Ordering) {
-                step(Location::caller());
+                preemption_point(Location::caller());
                 apply(&self.word, Operation::Overwrites, |word| word.store(value, order));
                 note_store(&self.word);
             }
 
-            steps! { $value:
+            read_modify_write! { $value:
                 /// Stores `value` in the atomic.
                 swap;
             }
@@ -131,7 +132,7 @@ macro_rules! atomic {
             pub fn compare_exchange(
                 &self, current: $value, new: $value, success: Ordering, failure: Ordering
             ) -> Result<$value, $value> {
-                step(Location::caller());
+                preemption_point(Location::caller());
                 self.exchange(current, new, success, failure)
             }
 
@@ -231,9 +232,9 @@ macro_rules! atomic {
     };
 }
 
-macro_rules! logic {
+macro_rules! bitwise_methods {
     ($value:ty) => {
-        steps! { $value:
+        read_modify_write! { $value:
             /// Sets the value to its bitwise AND with `value`.
             fetch_and;
             /// Sets the value to its bitwise NAND with `value`.
@@ -251,8 +252,8 @@ macro_rules! integers {
         atomic!($name, $value, false, |value| value as u64, |bits| bits as $value);
 
         impl $name {
-            logic!($value);
-            steps! { $value:
+            bitwise_methods!($value);
+            read_modify_write! { $value:
                 /// Adds `value`, wrapping on overflow.
                 fetch_add;
                 /// Subtracts `value`, wrapping on overflow.
@@ -274,7 +275,7 @@ atomic!(AtomicPtr<T>, *mut T, true, |value: *mut T| value.expose_provenance() as
 });
 
 impl AtomicBool {
-    logic!(bool);
+    bitwise_methods!(bool);
 
     /// Negates the value. Returns the previous value.
     #[track_caller]
@@ -295,7 +296,7 @@ impl<T> fmt::Pointer for AtomicPtr<T> {
     }
 }
 
-macro_rules! moves {
+macro_rules! pointer_methods {
     ($($(#[$doc:meta])* $name:ident: $moved:expr;)*) => {
         impl<T> AtomicPtr<T> {$(
             $(#[$doc])*
@@ -308,7 +309,7 @@ macro_rules! moves {
     };
 }
 
-moves! {
+pointer_methods! {
     /// Moves the pointer forward by `value` elements.
     fetch_ptr_add: <*mut T>::wrapping_add;
     /// Moves the pointer back by `value` elements.

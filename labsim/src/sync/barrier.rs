@@ -79,6 +79,8 @@ impl Barrier {
         if mode() == Mode::Simulated {
             sim::with(|core| core.no_lock_held("waits at a barrier", place));
         }
+
+        // The last thread to arrive starts the next round. The others remember which round they are waiting for.
         let waits_in = self.round.with(|round| {
             round.arrived += 1;
             if round.arrived < self.size {

@@ -13,7 +13,7 @@ use super::lock_macros::{HELD, Observable};
 use super::mutex::{Locked, MutexGuard, Unobserved};
 use super::mutex_state::Exclusive;
 use super::opaque;
-use super::timed_lock_waits::{Chosen, Timeout};
+use super::timed_lock_waits::{Timeout, WakeupGuard};
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::CallSite;
 use crate::sim::{self, Owner, WaitKind, WaitList};
@@ -166,7 +166,11 @@ impl Condvar {
     ) -> WaitTimeoutResult {
         while condition(guard) {
             let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
-            if left == Some(Duration::ZERO) || self.wait_at_most(guard, left, place).timed_out {
+            let timed_out = match left {
+                Some(Duration::ZERO) => true,
+                _ => self.wait_at_most(guard, left, place).timed_out,
+            };
+            if timed_out {
                 return WaitTimeoutResult { timed_out: condition(guard) };
             }
         }
@@ -223,8 +227,8 @@ impl Condvar {
         if mode == Mode::Real {
             return self.real_waiters.wait(data, timeout.map(real::machine_time));
         }
-        let for_ever = Duration::MAX; // Long enough that it never expires.
-        self.condvar.wait_for(data, timeout.unwrap_or(for_ever)).timed_out()
+        let forever = Duration::MAX; // Long enough that it never expires.
+        self.condvar.wait_for(data, timeout.unwrap_or(forever)).timed_out()
     }
 
     fn wait_at_most<T: ?Sized>(
@@ -290,9 +294,13 @@ impl Condvar {
             return WaitTimeoutResult { timed_out };
         }
         let why = if check.is_some() { WaitKind::Condition } else { WaitKind::Condvar };
-        let mut check_alone = || _ = check.as_mut().zip(lock.data.try_lock()).map(|(check, mut data)| check(&mut data));
+        let mut check_if_unlocked = || {
+            if let Some((check, mut data)) = check.as_mut().zip(lock.data.try_lock()) {
+                check(&mut data);
+            }
+        };
         let waited =
-            self.wait_simulated(&lock.state, &mut || leave_section().hold, timeout, place, why, &mut check_alone);
+            self.wait_simulated(&lock.state, &mut || leave_section().hold, timeout, place, why, &mut check_if_unlocked);
         let Some((hold, timed_out)) = waited else { return WaitTimeoutResult { timed_out: true } };
         *held = Some(MappedGuard { data: lock.data.try_lock().expect(FREE), hold });
         WaitTimeoutResult { timed_out }
@@ -322,7 +330,7 @@ impl Condvar {
             core.point(place);
             // No other thread runs between here and the wait, so this thread is on the wait list in time for any
             // notification sent after the lock is released.
-            let mut chosen = Chosen::new(&self.waiters, core);
+            let mut wakeup = WakeupGuard::new(&self.waiters, core);
             leave_section().release(core, false);
             let until = timeout.and_then(|timeout| core.deadline(timeout));
             let since = core.now();
@@ -334,21 +342,22 @@ impl Condvar {
                 // The scheduler woke this thread only to check its condition, at a time when no other thread was
                 // runnable. No other thread runs until this one waits again, so it cannot miss a notification in
                 // between.
-                chosen.settle(true);
+                wakeup.disarm(true);
                 core.observe(&mut *check);
                 if core.has_failed() {
                     core.stop_here(place);
                 }
-                chosen = Chosen::new(&self.waiters, core);
+                wakeup = WakeupGuard::new(&self.waiters, core);
             };
-            let take = || LockRequest::Plain(lock).acquire(core, place, Timeout::Never).map(|hold| (hold, timed_out));
+            let reacquire =
+                || LockRequest::Plain(lock).acquire(core, place, Timeout::Never).map(|hold| (hold, timed_out));
             if timed_out {
-                chosen.settle(true);
-                return take();
+                wakeup.disarm(true);
+                return reacquire();
             }
             // Keep the wakeup guard until the lock is reacquired. If this thread is killed first, the guard forwards
             // the notification to another waiter.
-            take().inspect(|_| chosen.settle(false))
+            reacquire().inspect(|_| wakeup.disarm(false))
         })
     }
 }

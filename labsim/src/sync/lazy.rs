@@ -8,7 +8,7 @@ use std::panic::Location;
 
 use parking_lot::OnceState;
 
-use super::once::Initialisation;
+use super::once::Initialization;
 use super::static_reset::PerRun;
 
 /// A value that is initialized at most once, like `std::sync::OnceLock`.
@@ -33,16 +33,16 @@ use super::static_reset::PerRun;
 pub struct OnceLock<T>(PerRun<Slot<T>>);
 
 struct Slot<T> {
-    progress: Initialisation,
+    progress: Initialization,
     value: std::sync::OnceLock<T>,
 }
 
 impl<T> Slot<T> {
     const fn new() -> Self {
-        Self { progress: Initialisation::new(OnceState::New), value: std::sync::OnceLock::new() }
+        Self { progress: Initialization::new(OnceState::New), value: std::sync::OnceLock::new() }
     }
 
-    fn made(&self) -> &T {
+    fn initialized_value(&self) -> &T {
         self.value.get().expect("an initialiser has returned")
     }
 
@@ -50,7 +50,7 @@ impl<T> Slot<T> {
     fn init(&self, make: impl FnOnce(OnceState) -> T) -> &T {
         let store = |found| assert!(self.value.set(make(found)).is_ok(), "two initialisers ran at once");
         self.progress.run(true, Location::caller(), store);
-        self.made()
+        self.initialized_value()
     }
 }
 
@@ -63,14 +63,14 @@ impl<T> OnceLock<T> {
     /// Returns the value if it has been initialized, without waiting.
     #[track_caller]
     pub fn get(&self) -> Option<&T> {
-        self.slot().progress.state().done().then(|| self.slot().made())
+        self.slot().progress.state().done().then(|| self.slot().initialized_value())
     }
 
     /// Blocks until the value has been initialized, and returns it.
     #[track_caller]
     pub fn wait(&self) -> &T {
         self.slot().progress.wait(true);
-        self.slot().made()
+        self.slot().initialized_value()
     }
 
     /// Initializes the cell to `value`. If another thread is currently initializing it, waits for that thread first.
@@ -125,7 +125,7 @@ impl<T> Default for OnceLock<T> {
 impl<T> From<T> for OnceLock<T> {
     /// Creates a `OnceLock` that is already initialized with `value`.
     fn from(value: T) -> Self {
-        Self(PerRun::new(Slot { progress: Initialisation::new(OnceState::Done), value: value.into() }))
+        Self(PerRun::new(Slot { progress: Initialization::new(OnceState::Done), value: value.into() }))
     }
 }
 

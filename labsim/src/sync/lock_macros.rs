@@ -18,12 +18,12 @@ pub(super) const HELD: &str = "a guard may only be used by the thread that holds
 /// Runs `print`, which formats a lock for `Debug`, without letting any other simulated thread run. Formatting acquires
 /// the underlying parking_lot lock directly, bypassing the simulation, so another thread would unexpectedly find it
 /// locked.
-pub(super) fn alone(print: impl FnOnce() -> fmt::Result) -> fmt::Result {
+pub(super) fn without_switching(print: impl FnOnce() -> fmt::Result) -> fmt::Result {
     if mode() == Mode::Simulated { sim::with(|core| core.observe(print)) } else { print() }
 }
 
 /// Implements `Default` and `From` for a lock type by calling its `new`.
-macro_rules! made_by_new {
+macro_rules! impl_default_and_from {
     ($lock:ident) => {
         impl<T: Default> Default for $lock<T> {
             fn default() -> Self {
@@ -38,11 +38,11 @@ macro_rules! made_by_new {
         }
     };
 }
-pub(crate) use made_by_new;
+pub(crate) use impl_default_and_from;
 
 /// Implements the methods and traits that give access to a lock's value, such as `get_mut`, `into_inner` and `Debug`.
 /// They forward to the parking_lot lock in the field `$data`.
-macro_rules! owns_value {
+macro_rules! impl_value_access {
     ($lock:ident, $($data:ident).+) => {
         impl<T: ?Sized> $lock<T> {
             /// Returns a mutable reference to the value. The borrow is exclusive, so no locking is needed.
@@ -65,20 +65,20 @@ macro_rules! owns_value {
             }
         }
 
-        crate::sync::made_by_new!($lock);
+        crate::sync::impl_default_and_from!($lock);
 
         impl<T: ?Sized + std::fmt::Debug> std::fmt::Debug for $lock<T> {
             fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                super::lock_macros::alone(|| self.$($data).+.fmt(f))
+                super::lock_macros::without_switching(|| self.$($data).+.fmt(f))
             }
         }
     };
 }
-pub(super) use owns_value;
+pub(super) use impl_value_access;
 
 /// Generates the four methods that acquire a lock, such as `lock`, `try_lock`, `try_lock_for` and `try_lock_until`.
 /// Each one calls the method `$take` with a different timeout.
-macro_rules! ways_to_take {
+macro_rules! acquire_methods {
     ($(#[$doc:meta])* $take:ident -> $guard:ident: $wait:ident, $try:ident, $for:ident, $until:ident) => {
         $(#[$doc])*
         #[inline]
@@ -106,11 +106,11 @@ macro_rules! ways_to_take {
         }
     };
 }
-pub(super) use ways_to_take;
+pub(super) use acquire_methods;
 
 /// Generates the guard methods that release the lock fairly or temporarily, such as `unlock_fair`, `unlocked` and
 /// `bump`. `$take` is the method used to reacquire the lock.
-macro_rules! ways_to_release {
+macro_rules! release_methods {
     ($guard:ident, $name:ident -> $lock:ident, $take:ident) => {
         impl<'a, T: ?Sized> $guard<'a, T> {
             /// Returns the lock that the guard belongs to.
@@ -154,11 +154,11 @@ macro_rules! ways_to_release {
         }
     };
 }
-pub(super) use ways_to_release;
+pub(super) use release_methods;
 
 /// Generates `map`, `try_map` and `try_map_or_err`, which convert a `$guard` into a `$mapped` guard for a component of
-/// the locked data. `$guard` must define `parts` and `of_parts`, which disassemble and reassemble the guard.
-macro_rules! ways_to_map {
+/// the locked data. `$guard` must define `parts` and `from_parts`, which disassemble and reassemble the guard.
+macro_rules! map_methods {
     ($guard:ident -> $mapped:ident $(, $mut:tt)?) => {
         impl<'a, T: ?Sized> $guard<'a, T> {
             /// Creates a guard for the component of the data that `f` returns.
@@ -178,7 +178,7 @@ macro_rules! ways_to_map {
                 $(super::for_writing(&$mut *data);)?
                 match parking_lot::$guard::try_map(data, f) {
                     Ok(data) => Ok(MappedGuard { data, hold }),
-                    Err(data) => Err(Self::of_parts(rest, MappedGuard { data, hold })),
+                    Err(data) => Err(Self::from_parts(rest, MappedGuard { data, hold })),
                 }
             }
 
@@ -195,7 +195,7 @@ macro_rules! ways_to_map {
         }
     };
 }
-pub(super) use ways_to_map;
+pub(super) use map_methods;
 
 /// Defines the mapped guard type `$mapped`, and the `map` methods that create it from a `$guard`.
 macro_rules! mapped_guard {
@@ -209,7 +209,7 @@ macro_rules! mapped_guard {
                 (guard.lock, guard.held.take().expect(HELD))
             }
 
-            fn of_parts(lock: &'a $lock<T>, held: MappedGuard<'a, parking_lot::$guard<'a, T>>) -> Self {
+            fn from_parts(lock: &'a $lock<T>, held: MappedGuard<'a, parking_lot::$guard<'a, T>>) -> Self {
                 Self { lock, held: Some(held) }
             }
         }
@@ -223,15 +223,15 @@ macro_rules! mapped_guard {
             }
         }
 
-        super::lock_macros::ways_to_map!($guard -> $mapped $(, $mut)?);
-        super::lock_macros::ways_to_map!($mapped -> $mapped $(, $mut)?);
+        super::lock_macros::map_methods!($guard -> $mapped $(, $mut)?);
+        super::lock_macros::map_methods!($mapped -> $mapped $(, $mut)?);
     };
 }
 pub(super) use mapped_guard;
 
 /// Implements `Deref`, `Debug` and `Display` for a guard by forwarding to its data. Pass `mut` to implement `DerefMut`
 /// as well.
-macro_rules! gives_access {
+macro_rules! impl_guard_traits {
     ($guard:ident) => {
         impl<T: ?Sized> std::ops::Deref for $guard<'_, T> {
             type Target = T;
@@ -254,7 +254,7 @@ macro_rules! gives_access {
         }
     };
     ($guard:ident, mut) => {
-        gives_access!($guard);
+        impl_guard_traits!($guard);
 
         impl<T: ?Sized> std::ops::DerefMut for $guard<'_, T> {
             #[inline]
@@ -264,7 +264,7 @@ macro_rules! gives_access {
         }
     };
 }
-pub(super) use gives_access;
+pub(super) use impl_guard_traits;
 
 /// Lets a guard pass the locked data to the lock's observer, a callback that runs at each unlock. Only a `Mutex` can
 /// have an observer, so the default methods do nothing.
@@ -283,7 +283,7 @@ impl<D> MappedGuard<'_, D> {
         ((), guard)
     }
 
-    pub(super) fn of_parts((): (), guard: Self) -> Self {
+    pub(super) fn from_parts((): (), guard: Self) -> Self {
         guard
     }
 }

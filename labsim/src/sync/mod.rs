@@ -70,7 +70,7 @@ pub use self::acquire_and_release::{MappedGuard, assert_no_lock_held, brief_wait
 pub use self::barrier::{Barrier, BarrierWaitResult};
 pub use self::condvar::{Condvar, WaitTimeoutResult};
 pub use self::lazy::{LazyLock, OnceLock};
-pub(crate) use self::lock_macros::made_by_new;
+pub(crate) use self::lock_macros::impl_default_and_from;
 pub(crate) use self::mutex::{Locked, Unobserved};
 pub use self::mutex::{MappedMutexGuard, Mutex, MutexGuard};
 pub use self::mutex_variants::{

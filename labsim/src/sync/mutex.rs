@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use super::acquire_and_release::{ENDLESS, LockRequest, MappedGuard};
-use super::lock_macros::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
+use super::lock_macros::{
+    HELD, Observable, acquire_methods, impl_guard_traits, impl_value_access, mapped_guard, release_methods,
+};
 use super::mutex_state::Exclusive;
 use super::static_reset::reset_data;
 use super::timed_lock_waits::Timeout;
@@ -26,19 +28,19 @@ struct Observer<T: ?Sized> {
     /// node on which the mutex was created.
     watch: Watch,
     /// Whether a thread was killed while holding the lock, in which case the data may be only partially updated.
-    is_half_done: AtomicBool,
+    is_partly_updated: AtomicBool,
 }
 
 impl<T: ?Sized> Observer<T> {
     fn observe(&self, data: &T) {
-        if self.is_half_done.load(Ordering::Relaxed) {
+        if self.is_partly_updated.load(Ordering::Relaxed) {
             return;
         }
         let show = || (*self.show.lock())(data, &self.watch);
         match mode() {
             Mode::Simulated if sim::with(Core::may_observe) => sim::with(|core| core.observe(show)),
             Mode::Real | Mode::Outside if !std::thread::panicking() => real::observe(show),
-            _ => self.is_half_done.store(dispatch::is_dying(), Ordering::Relaxed),
+            _ => self.is_partly_updated.store(dispatch::is_dying(), Ordering::Relaxed),
         }
     }
 }
@@ -133,14 +135,14 @@ impl<T> Mutex<T> {
         let observer = Observer {
             show: parking_lot::Mutex::new(Box::new(observer)),
             watch: Watch::of_current_node(),
-            is_half_done: AtomicBool::new(false),
+            is_partly_updated: AtomicBool::new(false),
         };
         Self { observer: Some(observer), ..Self::new(value) }
     }
 }
 
 impl<T: ?Sized> Mutex<T> {
-    ways_to_take! {
+    acquire_methods! {
         /// Acquires the lock, blocking until it is available.
         take -> MutexGuard: lock, try_lock, try_lock_for, try_lock_until
     }
@@ -155,7 +157,7 @@ impl<T: ?Sized> Mutex<T> {
     #[track_caller]
     fn take(&self, timeout: Timeout) -> Locked<'_, T> {
         let held = self.inner.take(timeout)?;
-        if self.observer.as_ref().is_some_and(|observer| observer.is_half_done.load(Ordering::Relaxed)) {
+        if self.observer.as_ref().is_some_and(|observer| observer.is_partly_updated.load(Ordering::Relaxed)) {
             dispatch::direct_node_calls::end_visit();
         }
         Some(held)
@@ -200,7 +202,7 @@ impl<T: ?Sized> Drop for MutexGuard<'_, T> {
     }
 }
 
-owns_value!(Mutex, inner.data);
-gives_access!(MutexGuard, mut);
-ways_to_release!(MutexGuard, mutex -> Mutex, take);
+impl_value_access!(Mutex, inner.data);
+impl_guard_traits!(MutexGuard, mut);
+release_methods!(MutexGuard, mutex -> Mutex, take);
 mapped_guard!(Mutex, MutexGuard -> MappedMutexGuard, mut);

@@ -10,18 +10,19 @@ use std::panic::Location;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32};
 
-use super::timed_lock_waits::{Heir, Timeout, take, wait_in};
+use super::timed_lock_waits::{Reservation, Timeout, take, wait_in};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, Owner, WaitKind, WaitList};
 
+/// The simulation's bookkeeping for a mutex.
 pub(super) struct Exclusive {
     pub(super) owner: Owner,
     waiters: WaitList,
     /// The number of times the holder has acquired the lock, or 0 if the lock is free. Only a reentrant lock can exceed
     /// 1.
     depth: AtomicU32,
-    heir: Heir,
+    reservation: Reservation,
     /// Whether the lock is a static whose data has not yet been reset for this run.
     pub(super) is_stale: AtomicBool,
 }
@@ -32,7 +33,7 @@ impl Exclusive {
             owner: Owner::new(),
             waiters: WaitList::new(),
             depth: AtomicU32::new(0),
-            heir: Heir::none(),
+            reservation: Reservation::none(),
             is_stale: AtomicBool::new(false),
         }
     }
@@ -44,13 +45,13 @@ impl Exclusive {
         self.owner.enter(core, place, || {
             self.waiters.clear();
             self.depth.store(0, Relaxed);
-            self.heir.set(None);
+            self.reservation.set(None);
             self.is_stale.store(true, Relaxed);
         })
     }
 
     pub(super) fn is_taken(&self) -> bool {
-        self.depth.load(Relaxed) > 0 || self.heir.is_awaited()
+        self.depth.load(Relaxed) > 0 || self.reservation.is_reserved()
     }
 
     /// Tries to acquire the lock within `timeout`. Returns true on success.
@@ -79,7 +80,7 @@ impl Exclusive {
         if until.is_none() {
             core.report_relock(serial, place);
         }
-        let _over = OnDrop(|| self.heir.arrive(core));
+        let _over = OnDrop(|| self.reservation.clear_if_own(core));
         wait_in(&self.waiters, core, WaitKind::Lock(serial), place, until);
     }
 
@@ -94,7 +95,7 @@ impl Exclusive {
         }
         let taken = core.lock_released(self.serial(core, Location::caller()));
         if is_fair {
-            self.heir.set(self.waiters.call_oldest(core));
+            self.reservation.set(self.waiters.call_oldest(core));
         } else if !self.waiters.is_empty() {
             self.waiters.wake_one(core);
         }

@@ -6,9 +6,11 @@ use std::panic::Location;
 use std::time::Duration;
 
 use super::acquire_and_release::{ENDLESS, LockRequest, MappedGuard};
-use super::lock_macros::{HELD, Observable, gives_access, mapped_guard, owns_value, ways_to_release, ways_to_take};
+use super::lock_macros::{
+    HELD, Observable, acquire_methods, impl_guard_traits, impl_value_access, mapped_guard, release_methods,
+};
 use super::mutex_state::Exclusive;
-use super::static_reset::{refuse_if_used, reset_data};
+use super::static_reset::{reject_if_used, reset_data};
 use super::timed_lock_waits::Timeout;
 use crate::dispatch;
 use crate::time::Instant;
@@ -36,7 +38,7 @@ macro_rules! mutex {
         }
 
         impl<T: ?Sized> $lock<T> {
-            ways_to_take! {
+            acquire_methods! {
                 /// Acquires the lock, blocking until it is available.
                 take -> $guard: lock, try_lock, try_lock_for, try_lock_until
             }
@@ -57,7 +59,7 @@ macro_rules! mutex {
 
         impl<T: ?Sized> Observable<T> for $lock<T> {}
 
-        owns_value!($lock, data);
+        impl_value_access!($lock, data);
     };
 }
 
@@ -65,16 +67,16 @@ mutex! {
     /// A mutex that is granted to threads in arrival order, like `parking_lot::FairMutex`.
     FairMutex, FairMutexGuard, Fair, reset_data
 }
-gives_access!(FairMutexGuard, mut);
-ways_to_release!(FairMutexGuard, mutex -> FairMutex, take);
+impl_guard_traits!(FairMutexGuard, mut);
+release_methods!(FairMutexGuard, mutex -> FairMutex, take);
 mapped_guard!(FairMutex, FairMutexGuard -> MappedFairMutexGuard, mut);
 
 mutex! {
     /// A mutex that one thread can lock recursively, like `parking_lot::ReentrantMutex`.
-    ReentrantMutex, ReentrantMutexGuard, Reentrant, refuse_if_used
+    ReentrantMutex, ReentrantMutexGuard, Reentrant, reject_if_used
 }
-gives_access!(ReentrantMutexGuard);
-ways_to_release!(ReentrantMutexGuard, remutex -> ReentrantMutex, take);
+impl_guard_traits!(ReentrantMutexGuard);
+release_methods!(ReentrantMutexGuard, remutex -> ReentrantMutex, take);
 mapped_guard!(ReentrantMutex, ReentrantMutexGuard -> MappedReentrantMutexGuard);
 
 impl<T: ?Sized> ReentrantMutex<T> {

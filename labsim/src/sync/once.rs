@@ -31,9 +31,9 @@ struct Stage {
 }
 
 /// The state machine behind `Once` and `OnceLock`, which lets one thread initialize while the others wait.
-pub(super) struct Initialisation(Monitor<Stage>);
+pub(super) struct Initialization(Monitor<Stage>);
 
-impl Initialisation {
+impl Initialization {
     pub(super) const fn new(state: OnceState) -> Self {
         Self(Monitor::new(Stage { state, runner: 0 }))
     }
@@ -63,13 +63,17 @@ impl Initialisation {
         assert!(is_done, "{POISONED}");
     }
 
+    /// Runs `initialize` unless initialization has already completed. If an earlier initializer panicked, this tries
+    /// again when `retries` is true, and panics otherwise.
     #[track_caller]
-    pub(super) fn run(&self, retries: bool, place: CallSite, initialise: impl FnOnce(OnceState)) {
+    pub(super) fn run(&self, retries: bool, place: CallSite, initialize: impl FnOnce(OnceState)) {
         self.0.enter(place);
         let me = match mode() {
             Mode::Simulated => sim::with(sim::Core::current_serial),
             Mode::Real | Mode::Outside => 0,
         };
+
+        // Wait for any running initializer, then claim the initialization if it is still needed.
         let found = self.0.wait_until(place, |progress| {
             let found = progress.state;
             if found == OnceState::InProgress {
@@ -91,7 +95,7 @@ impl Initialisation {
         };
         // A panic poisons the state. A crash resets it instead, so that a surviving thread can take over.
         let unwound = OnDrop(|| end(if dispatch::is_dying() { OnceState::New } else { OnceState::Poisoned }));
-        initialise(found);
+        initialize(found);
         unwound.cancel();
         end(OnceState::Done);
         dispatch::begin_operation(place); // Give the woken threads a chance to run.
@@ -119,12 +123,12 @@ impl Initialisation {
 /// });
 /// assert_eq!(outcome.result.unwrap(), [1, 1]);
 /// ```
-pub struct Once(PerRun<Initialisation>);
+pub struct Once(PerRun<Initialization>);
 
 impl Once {
     /// Creates a `Once` whose initializer has not run.
     pub const fn new() -> Self {
-        Self(PerRun::new(Initialisation::new(OnceState::New)))
+        Self(PerRun::new(Initialization::new(OnceState::New)))
     }
 
     /// Runs `initialize` unless an initializer has already run. If another thread is currently running one, blocks
@@ -136,15 +140,15 @@ impl Once {
     /// Panics if an earlier initializer panicked, since its work may be incomplete. A node crash does not count as a
     /// panic. In a simulation, an initializer that depends on its own result is immediately reported as a deadlock.
     #[track_caller]
-    pub fn call_once(&self, initialise: impl FnOnce()) {
-        self.progress().run(false, Location::caller(), |_| initialise());
+    pub fn call_once(&self, initialize: impl FnOnce()) {
+        self.progress().run(false, Location::caller(), |_| initialize());
     }
 
     /// Like [`call_once`](Self::call_once), but runs `initialize` even if an earlier initializer panicked. The argument
     /// passed to `initialize` indicates whether that happened.
     #[track_caller]
-    pub fn call_once_force(&self, initialise: impl FnOnce(OnceState)) {
-        self.progress().run(true, Location::caller(), initialise);
+    pub fn call_once_force(&self, initialize: impl FnOnce(OnceState)) {
+        self.progress().run(true, Location::caller(), initialize);
     }
 
     /// Returns true if an initializer has completed.
@@ -176,10 +180,10 @@ impl Once {
     }
 
     #[track_caller]
-    fn progress(&self) -> &Initialisation {
+    fn progress(&self) -> &Initialization {
         // A static `Once` may guard data shared by all runs, so this run needs exclusive use of the statics.
         dispatch::in_simulation(|core| static_addresses::address_of(self).map(|_| core.lease_statics()));
-        self.0.get(|| Initialisation::new(OnceState::New))
+        self.0.get(|| Initialization::new(OnceState::New))
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use parking_lot::RwLock as Inner;
 
 use super::acquire_and_release::{ENDLESS, LockRequest, MappedGuard};
-use super::lock_macros::{HELD, Observable, mapped_guard, owns_value, ways_to_release, ways_to_take};
+use super::lock_macros::{HELD, Observable, acquire_methods, impl_value_access, mapped_guard, release_methods};
 use super::rwlock_state::{Access, Shared};
 use super::static_reset::reset_data;
 use super::timed_lock_waits::Timeout;
@@ -54,7 +54,7 @@ impl<T> RwLock<T> {
 }
 
 impl<T: ?Sized> RwLock<T> {
-    ways_to_take! {
+    acquire_methods! {
         /// Acquires a read lock. Blocks while a writer holds the lock or is waiting for it.
         take_read -> RwLockReadGuard:
             read, try_read, try_read_for, try_read_until
@@ -65,7 +65,7 @@ impl<T: ?Sized> RwLock<T> {
         self.take(Access::Read, timeout, Inner::try_read, Inner::try_read_for)
     }
 
-    ways_to_take! {
+    acquire_methods! {
         /// Acquires the write lock. Blocks until there are no other readers or writers.
         take_write -> RwLockWriteGuard:
             write, try_write, try_write_for, try_write_until
@@ -76,7 +76,7 @@ impl<T: ?Sized> RwLock<T> {
         self.take(Access::Write, timeout, Inner::try_write, Inner::try_write_for)
     }
 
-    ways_to_take! {
+    acquire_methods! {
         /// Acquires a read lock. If readers already hold the lock, this succeeds even when a writer is waiting.
         take_recursive -> RwLockReadGuard:
             read_recursive, try_read_recursive, try_read_recursive_for, try_read_recursive_until
@@ -87,7 +87,7 @@ impl<T: ?Sized> RwLock<T> {
         self.take(Access::Recursive, timeout, Inner::try_read_recursive, Inner::try_read_recursive_for)
     }
 
-    ways_to_take! {
+    acquire_methods! {
         /// Acquires a read lock that can later be upgraded to a write lock. Only one thread at a time can hold an
         /// upgradable lock.
         take_upgradable -> RwLockUpgradableReadGuard:
@@ -120,10 +120,11 @@ impl<T: ?Sized> RwLock<T> {
         &'a self,
         access: Access,
         timeout: Timeout,
-        at_once: fn(&'a Inner<T>) -> Option<D>,
+        immediately: fn(&'a Inner<T>) -> Option<D>,
         within: fn(&'a Inner<T>, Duration) -> Option<D>,
     ) -> Option<MappedGuard<'a, D>> {
-        let lock = |time: Option<Duration>| time.map_or_else(|| at_once(&self.data), |time| within(&self.data, time));
+        let lock =
+            |time: Option<Duration>| time.map_or_else(|| immediately(&self.data), |time| within(&self.data, time));
         LockRequest::Shared(&self.state, access).take(timeout, lock, &|| reset_data(self.data.try_write()))
     }
 }
@@ -228,11 +229,13 @@ impl<'a, T: ?Sized> RwLockUpgradableReadGuard<'a, T> {
 
     #[track_caller]
     fn upgrade_within(mut guard: Self, timeout: Timeout) -> Result<RwLockWriteGuard<'a, T>, Self> {
-        if !guard.held.as_mut().expect(HELD).hold.upgrade(Location::caller(), timeout) {
+        let is_upgraded = guard.held.as_mut().expect(HELD).hold.upgrade(Location::caller(), timeout);
+        if !is_upgraded {
             return Err(guard);
         }
-        let (lock, MappedGuard { data, hold }) = (guard.lock, guard.held.expect(HELD));
-        real::stay(match parking_lot::RwLockUpgradableReadGuard::try_upgrade_for(data, timeout.in_machine_time()) {
+        let lock = guard.lock;
+        let MappedGuard { data, hold } = guard.held.expect(HELD);
+        real::stay(match parking_lot::RwLockUpgradableReadGuard::try_upgrade_for(data, timeout.in_real_time()) {
             Ok(data) => Ok(RwLockGuard { lock, held: Some(MappedGuard { data, hold }) }),
             Err(data) => Err(RwLockGuard { lock, held: Some(MappedGuard { data, hold }) }),
         })
@@ -275,9 +278,9 @@ impl<T: ?Sized + fmt::Display, D: Deref<Target = T>> fmt::Display for RwLockGuar
     }
 }
 
-owns_value!(RwLock, data);
-ways_to_release!(RwLockReadGuard, rwlock -> RwLock, take_read);
-ways_to_release!(RwLockWriteGuard, rwlock -> RwLock, take_write);
-ways_to_release!(RwLockUpgradableReadGuard, rwlock -> RwLock, take_upgradable);
+impl_value_access!(RwLock, data);
+release_methods!(RwLockReadGuard, rwlock -> RwLock, take_read);
+release_methods!(RwLockWriteGuard, rwlock -> RwLock, take_write);
+release_methods!(RwLockUpgradableReadGuard, rwlock -> RwLock, take_upgradable);
 mapped_guard!(RwLock, RwLockReadGuard -> MappedRwLockReadGuard);
 mapped_guard!(RwLock, RwLockWriteGuard -> MappedRwLockWriteGuard, mut);

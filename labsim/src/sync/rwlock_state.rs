@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-use super::timed_lock_waits::{Heir, Timeout, take};
+use super::timed_lock_waits::{Reservation, Timeout, take};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, Owner, WaitKind, WaitList};
@@ -77,13 +77,14 @@ impl State {
     }
 }
 
+/// The simulation's bookkeeping for a read-write lock.
 pub(super) struct Shared {
     pub(super) owner: Owner,
     state: Mutex<State>,
     readers: WaitList,
     writers: WaitList,
     upgrader: WaitList,
-    heir: Heir,
+    reservation: Reservation,
     /// Whether the lock is a static whose data has not yet been reset for this run.
     pub(super) is_stale: AtomicBool,
 }
@@ -96,7 +97,7 @@ impl Shared {
             readers: WaitList::new(),
             writers: WaitList::new(),
             upgrader: WaitList::new(),
-            heir: Heir::none(),
+            reservation: Reservation::none(),
             is_stale: AtomicBool::new(false),
         }
     }
@@ -105,7 +106,7 @@ impl Shared {
         self.owner.enter(core, place, || {
             [&self.readers, &self.writers, &self.upgrader].into_iter().for_each(WaitList::clear);
             *self.state.lock() = State::FREE;
-            self.heir.set(None);
+            self.reservation.set(None);
             self.is_stale.store(true, Ordering::Relaxed);
         })
     }
@@ -122,23 +123,27 @@ impl Shared {
 
     /// Tries to acquire the lock within `timeout`. Returns true on success.
     pub(super) fn take(&self, core: &Core, place: CallSite, access: Access, timeout: Timeout) -> bool {
-        let (serial, writes) = (self.serial(core, place), access == Access::Write);
-        let (is_its_turn, mut pending) = (Cell::new(false), None);
+        let serial = self.serial(core, place);
+        let writes = access == Access::Write;
+        let is_its_turn = Cell::new(false);
+        let mut pending = None;
         // A reader may overtake waiting writers if it was woken for its turn, or if it is not allowed to block.
         let is_admitted = || {
             self.state().admits(access, is_its_turn.get() || core.must_not_switch())
-                && !(writes && self.heir.is_awaited())
+                && !(writes && self.reservation.is_reserved())
         };
         let wait = |until: Option<u64>| {
             if (writes || self.state().is_written) && until.is_none() {
                 core.report_relock(serial, place);
             }
+
+            // Count a writer as pending from its first wait until `take` returns, so that new readers queue behind it.
             if writes && pending.is_none() {
                 self.state.lock().writers_pending += 1;
                 pending = Some(OnDrop(|| {
                     self.state.lock().writers_pending -= 1;
                     // If this writer failed to get the lock, the threads queued behind it can proceed.
-                    self.pass_on(core, false);
+                    self.wake_next(core, false);
                 }));
             }
             let why = if self.excludes(access) { WaitKind::Lock(serial) } else { WaitKind::BehindWriter(serial) };
@@ -158,7 +163,7 @@ impl Shared {
         self.state.lock().is_being_upgraded = true;
         let _over = OnDrop(|| {
             self.state.lock().is_being_upgraded = false;
-            self.pass_on(core, false);
+            self.wake_next(core, false);
         });
         let wait = |until| _ = self.wait(core, &self.upgrader, WaitKind::Lock(serial), place, until);
         let is_alone = take(core, serial, place, timeout, || self.state().reading == 0, wait);
@@ -184,9 +189,9 @@ impl Shared {
         self.state.lock().set(access, false);
         let taken = core.lock_released(self.serial(core, Location::caller()));
         if is_fair && !self.excludes(Access::Write) {
-            self.heir.set(self.writers.call_oldest(core).or_else(|| self.readers.call_oldest(core)));
+            self.reservation.set(self.writers.call_oldest(core).or_else(|| self.readers.call_oldest(core)));
         }
-        self.pass_on(core, access == Access::Write);
+        self.wake_next(core, access == Access::Write);
         taken
     }
 
@@ -197,12 +202,12 @@ impl Shared {
         // If this thread is killed after being woken, wake another thread so that the wakeup is not lost.
         let unwound = OnDrop(|| {
             list.remove(waiter);
-            self.heir.arrive(core);
-            self.pass_on(core, false);
+            self.reservation.clear_if_own(core);
+            self.wake_next(core, false);
         });
         let timed_out = core.wait(why, place, until);
         unwound.cancel();
-        self.heir.arrive(core);
+        self.reservation.clear_if_own(core);
         if timed_out {
             list.remove(waiter);
         }
@@ -215,7 +220,7 @@ impl Shared {
     /// Waking too many threads is harmless, since each one rechecks the lock, but waking too few could block a thread
     /// forever. Whenever a thread is waiting, another thread must either hold the lock or be about to try to acquire
     /// it.
-    fn pass_on(&self, core: &Core, was_written: bool) {
+    fn wake_next(&self, core: &Core, was_written: bool) {
         let state = self.state();
         if state.is_written {
             return; // The writer will wake the waiters when it releases the lock.
@@ -230,9 +235,10 @@ impl Shared {
             return; // The last reader to release the lock will wake the remaining waiters.
         }
         let readers_go = state.writers_pending == 0 || (was_written && !self.readers.is_empty() && core.pick(2) == 0);
+        let readers_woken = if readers_go { self.readers.wake_all(core) } else { 0 };
         // The reader list may contain only stale entries, so fall back to a writer if no reader was woken. A pending
         // writer that is not on the wait list needs no wakeup, because it is already about to retry.
-        if !readers_go || self.readers.wake_all(core) == 0 {
+        if readers_woken == 0 {
             self.writers.wake_one(core);
         }
     }

@@ -119,12 +119,12 @@ pub(super) fn reset_data<T: ?Sized>(guard: Option<impl DerefMut<Target = T>>) ->
         )*};
     }
     named!(bool u8 u16 u32 u64 usize i8 i16 i32 i64 isize f64 String);
-    refuse_if_used(Some(guard))
+    reject_if_used(Some(guard))
 }
 
 /// Handles a static lock whose data cannot be copied and therefore cannot be reset between runs. The first run may use
 /// the lock, and later runs get `Refused`. Zero-sized data needs no reset, so it is always accepted.
-pub(super) fn refuse_if_used<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -> Reset {
+pub(super) fn reject_if_used<T: ?Sized>(guard: Option<impl Deref<Target = T>>) -> Reset {
     fn was_used(address: usize) -> bool {
         IS_IN_USE.store(true, Ordering::Relaxed);
         LOCKS.lock().insert(address, Box::new(())).is_some()
@@ -223,8 +223,10 @@ impl<S> PerRun<S> {
             self.first_user_or(sim::OUTSIDE);
             return &self.state;
         };
-        let (mut node, mut path) = (self, sim::with(|core| core.id));
-        if self.first_user_or(path) != path {
+        let mut node = self;
+        let mut path = sim::with(|core| core.id);
+        let first_user = self.first_user_or(path);
+        if first_user != path {
             sim::with(|core| core.note_static_reset(address, place));
         }
         while path > 1 {
@@ -247,7 +249,7 @@ pub(super) trait Word {
     fn is_pointer(&self) -> bool;
     fn bits(&self) -> u64;
     fn set_bits(&self, bits: u64);
-    fn of_bits(bits: u64) -> Self
+    fn from_bits(bits: u64) -> Self
     where
         Self: Sized;
 }
@@ -290,7 +292,7 @@ pub(super) fn on_copy<W: Word, R>(
     place: CallSite,
     operation: impl Fn(&W) -> R,
 ) -> R {
-    let copied_word = W::of_bits(0);
+    let copied_word = W::from_bits(0);
     let mut result = None;
     let copy = Operand { word: &copied_word, apply: &mut || result = Some(operation(&copied_word)) };
     let shared = Operand { word, apply: &mut || _ = operation(word) };
@@ -310,7 +312,11 @@ fn apply_to_both(copy: Operand<'_>, shared: Operand<'_>, address: usize, kind: O
     let reset = sim::with(|core| {
         core.lease_statics(); // The atomic may be a spin lock that protects data shared by all runs.
         IS_IN_USE.store(true, Ordering::Relaxed);
-        let (mut words, mut copies, present) = (WORDS.lock(), core.statics.borrow_mut(), word.bits());
+        let mut words = WORDS.lock();
+        let mut copies = core.statics.borrow_mut();
+        let present = word.bits();
+
+        // On first use, or after a write from outside a simulation, the current value becomes the initial value.
         let history = words.entry(address).or_default();
         if history.left != Some(present) {
             let is_allocated = if word.is_pointer() {
@@ -320,6 +326,8 @@ fn apply_to_both(copy: Operand<'_>, shared: Operand<'_>, address: usize, kind: O
             };
             *history = History { initial: present, is_allocated, version: history.version + 1, left: None };
         }
+
+        // Start from this run's copy, or from the initial value if the run has no up-to-date copy.
         let own = copies.get(&address).filter(|(version, _)| *version == history.version).map(|(_, bits)| *bits);
         let bits = own.unwrap_or(history.initial);
         let (bits, reset) = match kind {
@@ -334,6 +342,8 @@ fn apply_to_both(copy: Operand<'_>, shared: Operand<'_>, address: usize, kind: O
         (copy.apply)();
         let new_bits = copy.word.bits();
         copies.insert(address, (history.version, new_bits));
+
+        // Update the real atomic, which threads outside simulations can see.
         match reset {
             Reset::Refused(_) if !core.must_not_switch() => {} // The thread is about to stop, so skip the update.
             _ if !word.is_pointer() && !history.is_allocated => (shared.apply)(),

@@ -34,7 +34,7 @@ impl Timeout {
 
     /// Converts the timeout to the real time that an OS thread waits. `Never` becomes `Duration::MAX`.
     #[inline]
-    pub(crate) fn in_machine_time(self) -> Duration {
+    pub(crate) fn in_real_time(self) -> Duration {
         match self {
             Timeout::Zero => Duration::ZERO,
             Timeout::After(timeout) => real::machine_time(timeout),
@@ -45,13 +45,13 @@ impl Timeout {
 
 /// A guard that prevents a lost wakeup while a thread is on a wait list. If the thread is woken but then killed before
 /// it runs, dropping the guard wakes another waiter instead.
-pub(super) struct Chosen<'a> {
+pub(super) struct WakeupGuard<'a> {
     list: &'a WaitList,
     core: &'a Core,
     waiter: Waiter,
 }
 
-impl<'a> Chosen<'a> {
+impl<'a> WakeupGuard<'a> {
     /// Adds the running thread to `list` just before it blocks, and returns a guard for the new entry.
     pub(super) fn new(list: &'a WaitList, core: &'a Core) -> Self {
         Self { list, core, waiter: list.add(core) }
@@ -59,7 +59,7 @@ impl<'a> Chosen<'a> {
 
     /// Disarms the guard after the wait has ended normally, so that no other thread is woken. If the wait timed out,
     /// also removes the thread from the wait list.
-    pub(super) fn settle(self, timed_out: bool) {
+    pub(super) fn disarm(self, timed_out: bool) {
         if timed_out {
             self.list.remove(self.waiter);
         }
@@ -67,11 +67,12 @@ impl<'a> Chosen<'a> {
     }
 }
 
-impl Drop for Chosen<'_> {
+impl Drop for WakeupGuard<'_> {
     fn drop(&mut self) {
         // The thread is unwinding out of its wait. If it is no longer on the list, it has consumed a wakeup, which must
         // be forwarded to another waiter.
-        if !self.list.remove(self.waiter) {
+        let was_woken = !self.list.remove(self.waiter);
+        if was_woken {
             self.list.wake_one(self.core);
         }
     }
@@ -80,9 +81,9 @@ impl Drop for Chosen<'_> {
 /// Blocks on the wait list `list` until the thread is woken or the deadline `until` passes. If the thread is killed
 /// after being woken, another waiter is woken instead.
 pub(crate) fn wait_in(list: &WaitList, core: &Core, why: WaitKind, place: CallSite, until: Option<u64>) {
-    let chosen = Chosen::new(list, core);
+    let wakeup = WakeupGuard::new(list, core);
     let timed_out = core.wait(why, place, until);
-    chosen.settle(timed_out);
+    wakeup.disarm(timed_out);
 }
 
 /// The retry loop that a simulated thread uses to acquire a lock. Calls `try_take`, and blocks in `wait` after each
@@ -116,25 +117,25 @@ pub(super) fn take(
 
 /// After a fair unlock, reserves the lock for the longest-waiting thread so that no other thread can acquire it first.
 /// Contains that thread's serial number, or 0 if the lock is not reserved.
-pub(super) struct Heir(AtomicU32);
+pub(super) struct Reservation(AtomicU32);
 
-impl Heir {
+impl Reservation {
     pub(super) const fn none() -> Self {
         Self(AtomicU32::new(0))
     }
 
-    pub(super) fn set(&self, heir: Option<u32>) {
-        self.0.store(heir.unwrap_or(0), Ordering::Relaxed);
+    pub(super) fn set(&self, reservation: Option<u32>) {
+        self.0.store(reservation.unwrap_or(0), Ordering::Relaxed);
     }
 
     #[inline]
-    pub(super) fn is_awaited(&self) -> bool {
+    pub(super) fn is_reserved(&self) -> bool {
         self.0.load(Ordering::Relaxed) != 0
     }
 
     /// Clears the reservation if it belongs to the running thread. Called when the thread stops waiting for the lock or
     /// is killed.
-    pub(super) fn arrive(&self, core: &Core) {
+    pub(super) fn clear_if_own(&self, core: &Core) {
         if self.0.load(Ordering::Relaxed) == core.current_serial() {
             self.set(None);
         }

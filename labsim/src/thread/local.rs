@@ -77,20 +77,20 @@ impl<T> LocalKey<T> {
     /// Implements `set` for a thread-local `Cell` or `RefCell`, without running its initializer. If this thread has no
     /// cell yet, `begin` creates one from `value`. Otherwise `store` puts `value` into the existing one.
     #[track_caller]
-    fn begin_or<V>(&'static self, value: V, begin: fn(V) -> T, store: fn(&T, V) -> V) {
+    fn init_or_store<V>(&'static self, value: V, begin: fn(V) -> T, store: fn(&T, V) -> V) {
         let value = Cell::new(Some(value));
         let make = || begin(value.take().expect("it is made before it is used"));
         self.access(make, |cell| value.take().map(|value| store(cell, value))).expect(DESTROYED);
     }
 }
 
-macro_rules! of_cell {
+macro_rules! cell_methods {
     ($($cell:ident)*) => {$(
         impl<T> LocalKey<$cell<T>> {
             /// Sets this thread's value, without running the thread-local's initializer.
             #[track_caller]
             pub fn set(&'static self, value: T) {
-                self.begin_or(value, $cell::new, $cell::replace);
+                self.init_or_store(value, $cell::new, $cell::replace);
             }
 
             /// Sets this thread's value, and returns the previous one.
@@ -109,7 +109,7 @@ macro_rules! of_cell {
         }
     )*};
 }
-of_cell!(Cell RefCell);
+cell_methods!(Cell RefCell);
 
 impl<T: Copy> LocalKey<Cell<T>> {
     /// Returns a copy of this thread's value.

@@ -202,8 +202,8 @@ impl<N> Scope<'_, '_, N> {
             Mode::Simulated => sim::inside(place, |core| _ = self.owner.in_simulation(core, place)),
             Mode::Real | Mode::Outside => self.owner.outside(),
         }
-        let is_at_home = mode() == self.mode && dispatch::incarnation() == self.incarnation;
-        assert!(is_at_home, "a thread of another world or node tried to spawn a thread in this scope, at {place}");
+        let is_same_node = mode() == self.mode && dispatch::incarnation() == self.incarnation;
+        assert!(is_same_node, "a thread of another world or node tried to spawn a thread in this scope, at {place}");
     }
 
     fn add_child(&self, key: ThreadKey) {

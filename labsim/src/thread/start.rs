@@ -90,12 +90,15 @@ impl<N> Builder<N> {
         body: Box<dyn FnOnce() -> T + Send>,
     ) -> io::Result<JoinHandle<T, N>> {
         let result = Slot::default();
-        let Some((incarnation, delay)) = incarnation
-            .ok()
-            .and_then(|incarnation| Some((incarnation, delay + prepare(&self.name, incarnation, place)?)))
-        else {
+        let prepared = incarnation.ok().and_then(|incarnation| {
+            let random_delay = prepare(&self.name, incarnation, place)?;
+            Some((incarnation, delay + random_delay))
+        });
+        let Some((incarnation, delay)) = prepared else {
             return Ok(JoinHandle { thread: Thread::new(Handle::Never, self.name), end: End::Never, result });
         };
+
+        // Wrap the closure so that its result or panic is stored for `join`.
         let store = Arc::clone(&result);
         let body = move || {
             let ended = run_body(place, || {
@@ -104,6 +107,8 @@ impl<N> Builder<N> {
                 }
                 body()
             });
+
+            // If the join handle has been dropped, no thread can ever receive the panic, so report it now.
             if ended.is_err() && Arc::strong_count(&store) == 1 {
                 dispatch::in_simulation(Core::report_detached_panic);
             }
@@ -111,7 +116,9 @@ impl<N> Builder<N> {
         };
         let started = match mode() {
             Mode::Simulated => sim::with(|core| {
-                let (name, stack_bytes, delay_nanos) = (self.name.clone(), self.stack_bytes, nanos(delay.as_nanos()));
+                let name = self.name.clone();
+                let stack_bytes = self.stack_bytes;
+                let delay_nanos = nanos(delay.as_nanos());
                 let key = core.spawn(NewThread { name, incarnation, delay_nanos, stack_bytes, place }, body);
                 if key.is_none() {
                     core.stop_here(place);

@@ -76,7 +76,7 @@ fn no_preemption_happens_between_two_points() {
 /// and the notification arrives between the waiter's check and its wait. The bug cannot occur if the lock protects the
 /// flag.
 #[test]
-fn some_seeds_miss_a_wake_up_by_a_flag_that_is_set_without_the_lock() {
+fn some_seeds_miss_a_wakeup_by_a_flag_that_is_set_without_the_lock() {
     let setter = vec![Op::Store(0), Op::NotifyAll];
     let waiter = vec![Op::Lock(0), Op::Load(0), Op::Wait];
     let program = Arc::new(Program::new(&[setter, waiter], [None, None]));
@@ -94,7 +94,7 @@ fn some_seeds_miss_a_wake_up_by_a_flag_that_is_set_without_the_lock() {
 /// Shows a known difference: using one `Condvar` with two mutexes at once panics on plain OS threads, where parking_lot
 /// checks it, but not under `simulate` or `run_real`.
 #[test]
-fn a_condition_with_two_locks_is_refused_outside_only() {
+fn a_condition_with_two_locks_is_rejected_outside_only() {
     let waits_with_two_locks = || {
         let shared = Arc::new((Mutex::new(false), Mutex::new(()), Condvar::new()));
         let theirs = Arc::clone(&shared);

@@ -64,7 +64,7 @@ use program::any_program;
 const PROGRAMS: u64 = 100;
 
 /// The number of programs tested between progress reports.
-const PROGRAMS_PER_NEWS: u64 = 1000;
+const PROGRAMS_PER_REPORT: u64 = 1000;
 
 /// The limits on model states, seeds and OS-thread runs for each random program.
 const EFFORT: Effort =
@@ -104,7 +104,7 @@ fn random_programs_have_the_same_outcomes_in_all_worlds() {
     let result = TestRunner::new(config).run(&any_program(), |program| {
         let mut tally = tally.borrow_mut();
         examine(&program, effort, &mut tally).map_err(TestCaseError::fail)?;
-        if tally.programs.is_multiple_of(PROGRAMS_PER_NEWS) {
+        if tally.programs.is_multiple_of(PROGRAMS_PER_REPORT) {
             println!("{tally}\n");
         }
         Ok(())

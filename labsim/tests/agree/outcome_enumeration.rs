@@ -84,7 +84,7 @@ struct Thread {
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Phase {
-    Unborn,
+    Unspawned,
     /// The thread can begin its next operation, or retry one that had to wait, such as taking a lock.
     Ready,
     /// The thread is waiting on the condition variable.
@@ -142,8 +142,10 @@ impl Model<'_> {
             senders: threads.clone().filter(|thread| self.program.sends(*thread, channel)).count(),
             receivers: threads.clone().filter(|thread| self.program.receives(*thread, channel)).count(),
         });
-        let thread =
-            |number| Thread { phase: if number == MAIN { Phase::Ready } else { Phase::Unborn }, returned: Vec::new() };
+        let thread = |number| Thread {
+            phase: if number == MAIN { Phase::Ready } else { Phase::Unspawned },
+            returned: Vec::new(),
+        };
         State {
             threads: threads.map(thread).collect(),
             holders: [None; EACH],
@@ -191,7 +193,7 @@ impl Model<'_> {
     fn steps(&self, state: &State, thread: usize) -> Vec<State> {
         let op = self.op(state, thread);
         let mut next = match (state.threads[thread].phase, op) {
-            (Phase::Unborn | Phase::Ended, _) => Vec::new(),
+            (Phase::Unspawned | Phase::Ended, _) => Vec::new(),
             (Phase::Ready, None) => vec![state.changed(|state| state.threads[thread].phase = Phase::Ended)],
             (Phase::Ready, Some(op)) if Self::is_skipped(state, thread, op) => vec![state.done(thread, Ret::Skipped)],
             (Phase::Ready, Some(op)) => self.begin(state, thread, op),
@@ -212,8 +214,8 @@ impl Model<'_> {
             (Phase::Waiting | Phase::Woken { .. } | Phase::Checking { .. }, _) => Vec::new(),
         };
         for after in &mut next {
-            let goes_on = self.grain == Grain::Points && !self.is_point(state, after, thread);
-            after.alone = goes_on.then_some(thread);
+            let continues = self.grain == Grain::Points && !self.is_point(state, after, thread);
+            after.alone = continues.then_some(thread);
         }
         next
     }
@@ -299,7 +301,7 @@ impl Model<'_> {
     fn is_point(&self, before: &State, after: &State, thread: usize) -> bool {
         let (was, is) = (&before.threads[thread], &after.threads[thread]);
         match is.phase {
-            Phase::Waiting | Phase::Woken { .. } | Phase::Ended | Phase::Unborn => return true,
+            Phase::Waiting | Phase::Woken { .. } | Phase::Ended | Phase::Unspawned => return true,
             // A timed wait reads the clock before it blocks again, which is a preemption point.
             Phase::Checking { timed_out } => {
                 let op = self.op(after, thread);

@@ -168,7 +168,7 @@ struct Scope {
     held: [bool; EACH],
     senders_gone: [bool; EACH],
     receivers_gone: [bool; EACH],
-    unborn: Vec<usize>,
+    unspawned: Vec<usize>,
     unjoined: Vec<usize>,
 }
 
@@ -180,7 +180,7 @@ fn complete(thread: usize, threads: usize, script: &[Op], capacities: &[Option<u
         held: [false; EACH],
         senders_gone: [false; EACH],
         receivers_gone: [false; EACH],
-        unborn: others.clone(),
+        unspawned: others.clone(),
         unjoined: others.clone(),
     };
     let mut ops = Vec::new();
@@ -224,7 +224,7 @@ impl Scope {
             Op::Unlock(lock) => self.held[lock] = false,
             Op::DropSender(channel) => self.senders_gone[channel] = true,
             Op::DropReceiver(channel) => self.receivers_gone[channel] = true,
-            Op::Spawn(other) => self.unborn.retain(|unborn| *unborn != other),
+            Op::Spawn(other) => self.unspawned.retain(|unspawned| *unspawned != other),
             Op::Join(other) => self.unjoined.retain(|unjoined| *unjoined != other),
             _ => {}
         }
@@ -245,9 +245,9 @@ impl Op {
                 Op::Wait | Op::WaitFor | Op::Await(_) | Op::AwaitFor(_) => scope.held[0],
                 Op::Recv(_) | Op::RecvTimeout(_) => !any_held,
                 Op::Send(channel) | Op::SendTimeout(channel) => !any_held || capacities[channel].is_none(),
-                Op::Spawn(other) => scope.unborn.contains(&other),
+                Op::Spawn(other) => scope.unspawned.contains(&other),
                 Op::Join(other) | Op::IsFinished(other) => {
-                    scope.unjoined.contains(&other) && !scope.unborn.contains(&other)
+                    scope.unjoined.contains(&other) && !scope.unspawned.contains(&other)
                 }
                 _ => true,
             }

@@ -158,7 +158,7 @@ struct Ends {
 }
 
 /// The guards, channel ends and join handles that one thread of the test program owns.
-struct Hands<'a> {
+struct ThreadResources<'a> {
     me: usize,
     guards: [Option<MutexGuard<'a, u8>>; EACH],
     ends: Ends,
@@ -196,21 +196,21 @@ impl Run {
     /// own channel ends, and `theirs` are those for the threads that it will spawn.
     fn run_thread(&self, me: usize, ends: Ends, theirs: Vec<Option<Ends>>) {
         let handles = theirs.iter().map(|_| None).collect();
-        let mut hands = Hands { me, guards: [None, None], ends, theirs, handles };
+        let mut resources = ThreadResources { me, guards: [None, None], ends, theirs, handles };
         for (at, op) in self.program.threads[me].iter().enumerate() {
             self.pace.waste_time(me, at);
-            let is_skipped = op.needs().is_some_and(|lock| hands.guards[lock].is_none());
-            let ret = if is_skipped { Ret::Skipped } else { self.perform(*op, at, &mut hands) };
+            let is_skipped = op.needs().is_some_and(|lock| resources.guards[lock].is_none());
+            let ret = if is_skipped { Ret::Skipped } else { self.perform(*op, at, &mut resources) };
             self.log.0[me].lock().push(ret);
         }
     }
 
-    fn perform<'a>(&'a self, op: Op, at: usize, hands: &mut Hands<'a>) -> Ret {
+    fn perform<'a>(&'a self, op: Op, at: usize, resources: &mut ThreadResources<'a>) -> Ret {
         let Shared { locks, changed, words } = &*self.shared;
-        let me = hands.me;
+        let me = resources.me;
         let mark = Program::mark(me, at);
         let timeout = || self.pace.timeout(me, at);
-        let Hands { guards, ends: Ends { senders, receivers }, theirs, handles, .. } = hands;
+        let ThreadResources { guards, ends: Ends { senders, receivers }, theirs, handles, .. } = resources;
         match op {
             Op::Lock(lock) => {
                 guards[lock] = Some(locks[lock].lock());

@@ -5,7 +5,7 @@ use std::process::Command;
 use labsim::std_like::sync::Mutex;
 use labsim::std_like::thread;
 
-use super::{assert_says, red, usual};
+use super::{assert_says, first_failure, usual};
 
 /// Reruns the calling test in a new process with the environment variable `name` set, and returns its output.
 fn printed(name: &str, value: &str) -> String {
@@ -55,7 +55,7 @@ fn a_failure_beside_a_use_of_std_says_what_to_write() {
         let id = || std::thread::current().id();
         assert_ne!(thread::spawn(id).join().unwrap(), id());
     };
-    assert_says(red(usual, ids), "use labsim::thread::current");
+    assert_says(first_failure(usual, ids), "use labsim::thread::current");
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn a_run_that_has_used_up_a_static_is_not_said_to_bypass_labsim() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_failure_that_needs_earlier_runs_comes_with_a_command_that_makes_them() {
+fn a_failure_that_needs_earlier_runs_comes_with_a_command_that_runs_them() {
     if std::env::var_os("INNER").is_some() {
         static SET_UP: labsim::sync::Once = labsim::sync::Once::new();
         static LOGGER: std::sync::OnceLock<()> = std::sync::OnceLock::new();

@@ -9,7 +9,7 @@ use labsim::std_like::thread;
 use labsim::time::Duration;
 use labsim::{Config, FailureKind, LeftBehind, Rules};
 
-use super::{assert_says, green, red, usual};
+use super::{assert_passes, assert_says, first_failure, usual};
 
 fn strict(config: &mut Config) {
     config.rules = Rules::STRICT;
@@ -26,29 +26,29 @@ fn a_pool_may_hold_a_lock_while_it_waits_for_work() {
         (0..10).for_each(|_| thread::sleep(Duration::from_secs(1)));
         std::mem::forget(tx);
     };
-    green(|config| config.stuck_after = Duration::from_secs(1), pool);
-    assert_says(red(strict, pool), "Rules::waits_with_lock");
+    assert_passes(|config| config.stuck_after = Duration::from_secs(1), pool);
+    assert_says(first_failure(strict, pool), "Rules::waits_with_lock");
 }
 
 #[test]
-fn threads_that_are_left_behind_go_on_as_far_as_the_rule_says() {
+fn threads_that_are_left_behind_continue_as_far_as_the_rule_says() {
     let opposite_orders = || {
         let locks = Arc::new([Mutex::new(()), Mutex::new(())]);
         for (first, locks) in [(0, Arc::clone(&locks)), (1, locks)] {
             thread::spawn(move || drop((locks[first].lock(), locks[1 - first].lock())));
         }
     };
-    green(strict, opposite_orders);
-    assert_says(red(usual, opposite_orders), "outlived `main` are waiting for each other");
+    assert_passes(strict, opposite_orders);
+    assert_says(first_failure(usual, opposite_orders), "outlived `main` are waiting for each other");
     let late = || {
         drop(thread::spawn(|| {
             thread::sleep(Duration::from_secs(2));
             panic!("late")
         }))
     };
-    green(usual, late);
-    assert_says(red(|config| config.rules.left_behind = LeftBehind::Finish, late), "late");
-    green(usual, || {
+    assert_passes(usual, late);
+    assert_says(first_failure(|config| config.rules.left_behind = LeftBehind::Finish, late), "late");
+    assert_passes(usual, || {
         drop(thread::spawn(|| {
             loop {
                 thread::yield_now()
@@ -58,7 +58,7 @@ fn threads_that_are_left_behind_go_on_as_far_as_the_rule_says() {
 }
 
 #[test]
-fn a_panic_that_is_taken_is_no_failure_and_poisons() {
+fn a_panic_that_is_taken_is_not_a_failure_and_poisons() {
     let taken = || {
         let (mutex, rwlock) = (Mutex::new(1), RwLock::new(2));
         assert!(
@@ -84,8 +84,8 @@ fn a_panic_that_is_taken_is_no_failure_and_poisons() {
         mutex.clear_poison();
         assert_eq!(mutex.into_inner().unwrap(), 1);
     };
-    green(usual, taken);
-    assert_says(red(strict, taken), "caught");
+    assert_passes(usual, taken);
+    assert_says(first_failure(strict, taken), "caught");
 }
 
 #[test]
@@ -98,10 +98,10 @@ fn a_panic_that_is_not_taken_is_reported_where_it_began() {
         thread::park();
     };
     for body in [detached, unwrapped, scoped, awaited] {
-        let failure = red(usual, body);
+        let failure = first_failure(usual, body);
         assert_eq!((&*failure.message, &*failure.thread), ("panicked: first", "#1"));
     }
-    green(|config| config.rules.unjoined_panics = true, detached);
+    assert_passes(|config| config.rules.unjoined_panics = true, detached);
 }
 
 #[test]
@@ -112,7 +112,7 @@ fn a_destructor_may_wait_after_a_panic_and_other_threads_do_not_notice() {
             assert!(!self.0.take().unwrap().join().unwrap() && thread::panicking());
         }
     }
-    green(usual, || {
+    assert_passes(usual, || {
         let panics = || {
             let _joins = Joins(Some(thread::spawn(thread::panicking)));
             panic!("caught");
@@ -122,7 +122,7 @@ fn a_destructor_may_wait_after_a_panic_and_other_threads_do_not_notice() {
 }
 
 #[test]
-fn a_pipeline_is_no_busy_loop() {
+fn a_pipeline_is_not_a_busy_loop() {
     let pipeline = || {
         let (tx, rx) = mpsc::sync_channel(16);
         thread::spawn(move || (0..100_000).try_for_each(|number| tx.send(number)));
@@ -136,7 +136,7 @@ fn a_pipeline_is_no_busy_loop() {
 }
 
 #[test]
-fn a_disconnection_is_a_step_of_its_own() {
+fn a_disconnection_is_a_separate_operation() {
     let hasty = || {
         let ((tx, rx), done) = (mpsc::channel::<()>(), AtomicBool::new(false));
         thread::scope(|scope| {
@@ -147,8 +147,8 @@ fn a_disconnection_is_a_step_of_its_own() {
             assert!(!done.load(SeqCst) || rx.try_recv() == Err(mpsc::TryRecvError::Disconnected), "not yet");
         });
     };
-    assert_says(red(usual, hasty), "not yet");
-    green(strict, hasty);
+    assert_says(first_failure(usual, hasty), "not yet");
+    assert_passes(strict, hasty);
 }
 
 #[test]
@@ -157,8 +157,8 @@ fn waits_end_for_no_reason_only_if_that_is_asked_for() {
         let lock = Mutex::new(());
         assert!(Condvar::new().wait_timeout(lock.lock().unwrap(), Duration::from_secs(1)).unwrap().1.timed_out());
     };
-    green(usual, trusting);
-    assert_says(red(|config| config.rules.spurious_wake_ups = true, trusting), "timed_out");
+    assert_passes(usual, trusting);
+    assert_says(first_failure(|config| config.rules.spurious_wake_ups = true, trusting), "timed_out");
 }
 
 #[test]
@@ -184,13 +184,13 @@ fn a_panic_counts_though_its_thread_never_gets_to_its_end() {
         }))
     };
     for body in [in_destructor, in_scope] {
-        assert_eq!(red(usual, body).message, "panicked: first");
+        assert_eq!(first_failure(usual, body).message, "panicked: first");
     }
 }
 
 #[test]
 fn all_ways_to_wait_and_to_print_go_together() {
-    green(usual, || {
+    assert_passes(usual, || {
         let (lock, changed) = (labsim::sync::Mutex::new((false, Mutex::new(()))), labsim::sync::Condvar::new());
         thread::scope(|scope| {
             scope.spawn(|| changed.wait_while(&mut lock.lock(), |state| !state.0));

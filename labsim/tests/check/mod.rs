@@ -13,14 +13,14 @@ use labsim::{Check, Config, Failure};
 /// Runs `body` under up to 200 seeds, with the configuration adjusted by `change`, and returns the first failure.
 /// Panics if no seed fails.
 #[track_caller]
-fn red(change: fn(&mut Config), body: fn()) -> Failure {
+fn first_failure(change: fn(&mut Config), body: fn()) -> Failure {
     Check::new().seeds(0..200).config(change).find(body).expect("some seed fails").result.expect_err("it is red")
 }
 
 #[track_caller]
-fn green(change: fn(&mut Config), body: fn()) {
-    if let Some(red) = Check::new().seeds(0..200).config(change).find(body) {
-        panic!("seed {}: {:?}", red.seed, red.result);
+fn assert_passes(change: fn(&mut Config), body: fn()) {
+    if let Some(failed) = Check::new().seeds(0..200).config(change).find(body) {
+        panic!("seed {}: {:?}", failed.seed, failed.result);
     }
 }
 

@@ -89,7 +89,7 @@ proptest! {
     }
 
     #[test]
-    fn a_damaged_file_is_read_or_refused(at in 0..VERSION_1.len(), gone in 0..9_usize, new in "(?s).{0,4}") {
+    fn a_damaged_file_is_read_or_rejected(at in 0..VERSION_1.len(), gone in 0..9_usize, new in "(?s).{0,4}") {
         let text = String::from_iter(VERSION_1.chars().take(at).chain(new.chars()).chain(VERSION_1.chars().skip(at + gone)));
         match text.parse::<RunFile>() {
             Ok(file) => prop_assert_eq!(file.to_string().parse::<RunFile>().unwrap().kept, file.kept),

@@ -8,7 +8,7 @@ use labsim::std_like::thread;
 use labsim::time::Instant;
 use labsim::{Config, Preemption, Scheduler, simulate};
 
-use super::{assert_says, green, red, usual};
+use super::{assert_passes, assert_says, first_failure, usual};
 use crate::common::MS;
 
 fn both(one: impl FnOnce() + Send, other: impl FnOnce() + Send) {
@@ -46,7 +46,7 @@ fn each_scheduler_finds_a_lost_update() {
 }
 
 #[test]
-fn one_step_after_thirty_of_another_thread_needs_more_than_a_coin() {
+fn one_operation_after_thirty_of_another_thread_needs_more_than_a_coin() {
     let late = || {
         let last = AtomicU32::new(0);
         both(|| last.store(0, SeqCst), || (1..=30).for_each(|step| last.store(step, SeqCst)));
@@ -60,7 +60,7 @@ fn one_step_after_thirty_of_another_thread_needs_more_than_a_coin() {
 
 #[test]
 fn a_thread_that_polls_keeps_no_other_from_running() {
-    green(
+    assert_passes(
         |config| config.step_limit = 50_000,
         || {
             let turn = AtomicU32::new(0);
@@ -86,8 +86,8 @@ fn a_sleep_orders_no_threads_if_they_may_be_delayed() {
             },
         );
     };
-    assert_says(red(usual, hopeful), "`#1` was delayed by");
-    green(|config| config.delay_limit = 19 * MS, hopeful);
+    assert_says(first_failure(usual, hopeful), "`#1` was delayed by");
+    assert_passes(|config| config.delay_limit = 19 * MS, hopeful);
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn a_lock_can_be_refused_though_its_holder_calls_nothing() {
         );
     };
     for body in [mutex, rwlock, after_last_step] {
-        assert_says(red(usual, body), "WouldBlock");
+        assert_says(first_failure(usual, body), "WouldBlock");
     }
 }
 

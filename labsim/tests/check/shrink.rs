@@ -67,7 +67,7 @@ fn a_late_thread_and_a_slow_sync_are_decisions() {
 }
 
 #[test]
-fn a_spurious_wake_up_is_a_decision() {
+fn a_spurious_wakeup_is_a_decision() {
     let check = Check::new().config(|config| config.rules.spurious_wake_ups = true);
     let naps = || {
         (0..100).for_each(|_| thread::park_timeout(Duration::from_millis(1)));

@@ -8,7 +8,7 @@ use labsim::sync::atomic::{AtomicBool, AtomicPtr, AtomicU32, AtomicUsize, Orderi
 use labsim::sync::{Condvar, FairMutex, LazyLock, Mutex, MutexGuard, Once, OnceLock, RwLock};
 use labsim::{Config, simulate, std_like, thread};
 
-use super::{assert_says, green, red, usual};
+use super::{assert_passes, assert_says, first_failure, usual};
 
 #[test]
 fn statics_are_reset_even_if_runs_overlap() {
@@ -28,22 +28,22 @@ fn statics_are_reset_even_if_runs_overlap() {
         thread::spawn("left behind", || CHANGED.wait(&mut COUNT.lock()));
         assert_eq!((*COUNT.lock(), NAMES.read().len()), (8, 1));
     };
-    std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(|| green(usual, body)))));
+    std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(|| assert_passes(usual, body)))));
     assert_eq!(NEXT.load(SeqCst), 600, "OS threads see what all runs did");
     NEXT.store(600, SeqCst);
     assert_eq!(simulate(Config::seed(0), || NEXT.load(SeqCst)).result.unwrap(), 600);
 }
 
 #[test]
-fn data_that_cannot_be_reset_is_refused_with_the_remedy() {
+fn data_that_cannot_be_reset_is_rejected_with_the_remedy() {
     static SET: Mutex<BTreeSet<u8>> = Mutex::new(BTreeSet::new());
-    assert_says(red(usual, || _ = SET.lock().insert(1)), "LazyLock::new");
+    assert_says(first_failure(usual, || _ = SET.lock().insert(1)), "LazyLock::new");
 }
 
 #[test]
 fn stds_thread_locals_are_shared_within_a_run_and_new_in_the_next() {
     thread_local!(static USES: Cell<u8> = const { Cell::new(0) });
-    green(usual, || {
+    assert_passes(usual, || {
         assert_eq!(USES.replace(1), 0);
         assert_eq!(thread::spawn("other", || USES.get()).join().unwrap(), 1);
     });
@@ -69,7 +69,7 @@ fn a_pointer_that_a_run_has_taken_is_not_handed_to_the_next() {
         [|| _ = POINTER.swap(null_mut(), SeqCst), || _ = ADDRESS.swap(0, SeqCst), || _ = FREE_LIST.lock().pop()];
     for body in bodies {
         simulate(Config::seed(0), body).result.unwrap();
-        let failure = red(usual, body);
+        let failure = first_failure(usual, body);
         assert_says(&failure, "this static cannot be reset");
         assert_says(&failure, "store the pointer in the body");
         assert_says(failure.place.unwrap(), file!());
@@ -89,7 +89,7 @@ fn pointers_that_stay_valid_are_reset() {
     static LARGE_NUMBER: AtomicUsize = AtomicUsize::new(usize::MAX >> 24);
     BORROWED.store(allocated(), SeqCst);
     OVERWRITTEN.store(allocated(), SeqCst);
-    green(usual, || {
+    assert_passes(usual, || {
         assert!(std::ptr::eq(TO_A_STATIC.swap(allocated(), SeqCst), &DEFAULT));
         assert!(NULL.swap(allocated(), SeqCst).is_null());
         BORROWED.store(BORROWED.swap(null_mut(), SeqCst), SeqCst);
@@ -104,7 +104,7 @@ fn os_threads_never_find_a_pointer_that_a_run_has_failed_to_store() {
     static DEFAULT: u64 = 1;
     static SLOT: AtomicPtr<u64> = AtomicPtr::new((&raw const DEFAULT).cast_mut());
     simulate(Config::seed(0), || SLOT.store(null_mut(), SeqCst)).result.unwrap();
-    green(usual, || assert!(SLOT.compare_exchange(null_mut(), allocated(), SeqCst, SeqCst).is_err()));
+    assert_passes(usual, || assert!(SLOT.compare_exchange(null_mut(), allocated(), SeqCst, SeqCst).is_err()));
     assert!(SLOT.load(SeqCst).is_null());
 }
 
@@ -148,7 +148,7 @@ fn data_that_cannot_be_copied_serves_one_run_after_each_store() {
         assert!(simulate(Config::seed(seed), || SET.lock().insert(1)).result.unwrap());
     }
     assert_eq!(SET.lock().len(), 1);
-    assert_says(red(usual, || _ = SET.lock().insert(1)), "LazyLock::new");
+    assert_says(first_failure(usual, || _ = SET.lock().insert(1)), "LazyLock::new");
 }
 
 #[test]
@@ -171,7 +171,7 @@ fn a_failure_after_the_reset_of_a_static_names_the_static_and_the_remedy() {
         || _ = (!std::mem::replace(&mut *LOCKED_FLAG.lock(), true)).then(|| set_logger(4)),
     ];
     for (line, body) in (first_line..).zip(bodies) {
-        let failure = red(usual, body);
+        let failure = first_failure(usual, body);
         assert_says(&failure, &format!("including the static used at {}:{line}:", file!()));
         assert_says(&failure, "use std's Once");
     }
@@ -180,7 +180,7 @@ fn a_failure_after_the_reset_of_a_static_names_the_static_and_the_remedy() {
 #[test]
 fn the_first_run_that_uses_a_static_does_not_blame_a_reset() {
     static ONCE: Once = Once::new();
-    let failure = red(usual, || ONCE.call_once(|| panic!("a mistake of its own")));
+    let failure = first_failure(usual, || ONCE.call_once(|| panic!("a mistake of its own")));
     assert!(!failure.to_string().contains("resets its statics"), "{failure}");
 }
 
@@ -207,5 +207,5 @@ fn a_static_spin_lock_keeps_other_runs_out() {
         drop(guarded);
         TAKEN.store(0, SeqCst);
     };
-    std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(|| green(usual, body)))));
+    std::thread::scope(|scope| (0..3).for_each(|_| drop(scope.spawn(|| assert_passes(usual, body)))));
 }

@@ -8,7 +8,7 @@ use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use labsim::thread;
 use labsim::time::{Duration, Instant};
 
-use super::{LONG, SHORT, STEPS, everywhere, in_simulations, receive_all, timed, wait_until, waits};
+use super::{LONG, SHORT, TOLERANCE, everywhere, in_simulations, receive_all, timed, wait_until, waits};
 use crate::{spawn_many, spawn_with};
 
 #[test]
@@ -105,20 +105,20 @@ fn a_full_channel_is_waited_for_until_the_time_is_up() {
 }
 
 #[test]
-fn a_virtual_time_out_of_a_channel_is_on_time() {
+fn a_virtual_timeout_of_a_channel_is_on_time() {
     in_simulations(|| {
         let (tx, rx) = channel::bounded(1);
         let ten_minutes = Duration::from_secs(600);
         let (received, took) = timed(|| rx.recv_timeout(ten_minutes));
-        assert!(received.is_err() && took < ten_minutes + STEPS, "over after {took:?}");
+        assert!(received.is_err() && took < ten_minutes + TOLERANCE, "over after {took:?}");
         tx.send(1).unwrap();
         let (sent, took) = timed(|| tx.send_timeout(2, ten_minutes));
-        assert!(sent.is_err() && took < ten_minutes + STEPS, "over after {took:?}");
+        assert!(sent.is_err() && took < ten_minutes + TOLERANCE, "over after {took:?}");
     });
 }
 
 #[test]
-fn a_ready_message_or_free_room_is_no_time_out() {
+fn a_ready_message_or_free_room_is_not_a_timeout() {
     everywhere(|| {
         let (tx, rx) = channel::bounded(1);
         let past = Instant::now();
@@ -239,7 +239,7 @@ fn each_message_goes_to_one_of_the_receivers() {
 
 /// Shows that a message that arrives just as a receive times out is either received or stays in the channel.
 #[test]
-fn a_time_out_does_not_swallow_a_message() {
+fn a_timeout_does_not_swallow_a_message() {
     in_simulations(|| {
         let (tx, rx) = channel::unbounded();
         let span = Duration::from_millis(1);

@@ -5,7 +5,7 @@ use labsim::sync::{Arc, Condvar, Mutex};
 use labsim::thread::{self, JoinHandle};
 use labsim::time::{Duration, Instant};
 
-use super::{LONG, SHORT, STEPS, everywhere, in_a_real_world, in_both_worlds, in_simulations, timed, wait_until};
+use super::{LONG, SHORT, TOLERANCE, everywhere, in_a_real_world, in_both_worlds, in_simulations, timed, wait_until};
 use crate::{join_all, spawn_many, spawn_with};
 
 /// A group of test threads that each wait once on a `Condvar`, without checking any condition.
@@ -142,12 +142,12 @@ fn a_virtual_wait_ends_on_time() {
         let (lock, called) = (Mutex::new(7), Condvar::new());
         let ten_minutes = Duration::from_secs(600);
         let (result, took) = timed(|| called.wait_for(&mut lock.lock(), ten_minutes));
-        assert!(result.timed_out() && took >= ten_minutes && took < ten_minutes + STEPS, "over after {took:?}");
+        assert!(result.timed_out() && took >= ten_minutes && took < ten_minutes + TOLERANCE, "over after {took:?}");
     });
 }
 
 #[test]
-fn a_deadline_that_has_passed_is_a_time_out() {
+fn a_deadline_that_has_passed_is_a_timeout() {
     everywhere(|| {
         let (lock, called) = (Mutex::new(7), Condvar::new());
         let past = Instant::now();
@@ -230,7 +230,7 @@ fn a_condition_that_still_holds_is_waited_for_again() {
 /// Shows that a notification is not lost when it coincides with a timeout. If `notify_one` returns true, exactly one
 /// waiter's `wait_for` reports that it did not time out.
 #[test]
-fn a_time_out_does_not_swallow_a_notification() {
+fn a_timeout_does_not_swallow_a_notification() {
     in_simulations(|| {
         let shared = Arc::new((Mutex::new(false), Condvar::new()));
         let span = Duration::from_millis(1);
@@ -247,7 +247,7 @@ fn a_time_out_does_not_swallow_a_notification() {
 
 /// Shows that on OS threads the notifier reports as many wakeups as the waiter sees, even if they race with timeouts.
 #[test]
-fn real_waiters_and_notifiers_count_the_same_wake_ups() {
+fn real_waiters_and_notifiers_count_the_same_wakeups() {
     const WAITS: usize = 5_000;
     in_a_real_world(|| {
         let shared = Arc::new((Mutex::new(false), Condvar::new()));

@@ -112,7 +112,7 @@ fn a_thread_of_one_simulation_is_not_joined_or_unparked_elsewhere() {
 }
 
 #[test]
-fn a_moment_of_one_clock_is_not_compared_with_another() {
+fn an_instant_of_one_clock_is_not_compared_with_another() {
     let virtual_moment = simulate(Config::seed(0), Instant::now).result.unwrap();
     let real_moment = Instant::now();
     let texts = [
@@ -142,26 +142,26 @@ fn a_real_world_is_not_started_inside_a_simulation() {
 // How a world ends.
 
 /// A duration that is longer than any test, but still within a run's time limit.
-const FOR_EVER: Duration = Duration::from_secs(3000);
+const FOREVER: Duration = Duration::from_secs(3000);
 
 /// Named functions that each block forever, one for each way in which a thread can wait.
 const WAITS: [(&str, fn()); 16] = [
-    ("sleep", || thread::sleep(FOR_EVER)),
+    ("sleep", || thread::sleep(FOREVER)),
     ("recv", || receive(|rx| _ = rx.recv())),
-    ("recv_timeout", || receive(|rx| _ = rx.recv_timeout(FOR_EVER))),
+    ("recv_timeout", || receive(|rx| _ = rx.recv_timeout(FOREVER))),
     ("send", || send(|tx| _ = tx.send(1))),
-    ("send_timeout", || send(|tx| _ = tx.send_timeout(1, FOR_EVER))),
+    ("send_timeout", || send(|tx| _ = tx.send_timeout(1, FOREVER))),
     ("wait", || Condvar::new().wait(&mut Mutex::new(()).lock())),
-    ("wait_for", || _ = Condvar::new().wait_for(&mut Mutex::new(()).lock(), FOR_EVER)),
+    ("wait_for", || _ = Condvar::new().wait_for(&mut Mutex::new(()).lock(), FOREVER)),
     ("wait_while", || Condvar::new().wait_while(&mut Mutex::new(()).lock(), |()| true)),
     ("park", thread::park),
-    ("park_timeout", || thread::park_timeout(FOR_EVER)),
-    ("join", || _ = thread::spawn("joined", || thread::sleep(FOR_EVER)).join()),
+    ("park_timeout", || thread::park_timeout(FOREVER)),
+    ("join", || _ = thread::spawn("joined", || thread::sleep(FOREVER)).join()),
     ("yield", || wait_until(|| false)),
     ("once", || wait_for_another(|once| once.call_once(|| ()))),
     ("barrier", || _ = Barrier::new(2).wait()),
-    ("scope", || thread::scope(|scope| _ = scope.spawn("scoped", || thread::sleep(FOR_EVER)))),
-    ("scoped join", || thread::scope(|scope| _ = scope.spawn("scoped", || thread::sleep(FOR_EVER)).join())),
+    ("scope", || thread::scope(|scope| _ = scope.spawn("scoped", || thread::sleep(FOREVER)))),
+    ("scoped join", || thread::scope(|scope| _ = scope.spawn("scoped", || thread::sleep(FOREVER)).join())),
 ];
 
 /// A way to end a run: its name, the expected kind of failure if any, and the last action of the main thread.
@@ -180,7 +180,7 @@ fn wait_for_another(wait: fn(&Once)) {
     spawn_with("initialiser", &shared, move |shared| {
         shared.0.call_once(|| {
             shared.1.store(true, SeqCst);
-            thread::sleep(FOR_EVER);
+            thread::sleep(FOREVER);
         });
     });
     wait_until(|| shared.1.load(SeqCst));
@@ -276,7 +276,7 @@ fn a_thread_that_waits_for_a_lock_ends_with_the_real_world() {
         spawn_with("holder", &shared, move |shared| {
             let _guard = shared.0.lock();
             shared.1.store(true, SeqCst);
-            thread::sleep(FOR_EVER);
+            thread::sleep(FOREVER);
         });
         wait_until(|| shared.1.load(SeqCst));
         thread::spawn("waiting", move || {
@@ -359,7 +359,7 @@ fn wait_for_flag(check_under_the_lock: bool) {
 }
 
 #[test]
-fn some_seed_loses_a_wake_up() {
+fn some_seed_loses_a_wakeup() {
     let failures: Vec<_> = (0..SEARCH_SEEDS)
         .filter_map(|seed| simulate(Config::seed(seed), || wait_for_flag(false)).result.err())
         .collect();
@@ -372,7 +372,7 @@ fn some_seed_loses_a_wake_up() {
 }
 
 #[test]
-fn no_wake_up_is_lost_if_the_flag_is_checked_under_the_lock() {
+fn no_wakeup_is_lost_if_the_flag_is_checked_under_the_lock() {
     for seed in 0..SEARCH_SEEDS {
         let outcome = simulate(Config::seed(seed), || wait_for_flag(true));
         outcome.result.unwrap_or_else(|failure| panic!("under seed {seed}: {failure}"));

@@ -97,7 +97,7 @@ fn assert_same(real: Ends, labsims: Ends) {
     };
     compare();
     in_a_real_world(compare.clone());
-    Check::new().seeds(0..1).find(compare).inspect(|red| panic!("in a simulation: {:?}", red.result));
+    Check::new().seeds(0..1).find(compare).inspect(|failed| panic!("in a simulation: {:?}", failed.result));
 }
 
 #[test]
@@ -171,8 +171,8 @@ fn a_wait_for_the_reply_to_an_unread_message_fails_and_names_the_channel() {
         assert!(reply.recv().is_err());
         channel::never::<()>().recv().unwrap();
     };
-    let red = Check::new().find(move || program(true)).expect("the program hangs");
-    assert_failed(&red.result.unwrap_err(), FailureKind::Deadlock, &made);
+    let failed = Check::new().find(move || program(true)).expect("the program hangs");
+    assert_failed(&failed.result.unwrap_err(), FailureKind::Deadlock, &made);
     let beside_a_timer = failure_of(0, move || {
         thread::spawn("ticker", || channel::tick(super::LONG).iter().count());
         program(true);

@@ -69,7 +69,7 @@ const LONG: Duration = Duration::from_secs(60);
 
 /// The amount of virtual time by which a wait may overrun before a test fails. This allows for the few simulator
 /// operations around the wait, each of which takes a little time.
-const STEPS: Duration = Duration::from_micros(500);
+const TOLERANCE: Duration = Duration::from_micros(500);
 
 /// Runs the test body `scenario` in simulations, under `run_real`, and on plain OS threads.
 #[track_caller]

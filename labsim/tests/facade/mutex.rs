@@ -64,13 +64,13 @@ fn try_lock_for_gives_up_no_later_than_it_must() {
         let guard = number.lock();
         let ten_minutes = Duration::from_secs(600);
         let (taken, took) = timed(|| number.try_lock_for(ten_minutes).is_some());
-        assert!(!taken && took < ten_minutes + super::STEPS, "gave up after {took:?}");
+        assert!(!taken && took < ten_minutes + super::TOLERANCE, "gave up after {took:?}");
         drop(guard);
     });
 }
 
 #[test]
-fn try_lock_for_takes_the_lock_when_it_opens() {
+fn try_lock_for_takes_the_lock_when_it_is_released() {
     everywhere(|| {
         let shared = Arc::new((Mutex::new(7), AtomicBool::new(false), AtomicBool::new(false)));
         let holder = spawn_with("holder", &shared, move |shared| {

@@ -10,7 +10,7 @@ use super::{LONG, SHORT, assert_failed, everywhere, failure_of, panic_of, wait_u
 use crate::{join_all, spawn_many, spawn_with};
 
 #[test]
-fn one_initialiser_runs_and_all_threads_wait_for_it() {
+fn one_initializer_runs_and_all_threads_wait_for_it() {
     everywhere(|| {
         let shared = Arc::new((Once::new(), AtomicUsize::new(0), AtomicBool::new(false)));
         let threads = spawn_many(4, &shared, move |_, shared| {
@@ -55,7 +55,7 @@ fn a_panic_outside_poisons_a_once() {
 }
 
 #[test]
-fn a_waiter_panics_if_the_initialiser_panicked() {
+fn a_waiter_panics_if_the_initializer_panicked() {
     let shared = Arc::new((Once::new(), AtomicBool::new(false)));
     let panics = spawn_with("panics", &shared, move |shared| {
         shared.0.call_once(|| {
@@ -70,7 +70,7 @@ fn a_waiter_panics_if_the_initialiser_panicked() {
 }
 
 #[test]
-fn a_value_is_made_once() {
+fn a_value_is_initialized_once() {
     everywhere(|| {
         let shared = Arc::new((OnceLock::new(), AtomicUsize::new(0)));
         assert_eq!(shared.0.get(), None);
@@ -111,7 +111,7 @@ fn a_value_is_set_once() {
 }
 
 #[test]
-fn a_maker_that_panics_outside_leaves_it_to_the_next() {
+fn an_initializer_that_panics_outside_leaves_it_to_the_next() {
     let value = OnceLock::new();
     let made = catch_unwind(AssertUnwindSafe(|| *value.get_or_init(|| panic!("on purpose"))));
     assert!(made.is_err() && value.get().is_none());
@@ -119,7 +119,7 @@ fn a_maker_that_panics_outside_leaves_it_to_the_next() {
 }
 
 #[test]
-fn an_initialiser_that_needs_itself_is_reported_at_once() {
+fn an_initializer_that_needs_itself_is_reported_immediately() {
     let failure = failure_of(0, || {
         thread::spawn("sleeper", || thread::sleep(LONG)); // A pending timer prevents the usual deadlock report.
         let value = OnceLock::new();
@@ -130,7 +130,7 @@ fn an_initialiser_that_needs_itself_is_reported_at_once() {
 }
 
 #[test]
-fn a_deadlock_names_the_thread_that_initialises() {
+fn a_deadlock_names_the_thread_that_initializes() {
     let failure = failure_of(0, || {
         let shared = Arc::new((Once::new(), AtomicBool::new(false)));
         spawn_with("slow", &shared, move |shared| {

@@ -87,7 +87,7 @@ fn a_timed_try_gives_up_when_its_time_is_over() {
 }
 
 #[test]
-fn a_timed_try_takes_the_lock_when_it_opens() {
+fn a_timed_try_takes_the_lock_when_it_is_released() {
     everywhere(|| {
         let shared = Arc::new((RwLock::new(7), AtomicBool::new(false), AtomicBool::new(false)));
         for writes in [true, false] {
@@ -143,7 +143,7 @@ fn a_reader_that_comes_while_a_writer_waits_lets_it_go_first() {
 }
 
 #[test]
-fn a_reader_goes_on_when_the_writer_before_it_gives_up() {
+fn a_reader_continues_when_the_writer_before_it_gives_up() {
     everywhere(|| {
         let number = Arc::new(RwLock::new(7));
         let reading = number.read();
@@ -159,7 +159,7 @@ fn a_reader_goes_on_when_the_writer_before_it_gives_up() {
 /// Shows that a waiting writer still gets the lock if the unlock wakes a reader whose `try_read_for` is timing out at
 /// that very moment. That reader must wake the writer as it gives up, since no other thread would.
 #[test]
-fn a_writer_goes_on_when_the_time_of_the_reader_before_it_is_up() {
+fn a_writer_continues_when_the_time_of_the_reader_before_it_is_up() {
     everywhere(|| {
         let number = Arc::new(RwLock::new(7));
         let mut writing = number.write();
@@ -230,7 +230,7 @@ fn readers_that_keep_coming_do_not_keep_a_writer_out() {
 // Reports.
 
 #[test]
-fn a_thread_that_locks_again_is_reported_at_once() {
+fn a_thread_that_locks_again_is_reported_immediately() {
     let again: [fn(&RwLock<u32>); 3] = [
         |number| {
             let _first = number.write();

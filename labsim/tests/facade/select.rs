@@ -11,7 +11,7 @@ use labsim::time::{Duration, Instant};
 use labsim::{Config, FailureKind, select, simulate, thread};
 
 use super::{
-    LONG, SEARCH_SEEDS, SHORT, STEPS, assert_failed, everywhere, failure_of, in_simulations, panic_of, receive_all,
+    LONG, SEARCH_SEEDS, SHORT, TOLERANCE, assert_failed, everywhere, failure_of, in_simulations, panic_of, receive_all,
     timed, wait_until, waits,
 };
 use crate::spawn_with;
@@ -19,7 +19,7 @@ use crate::spawn_with;
 // Rendezvous.
 
 #[test]
-fn a_channel_without_room_holds_nothing() {
+fn a_zero_capacity_channel_holds_nothing() {
     everywhere(|| {
         let (tx, rx) = channel::bounded(0);
         assert_eq!((tx.capacity(), rx.capacity()), (Some(0), Some(0)));
@@ -34,13 +34,13 @@ fn a_channel_without_room_holds_nothing() {
 }
 
 #[test]
-fn a_send_without_room_returns_when_its_message_is_taken() {
+fn a_send_at_zero_capacity_returns_when_its_message_is_taken() {
     everywhere(|| receive_all(0));
 }
 
 /// Shows that a send on a zero-capacity channel blocks for as long as no thread receives.
 #[test]
-fn a_send_without_room_waits_for_a_receiver() {
+fn a_send_at_zero_capacity_waits_for_a_receiver() {
     in_simulations(|| {
         let (tx, rx) = channel::bounded(0);
         let sent = Arc::new(AtomicBool::new(false));
@@ -57,7 +57,7 @@ fn a_send_without_room_waits_for_a_receiver() {
 }
 
 #[test]
-fn a_try_send_without_room_needs_a_waiting_receiver() {
+fn a_try_send_at_zero_capacity_needs_a_waiting_receiver() {
     everywhere(|| {
         let (tx, rx) = channel::bounded(0);
         let receiver = thread::spawn("receiver", move || (rx.recv(), rx.recv_timeout(LONG)));
@@ -70,7 +70,7 @@ fn a_try_send_without_room_needs_a_waiting_receiver() {
 }
 
 #[test]
-fn a_try_recv_without_room_needs_a_waiting_sender() {
+fn a_try_recv_at_zero_capacity_needs_a_waiting_sender() {
     everywhere(|| {
         let (tx, rx) = channel::bounded(0);
         let sender = thread::spawn("sender", move || (tx.send(1), tx.send_timeout(2, LONG)));
@@ -106,7 +106,7 @@ fn the_last_receiver_to_go_gives_offered_messages_back() {
 }
 
 #[test]
-fn the_last_sender_to_go_ends_a_receive_without_room() {
+fn the_last_sender_to_go_ends_a_receive_at_zero_capacity() {
     everywhere(|| {
         let (tx, rx) = channel::bounded::<u32>(0);
         let receiver = thread::spawn("receiver", move || (rx.recv(), rx.recv_timeout(LONG), rx.try_recv()));
@@ -179,7 +179,7 @@ fn a_rendezvous_loses_and_doubles_nothing() {
 // Timers.
 
 #[test]
-fn after_brings_its_moment_once() {
+fn after_delivers_its_moment_once() {
     everywhere(|| {
         let begun = Instant::now();
         let rx = channel::after(SHORT);
@@ -195,7 +195,7 @@ fn after_brings_its_moment_once() {
 }
 
 #[test]
-fn at_a_moment_that_has_passed_is_there_at_once() {
+fn at_an_instant_that_has_passed_is_there_immediately() {
     everywhere(|| {
         let past = Instant::now();
         let rx = channel::at(past);
@@ -234,8 +234,8 @@ fn virtual_ticks_are_on_time_and_do_not_drift() {
                 recv(rx) -> moment => moment.unwrap(),
                 recv(never) -> _ => unreachable!(),
             };
-            assert!(moment - begun < n * minute + STEPS / 10, "tick {n} after {:?}", moment - begun);
-            assert!(moment.elapsed() < STEPS);
+            assert!(moment - begun < n * minute + TOLERANCE / 10, "tick {n} after {:?}", moment - begun);
+            assert!(moment.elapsed() < TOLERANCE);
         }
     });
 }
@@ -253,7 +253,7 @@ fn clones_of_a_timer_share_its_message() {
 }
 
 #[test]
-fn never_brings_nothing_and_needs_no_thread() {
+fn never_delivers_nothing_and_needs_no_thread() {
     everywhere(|| {
         let rx = channel::never::<u32>();
         assert_eq!((rx.len(), rx.capacity()), (0, Some(0)));
@@ -505,7 +505,7 @@ fn the_seed_picks_one_of_the_ready_operations() {
 /// Shows that `select!` does not swallow a wakeup. If a message on one channel wakes it but it receives from another,
 /// it wakes another thread that waits on the first channel.
 #[test]
-fn a_wake_up_that_a_selection_does_not_use_is_passed_on() {
+fn a_wakeup_that_a_selection_does_not_use_is_passed_on() {
     in_simulations(|| {
         let ((a_tx, a), (b_tx, b)) = (channel::unbounded(), channel::unbounded());
         let b_too = b.clone();
@@ -556,7 +556,7 @@ fn the_macro_reads_as_crossbeams_does() {
 
 /// Shows that `select!` neither evaluates nor moves the message of a send arm that is not taken.
 #[test]
-fn a_message_is_made_only_if_it_is_sent() {
+fn a_message_is_evaluated_only_if_it_is_sent() {
     everywhere(|| {
         let ((a, _a), (b, b_rx)) = (channel::bounded(1), channel::bounded(1));
         a.send("room for one".to_owned()).unwrap();

@@ -6,7 +6,7 @@ use labsim::time::{Duration, Instant};
 use labsim::{Config, FailureKind, Preemption, channel, run_real, simulate, thread};
 
 use super::{
-    LONG, SHORT, STEPS, assert_failed, everywhere, failure_of, in_both_worlds, in_simulations, text_of, timed,
+    LONG, SHORT, TOLERANCE, assert_failed, everywhere, failure_of, in_both_worlds, in_simulations, text_of, timed,
     wait_until,
 };
 use crate::spawn_with;
@@ -71,7 +71,7 @@ fn a_handle_refers_to_its_own_thread_only() {
 }
 
 #[test]
-fn a_thread_goes_on_without_its_handle() {
+fn a_thread_continues_without_its_handle() {
     everywhere(|| {
         let (tx, rx) = channel::unbounded();
         drop(thread::spawn("detached", move || tx.send(7).unwrap()));
@@ -143,7 +143,7 @@ fn a_kept_unpark_costs_no_time() {
     in_simulations(|| {
         thread::current().unpark();
         let ((), took) = timed(|| thread::park_timeout(LONG));
-        assert!(took < STEPS, "parked for {took:?}");
+        assert!(took < TOLERANCE, "parked for {took:?}");
     });
 }
 
@@ -163,7 +163,7 @@ fn two_unparks_are_worth_one_park() {
 fn a_virtual_park_ends_on_time_or_with_an_unpark() {
     in_simulations(|| {
         let ((), took) = timed(|| thread::park_timeout(LONG));
-        assert!(took >= LONG && took < LONG + STEPS, "parked for {took:?}");
+        assert!(took >= LONG && took < LONG + TOLERANCE, "parked for {took:?}");
 
         let main = thread::current();
         thread::spawn("waker", move || {
@@ -171,7 +171,7 @@ fn a_virtual_park_ends_on_time_or_with_an_unpark() {
             main.unpark();
         });
         let ((), took) = timed(|| thread::park_timeout(LONG));
-        assert!(took >= SHORT && took < SHORT + STEPS, "parked for {took:?}");
+        assert!(took >= SHORT && took < SHORT + TOLERANCE, "parked for {took:?}");
     });
 }
 

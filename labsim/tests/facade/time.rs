@@ -7,13 +7,13 @@ use labsim::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, FailureKind, run_real, simulate, thread};
 
-use super::{LONG, SHORT, STEPS, assert_failed, everywhere, in_simulations, panic_of, timed};
+use super::{LONG, SHORT, TOLERANCE, assert_failed, everywhere, in_simulations, panic_of, timed};
 use crate::spawn_with;
 
 const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
-fn moments_are_added_subtracted_and_compared() {
+fn instants_are_added_subtracted_and_compared() {
     everywhere(|| {
         let early = Instant::now();
         let late = early + 2 * SECOND;
@@ -46,7 +46,7 @@ fn a_difference_is_never_negative() {
 }
 
 #[test]
-fn a_moment_off_the_clock_does_not_exist() {
+fn an_instant_off_the_clock_does_not_exist() {
     everywhere(|| {
         let now = Instant::now();
         assert_eq!(now.checked_add(Duration::MAX), None);
@@ -61,7 +61,7 @@ fn a_moment_off_the_clock_does_not_exist() {
 /// Shows that a virtual `Instant` prints as seconds, truncated to three decimal places. A run's first clock reading
 /// therefore prints as `0.000s`.
 #[test]
-fn a_virtual_moment_shows_seconds_and_whole_milliseconds() {
+fn a_virtual_instant_shows_seconds_and_whole_milliseconds() {
     in_simulations(|| {
         let start = Instant::now();
         assert_eq!(start.to_string(), "0.000s");
@@ -73,7 +73,7 @@ fn a_virtual_moment_shows_seconds_and_whole_milliseconds() {
 }
 
 #[test]
-fn a_moment_of_the_machine_prints_in_the_same_format() {
+fn an_instant_of_the_machine_prints_in_the_same_format() {
     let text = Instant::now().to_string();
     let (seconds, millis) = text.strip_suffix('s').and_then(|text| text.split_once('.')).expect("like 1.234s");
     assert!(seconds.parse::<u64>().is_ok() && millis.len() == 3 && millis.parse::<u64>().is_ok(), "{text}");
@@ -92,16 +92,16 @@ fn no_two_virtual_readings_of_a_thread_are_equal() {
     in_simulations(|| {
         let readings: Vec<_> = (0..100).map(|_| Instant::now()).collect();
         assert!(readings.is_sorted_by(|a, b| a < b));
-        assert!(readings[99] - readings[0] < STEPS);
+        assert!(readings[99] - readings[0] < TOLERANCE);
     });
 }
 
 #[test]
-fn a_virtual_sleep_takes_its_time_and_a_step_or_two() {
+fn a_virtual_sleep_takes_its_time_and_an_operation_or_two() {
     in_simulations(|| {
         let ten_minutes = Duration::from_secs(600);
         let ((), took) = timed(|| thread::sleep(ten_minutes));
-        assert!(took >= ten_minutes && took < ten_minutes + STEPS, "slept for {took:?}");
+        assert!(took >= ten_minutes && took < ten_minutes + TOLERANCE, "slept for {took:?}");
     });
 }
 
@@ -138,7 +138,7 @@ fn sleepers_wake_in_the_order_of_their_moments() {
 
 /// Shows that a loop that polls the clock reaches its deadline, because its own operations advance virtual time.
 #[test]
-fn a_loop_until_a_moment_ends_by_its_own_steps() {
+fn a_loop_until_an_instant_ends_by_its_own_operations() {
     for seed in 0..5 {
         let outcome = simulate(Config::seed(seed), || {
             let deadline = Instant::now() + SHORT;
@@ -157,7 +157,7 @@ fn a_timer_comes_due_while_others_are_busy() {
         let done = Arc::new(AtomicBool::new(false));
         let busy = spawn_with("busy", &done, move |done| while !done.load(SeqCst) {});
         let ((), took) = timed(|| thread::sleep(SHORT));
-        assert!(took >= SHORT && took < SHORT + STEPS, "slept for {took:?}");
+        assert!(took >= SHORT && took < SHORT + TOLERANCE, "slept for {took:?}");
         done.store(true, SeqCst);
         busy.join().unwrap();
     });
@@ -167,7 +167,7 @@ fn a_timer_comes_due_while_others_are_busy() {
 fn the_outcome_has_the_duration_of_the_run() {
     let sleep = || thread::sleep(SHORT);
     let virtually = simulate(Config::seed(0), sleep).elapsed;
-    assert!(virtually >= SHORT && virtually < SHORT + STEPS, "the run took {virtually:?}");
+    assert!(virtually >= SHORT && virtually < SHORT + TOLERANCE, "the run took {virtually:?}");
     assert!(run_real(Config::seed(0), sleep).elapsed >= SHORT);
 }
 
@@ -188,7 +188,7 @@ fn a_run_does_not_outlive_its_time_limit() {
 }
 
 #[test]
-fn a_moment_may_lie_before_the_start() {
+fn an_instant_may_lie_before_the_start() {
     everywhere(|| {
         let (now, hour) = (Instant::now(), 3600 * SECOND);
         let earlier = now - hour;

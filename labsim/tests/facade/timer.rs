@@ -6,7 +6,7 @@ use labsim::sync::Mutex;
 use labsim::time::{Duration, Instant};
 use labsim::{Config, select, simulate, thread};
 
-use super::{LONG, SHORT, STEPS, everywhere, in_both_worlds, in_simulations, timed, waits};
+use super::{LONG, SHORT, TOLERANCE, everywhere, in_both_worlds, in_simulations, timed, waits};
 
 #[test]
 fn a_timer_ticks_once_for_each_reset() {
@@ -79,7 +79,7 @@ fn a_waiting_thread_wakes_at_the_last_deadline_that_was_set() {
             let waiter = thread::spawn("waiter", move || theirs.receiver().recv().unwrap());
             thread::sleep(SHORT);
             let (_, took) = timed(|| (timer.reset(last), waiter.join().unwrap()));
-            assert!(took >= last && took < last + STEPS, "{took:?} for {last:?}");
+            assert!(took >= last && took < last + TOLERANCE, "{took:?} for {last:?}");
         }
     });
 }
@@ -117,12 +117,12 @@ fn a_timer_that_was_reset_hides_no_other_channel() {
 }
 
 #[test]
-fn a_timer_goes_by_the_clock_of_its_node() {
+fn a_timer_follows_the_clock_of_its_node() {
     in_both_worlds(|| {
         let node = Node::new("slow");
         node.set_clock_rate(-500_000);
         let (_, took) = timed(|| node.spawn("waiter", || Timer::new(2 * SHORT).receiver().recv()).join().unwrap());
-        assert!(took >= 4 * SHORT - STEPS, "over after {took:?}");
+        assert!(took >= 4 * SHORT - TOLERANCE, "over after {took:?}");
     });
 }
 

@@ -12,7 +12,7 @@ use crate::spawn_on;
 // Crashes.
 
 #[test]
-fn a_crashed_node_takes_not_one_more_step() {
+fn a_crashed_node_performs_no_more_operations() {
     run_seeds(|| {
         let node = Node::new("counter");
         let steps = count_steps(&node);

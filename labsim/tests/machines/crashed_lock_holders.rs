@@ -59,7 +59,7 @@ fn readers_get_the_lock_of_a_dead_writer() {
 }
 
 #[test]
-fn a_reader_behind_a_writer_goes_on_when_the_writer_dies() {
+fn a_reader_behind_a_writer_continues_when_the_writer_dies() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let number = Arc::new(RwLock::new(7));
@@ -179,7 +179,7 @@ fn a_dying_destructor_that_needs_a_lock_that_a_live_thread_reads_fails_the_run()
 // Initializers.
 
 #[test]
-fn another_takes_over_when_the_initialiser_dies() {
+fn another_takes_over_when_the_initializer_dies() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let shared = Arc::new((Once::new(), AtomicU32::new(0), OnceLock::new()));
@@ -208,7 +208,7 @@ fn another_takes_over_when_the_initialiser_dies() {
 }
 
 #[test]
-fn a_thread_that_waits_for_an_initialiser_may_die() {
+fn a_thread_that_waits_for_an_initializer_may_die() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let once = Arc::new(Once::new());
@@ -224,7 +224,7 @@ fn a_thread_that_waits_for_an_initialiser_may_die() {
 }
 
 #[test]
-fn a_dying_destructor_takes_over_the_initialiser_of_a_dead_thread() {
+fn a_dying_destructor_takes_over_the_initializer_of_a_dead_thread() {
     run_seeds(|| {
         let doomed = Node::new("doomed");
         let shared = Arc::new((Once::new(), AtomicBool::new(false)));
@@ -241,7 +241,7 @@ fn a_dying_destructor_takes_over_the_initialiser_of_a_dead_thread() {
 }
 
 #[test]
-fn a_dying_destructor_that_waits_for_a_live_initialiser_fails_the_run() {
+fn a_dying_destructor_that_waits_for_a_live_initializer_fails_the_run() {
     let failure = failure(1, || {
         let once = Arc::new(Once::new());
         spawn_with("slow", &once, move |once| once.call_once(thread::park));

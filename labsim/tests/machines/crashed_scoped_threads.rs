@@ -152,7 +152,7 @@ fn a_child_that_crashes_its_own_node_does_not_outlive_it() {
 }
 
 #[test]
-fn a_spawn_of_the_dead_never_starts_and_its_body_is_dropped_at_once() {
+fn a_spawn_of_the_dead_never_starts_and_its_body_is_dropped_immediately() {
     run_seeds(|| {
         let node = Node::new("doomed");
         let outcomes = Arc::new(std::sync::Mutex::new(Vec::new()));

@@ -194,7 +194,7 @@ fn a_send_succeeds_exactly_if_the_message_was_taken() {
 /// When some of a channel's senders crash, the receivers still get every message from the surviving sender. No message
 /// is duplicated, and only messages that were sent arrive.
 #[test]
-fn a_receiver_goes_on_when_the_sender_that_it_met_is_killed() {
+fn a_receiver_continues_when_the_sender_that_it_met_is_killed() {
     let fell = run_seeds(|| {
         let (doomed, lasting) = (Node::new("doomed"), Node::new("lasting"));
         let (tx, rx) = channel::bounded(0);

@@ -294,7 +294,7 @@ fn catching_the_unwinding_once_does_not_keep_a_thread_alive() {
 /// Asserts that a run fails if a crashed thread refuses to end. The thread calls `wait` in a loop, and each time uses
 /// `catch_unwind` to stop the unwinding that should end it.
 #[track_caller]
-fn catches_for_ever(wait: impl Fn() + Send + 'static) {
+fn catches_forever(wait: impl Fn() + Send + 'static) {
     let failure = failure(1, move || {
         let node = Node::new("doomed");
         node.spawn("catcher", move || {
@@ -310,30 +310,30 @@ fn catches_for_ever(wait: impl Fn() + Send + 'static) {
 
 #[test]
 fn catching_in_a_loop_around_any_call_is_reported() {
-    catches_for_ever(|| thread::sleep(MS));
-    catches_for_ever(thread::park);
-    catches_for_ever(thread::yield_now);
-    catches_for_ever(|| drop(Mutex::new(()).lock()));
-    catches_for_ever(|| {
+    catches_forever(|| thread::sleep(MS));
+    catches_forever(thread::park);
+    catches_forever(thread::yield_now);
+    catches_forever(|| drop(Mutex::new(()).lock()));
+    catches_forever(|| {
         let (_tx, rx) = channel::unbounded::<()>();
         let _ = rx.recv();
     });
-    catches_for_ever(|| {
+    catches_forever(|| {
         let (tx, _rx) = channel::bounded(1);
         let _ = (tx.send(1), tx.send(2));
     });
-    catches_for_ever(|| {
+    catches_forever(|| {
         let lock = Mutex::new(());
         Condvar::new().wait(&mut lock.lock());
     });
-    catches_for_ever(|| drop(thread::spawn("never ends", thread::park).join()));
-    catches_for_ever(|| select! { recv(channel::never::<()>()) -> _ => () });
-    catches_for_ever(|| select! { recv(channel::never::<()>()) -> _ => (), default => () });
-    catches_for_ever(|| {
+    catches_forever(|| drop(thread::spawn("never ends", thread::park).join()));
+    catches_forever(|| select! { recv(channel::never::<()>()) -> _ => () });
+    catches_forever(|| select! { recv(channel::never::<()>()) -> _ => (), default => () });
+    catches_forever(|| {
         let (tx, _rx) = channel::bounded(0);
         let _ = tx.send(1);
     });
-    catches_for_ever(|| _ = channel::after(1000 * MS).recv());
+    catches_forever(|| _ = channel::after(1000 * MS).recv());
 }
 
 /// A guard that sends its name and the value of `std::thread::panicking` when it is dropped.

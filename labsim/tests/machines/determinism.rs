@@ -80,7 +80,7 @@ fn different_seeds_are_different_runs() {
 }
 
 #[test]
-fn a_failure_is_reproduced_to_the_letter() {
+fn a_failure_is_reproduced_exactly() {
     let fail = |seed| {
         let failure = super::failure(seed, || {
             for _ in 0..5 {

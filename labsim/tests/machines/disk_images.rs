@@ -95,7 +95,7 @@ fn images_share_what_has_not_changed() {
 /// Taking an image of a disk's synced contents does not affect thread scheduling. A disk observer, which must not
 /// block, can therefore take an image of any node's disk.
 #[test]
-fn an_image_is_no_step() {
+fn taking_an_image_is_not_an_operation() {
     let steps = |takes_image: bool| {
         let outcome = simulate(Config::seed(1), move || {
             let (server, other) = (Node::new("server"), Node::new("other"));
@@ -116,7 +116,7 @@ fn an_image_is_no_step() {
 }
 
 #[test]
-fn a_restored_disk_is_durable_at_once() {
+fn a_restored_disk_is_durable_immediately() {
     run(1, || {
         let node = Node::new("n");
         let disk = node.disk();

@@ -135,7 +135,7 @@ fn locking_twice_has_a_stack() {
 }
 
 #[test]
-fn a_lock_with_a_time_out_may_be_tried_by_its_holder() {
+fn a_lock_with_a_timeout_may_be_tried_by_its_holder() {
     let outcome = simulate(Config::seed(1), || {
         let lock = Mutex::new(());
         let _held = lock.lock();
@@ -234,7 +234,7 @@ fn a_run_past_its_time_limit_fails_while_a_thread_spins() {
 }
 
 #[test]
-fn a_run_of_too_many_steps_fails() {
+fn a_run_of_too_many_operations_fails() {
     let steps: [fn(); 2] = [thread::yield_now, || drop(Mutex::new(()).lock())];
     for step in steps {
         let failure = failure_of(Config { step_limit: 10_000, ..Config::seed(1) }, move || {
@@ -261,7 +261,7 @@ fn a_run_of_too_many_threads_fails_where_one_more_is_spawned() {
 }
 
 #[test]
-fn a_channel_of_too_many_messages_is_named_by_where_it_was_made() {
+fn a_channel_of_too_many_messages_is_named_by_where_it_was_created() {
     let config = || Config { channel_limit: 50, ..Config::seed(1) };
     let made = line!() + 3;
     let fill = |capacity: Option<usize>| {

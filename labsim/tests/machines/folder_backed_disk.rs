@@ -96,7 +96,7 @@ fn a_sync_waits_for_the_one_that_took_its_writes_along() {
 }
 
 #[test]
-fn a_damaged_or_missing_file_is_named() {
+fn a_damaged_or_missing_file_is_reported() {
     let flip = |path: &Path| {
         let mut bytes = fs::read(path).unwrap();
         bytes[100] ^= 1;
@@ -143,7 +143,7 @@ fn used(bytes: &[u8]) -> usize {
 }
 
 #[test]
-fn damage_is_refused_or_else_reported_and_kept_aside() {
+fn damage_is_rejected_or_else_reported_and_kept_aside() {
     let (folder, (note_tx, note_rx)) = (tempfile::tempdir().unwrap(), mpsc::channel());
     let (path, own) = (folder.path().join("journal"), folder.path().display().to_string());
     watch::subscribe_outside(move |note: &Note| {

@@ -10,7 +10,7 @@ use labsim::{channel, thread};
 use super::{MS, run, run_seeds};
 use crate::spawn_with;
 
-const AT_ONCE: Fate = Fate::Arrives { after: Duration::ZERO, again_after: None };
+const IMMEDIATE: Fate = Fate::Arrives { after: Duration::ZERO, again_after: None };
 
 /// Sends `count` messages over a link that `change` configures, and returns what happens to each.
 fn fates(seed: u64, count: usize, change: impl FnOnce(&mut Link) + Send + 'static) -> Vec<Fate> {
@@ -28,7 +28,7 @@ fn a_link_is_perfect_at_first() {
         assert_eq!(links::get(a, b), Link::PERFECT);
         assert_eq!(Link::default(), Link::PERFECT);
         assert!(links::is_up(a, b) && links::is_instant(a, b));
-        assert_eq!(links::send(a, b), AT_ONCE);
+        assert_eq!(links::send(a, b), IMMEDIATE);
     });
 }
 
@@ -38,7 +38,7 @@ fn a_cut_takes_everything_in_its_direction_only() {
         let (a, b) = (Node::new("a"), Node::new("b"));
         links::change(a, b, |link| link.up = false);
         assert!((0..100).all(|_| links::send(a, b) == Fate::Cut));
-        assert_eq!(links::send(b, a), AT_ONCE);
+        assert_eq!(links::send(b, a), IMMEDIATE);
         assert!(!links::is_up(a, b) && links::is_up(b, a));
     });
 }
@@ -56,7 +56,7 @@ fn a_node_reaches_itself_over_any_link() {
     run(1, || {
         let a = Node::new("a");
         links::change(a, a, |link| *link = Link { up: false, loss: 1.0, ..Link::PERFECT });
-        assert_eq!(links::send(a, a), AT_ONCE);
+        assert_eq!(links::send(a, a), IMMEDIATE);
     });
 }
 
@@ -66,11 +66,11 @@ fn loss_takes_its_share_and_no_more() {
     let fates = fates(1, 10_000, |link| link.loss = 0.1);
     let lost = fates.iter().filter(|fate| **fate == Fate::Lost).count();
     assert!((850..1150).contains(&lost), "{lost} of 10000 lost at p = 0.1");
-    assert!(fates.iter().all(|fate| matches!(fate, Fate::Lost | &AT_ONCE)));
+    assert!(fates.iter().all(|fate| matches!(fate, Fate::Lost | &IMMEDIATE)));
 }
 
 #[test]
-fn a_delay_is_drawn_anew_within_its_range() {
+fn a_delay_is_drawn_again_within_its_range() {
     let fates = fates(1, 1000, |link| link.delay = 5 * MS..10 * MS);
     let mut seen = std::collections::BTreeSet::new();
     for fate in fates {
@@ -216,12 +216,12 @@ fn a_change_counts_for_messages_that_leave_later() {
             links::change(a, b, |link| link.up = true);
         }
         links::change(a, b, |link| *link = Link::PERFECT);
-        assert_eq!(links::send(a, b), AT_ONCE);
+        assert_eq!(links::send(a, b), IMMEDIATE);
     });
 }
 
 #[test]
-fn a_change_by_another_thread_is_seen_at_once() {
+fn a_change_by_another_thread_is_seen_immediately() {
     run_seeds(|| {
         let (a, b) = (Node::new("a"), Node::new("b"));
         let cut = Arc::new(AtomicBool::new(false));
@@ -274,7 +274,7 @@ fn an_instant_link_is_one_that_neither_delays_nor_holds() {
 // Holding messages on a link.
 
 #[test]
-fn a_link_that_is_not_held_lets_through_at_once() {
+fn a_link_that_is_not_held_lets_through_immediately() {
     run(1, || {
         let (a, b) = (Node::new("a"), Node::new("b"));
         links::wait_until_released(a, b);

@@ -11,7 +11,7 @@ use crate::spawn_with;
 const SECOND: Duration = Duration::from_secs(1);
 
 /// The tolerance for measured durations, needed because each simulator operation takes a little virtual time.
-const STEPS: Duration = MS;
+const TOLERANCE: Duration = MS;
 
 /// Every blocking call that takes a timeout. Each entry is a name and a function that uses the call to wait one second.
 const WAITS: [(&str, fn()); 11] = [
@@ -59,15 +59,15 @@ const WAITS: [(&str, fn()); 11] = [
     }),
 ];
 
-/// Asserts that the measured duration `took` is at least `expected`, and exceeds it by less than the tolerance `STEPS`.
+/// Asserts that the measured duration `took` is at least `expected`, and exceeds it by less than `TOLERANCE`.
 /// `what` names the case in the panic message.
 #[track_caller]
 fn assert_took(what: &str, took: Duration, expected: Duration) {
-    assert!(took >= expected && took < expected + STEPS, "{what}: {took:?}, and not {expected:?}");
+    assert!(took >= expected && took < expected + TOLERANCE, "{what}: {took:?}, and not {expected:?}");
 }
 
 #[test]
-fn every_wait_goes_by_the_clock_of_the_node() {
+fn every_wait_follows_the_clock_of_the_node() {
     for (name, wait) in WAITS {
         for (rate_ppm, expected) in [(0, 1000 * MS), (250_000, 800 * MS), (-200_000, 1250 * MS)] {
             for seed in 0..20 {
@@ -106,7 +106,7 @@ fn a_change_of_the_rate_moves_every_wait_that_is_under_way() {
     for (name, wait) in WAITS {
         // The rate changes after 400 ms, with 600 ms of the wait remaining.
         for (rate_ppm, expected) in [(500_000, 800 * MS), (-400_000, 1400 * MS)] {
-            assert_takes(name, wait, move |node| node.set_clock_rate(rate_ppm), expected - STEPS.min(MS / 2));
+            assert_takes(name, wait, move |node| node.set_clock_rate(rate_ppm), expected - TOLERANCE.min(MS / 2));
         }
     }
 }
@@ -168,7 +168,7 @@ fn a_wait_that_ends_at_a_fixed_rate_is_exact_on_the_clock_of_its_node() {
 }
 
 #[test]
-fn links_disks_and_delayed_starts_go_by_the_clock_of_the_world() {
+fn links_disks_and_delayed_starts_follow_the_clock_of_the_world() {
     run_seeds(|| {
         let node = Node::new("S0");
         node.set_clock_rate(900_000);
@@ -318,7 +318,7 @@ fn a_dying_thread_changes_no_clock() {
 }
 
 #[test]
-fn a_stopped_clock_is_refused() {
+fn a_stopped_clock_is_rejected() {
     let failure = failure(1, || Node::new("S0").set_clock_rate(-1_000_000));
     assert!(failure.message.contains("a clock drift of -1000000 ppm"), "{failure}");
 }

@@ -216,7 +216,7 @@ fn a_view_without_listeners_is_not_made() {
 struct TwoLeaders(u32);
 
 #[test]
-fn fail_stops_the_run_at_once_with_its_payload() {
+fn fail_stops_the_run_immediately_with_its_payload() {
     let failure = failure(1, || {
         watch::subscribe(|_, number: &u32| {
             if *number == 3 {
@@ -240,9 +240,9 @@ fn fail_stops_the_run_at_once_with_its_payload() {
 
 #[test]
 fn fail_does_not_return_and_stops_all_threads() {
-    let went_on = Arc::new(Plain::new(Vec::new()));
+    let continued = Arc::new(Plain::new(Vec::new()));
     for seed in 0..super::SEEDS {
-        let theirs = Arc::clone(&went_on);
+        let theirs = Arc::clone(&continued);
         failure(seed, move || {
             spawn_with("other", &theirs, move |theirs| {
                 loop {
@@ -255,7 +255,7 @@ fn fail_does_not_return_and_stops_all_threads() {
             theirs.lock().unwrap().push("the caller");
         });
     }
-    assert!(went_on.lock().unwrap().is_empty(), "{:?}", went_on.lock().unwrap());
+    assert!(continued.lock().unwrap().is_empty(), "{:?}", continued.lock().unwrap());
 }
 
 #[test]

@@ -19,7 +19,7 @@ use crate::{spawn_on, spawn_with};
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A duration longer than any run's time limit.
-const FOR_EVER: Duration = Duration::from_secs(3600);
+const FOREVER: Duration = Duration::from_secs(3600);
 
 #[track_caller]
 fn run<T: Send + 'static>(body: impl FnOnce() -> T + Send + 'static) -> T {
@@ -65,11 +65,11 @@ fn ends_in(wait: impl Fn() + Clone + Send + 'static) {
 
 #[test]
 fn a_crash_ends_every_kind_of_wait() {
-    ends_in(|| thread::sleep(FOR_EVER));
+    ends_in(|| thread::sleep(FOREVER));
     let (_tx, rx) = channel::unbounded::<()>();
     let rx_too = rx.clone();
     ends_in(move || _ = rx.recv());
-    ends_in(move || _ = rx_too.recv_timeout(FOR_EVER));
+    ends_in(move || _ = rx_too.recv_timeout(FOREVER));
     ends_in(|| {
         let (tx, _rx) = channel::bounded(1);
         let _ = (tx.send(1), tx.send(2));
@@ -77,13 +77,13 @@ fn a_crash_ends_every_kind_of_wait() {
     ends_in(|| _ = channel::never::<u32>().recv());
     let (tx, _rx) = channel::bounded(0);
     ends_in(move || _ = tx.send(1));
-    ends_in(|| _ = channel::after(FOR_EVER).recv());
-    ends_in(|| _ = channel::tick(FOR_EVER).recv_timeout(FOR_EVER));
+    ends_in(|| _ = channel::after(FOREVER).recv());
+    ends_in(|| _ = channel::tick(FOREVER).recv_timeout(FOREVER));
     ends_in(|| Condvar::new().wait(&mut Mutex::new(()).lock()));
-    ends_in(|| assert!(!Condvar::new().wait_for(&mut Mutex::new(()).lock(), FOR_EVER).timed_out()));
+    ends_in(|| assert!(!Condvar::new().wait_for(&mut Mutex::new(()).lock(), FOREVER).timed_out()));
     ends_in(thread::park);
-    ends_in(|| thread::park_timeout(FOR_EVER));
-    ends_in(|| drop(thread::spawn_off_node("sleeper", || thread::sleep(FOR_EVER)).join()));
+    ends_in(|| thread::park_timeout(FOREVER));
+    ends_in(|| drop(thread::spawn_off_node("sleeper", || thread::sleep(FOREVER)).join()));
     ends_in(|| _ = Barrier::new(2).wait());
     ends_in(|| {
         loop {
@@ -103,11 +103,11 @@ fn a_crash_ends_a_selection() {
     ends_in(move || {
         labsim::select! {
             recv(rx) -> _ => {}
-            recv(channel::after(FOR_EVER)) -> _ => {}
+            recv(channel::after(FOREVER)) -> _ => {}
         }
     });
     let (_, rx) = (tx, channel::never::<u32>());
-    ends_in(move || labsim::select! { recv(rx) -> _ => (), default(FOR_EVER) => () });
+    ends_in(move || labsim::select! { recv(rx) -> _ => (), default(FOREVER) => () });
 }
 
 /// If a thread crashes after its `select!` has picked a send, it still completes that send before it ends. Otherwise
@@ -152,12 +152,12 @@ fn a_selection_in_a_dying_destructor_does_not_wait() {
             let sent = labsim::select! { send(tx, 1) -> sent => sent.is_ok() };
             assert!(!received && !sent);
         });
-        thread::sleep(FOR_EVER);
+        thread::sleep(FOREVER);
     });
 }
 
 #[test]
-fn a_crash_ends_a_wait_for_an_initialiser() {
+fn a_crash_ends_a_wait_for_an_initializer() {
     ends_in(|| {
         let once = Arc::new(Once::new());
         let theirs = Arc::clone(&once);
@@ -165,7 +165,7 @@ fn a_crash_ends_a_wait_for_an_initialiser() {
         thread::spawn_off_node("initialiser", move || {
             theirs.call_once(|| {
                 let _ = tx.send(()); // The waiter may be dead already.
-                thread::sleep(FOR_EVER);
+                thread::sleep(FOREVER);
             });
         });
         rx.recv().unwrap();
@@ -174,7 +174,7 @@ fn a_crash_ends_a_wait_for_an_initialiser() {
 }
 
 #[test]
-fn another_takes_over_when_the_initialiser_dies() {
+fn another_takes_over_when_the_initializer_dies() {
     run(|| {
         let node = Node::new("doomed");
         let once = Arc::new(Once::new());
@@ -182,7 +182,7 @@ fn another_takes_over_when_the_initialiser_dies() {
         spawn_on(node, "first", &once, move |once| {
             once.call_once(|| {
                 tx.send(()).unwrap();
-                thread::sleep(FOR_EVER);
+                thread::sleep(FOREVER);
             });
         });
         rx.recv().unwrap();
@@ -221,13 +221,13 @@ fn dead_threads_do_not_count_at_a_barrier() {
 
 #[test]
 fn a_crash_ends_a_scope_wherever_its_parent_is() {
-    let waits: [fn(); 2] = [|| thread::sleep(FOR_EVER), || ()];
+    let waits: [fn(); 2] = [|| thread::sleep(FOREVER), || ()];
     for wait in waits {
         ends_in(move || {
             let frame = Frame::default();
             let (began, begins) = channel::unbounded();
             thread::scope(|scope| {
-                (0..2).for_each(|_| _ = scope.spawn("child", || frame.use_while(&began, || thread::sleep(FOR_EVER))));
+                (0..2).for_each(|_| _ = scope.spawn("child", || frame.use_while(&began, || thread::sleep(FOREVER))));
                 begins.recv().unwrap();
                 wait();
             });
@@ -258,7 +258,7 @@ fn a_dead_parent_waits_for_a_child_that_makes_no_call() {
                         }
                     });
                 });
-                thread::sleep(FOR_EVER);
+                thread::sleep(FOREVER);
             });
         });
         wait_until(|| is_past_calls.load(Ordering::SeqCst));
@@ -280,12 +280,12 @@ fn a_thread_that_waits_for_the_lock_of_another_dead_one_ends_too() {
         let holder = spawn_on(node, "holder", &lock, move |lock| {
             let _held = lock.lock();
             tx.send(()).unwrap();
-            thread::sleep(FOR_EVER);
+            thread::sleep(FOREVER);
         });
         rx.recv().unwrap();
         let waiter = spawn_on(node, "waiter", &lock, move |lock| {
             let _held = lock.lock();
-            thread::sleep(FOR_EVER);
+            thread::sleep(FOREVER);
         });
         thread::sleep(10 * MS);
         node.crash();
@@ -348,7 +348,7 @@ fn a_dead_incarnation_cannot_change_its_disk() {
 fn a_panic_fails_the_run_and_ends_the_others() {
     let failure = failure(|| {
         Node::new("S2").spawn("applier", || panic!("S2 commits {}", 7));
-        thread::sleep(FOR_EVER);
+        thread::sleep(FOREVER);
     });
     assert_eq!((failure.kind, failure.message.as_str()), (FailureKind::Panic, "panicked: S2 commits 7"));
     assert_eq!((failure.node.as_deref(), failure.thread.as_str()), (Some("S2"), "applier"));
@@ -367,7 +367,7 @@ fn fail_stops_a_real_run_with_its_payload() {
         watch::subscribe(|_, number: &u32| labsim::fail("enough", *number));
         let lock = Mutex::observed(0_u32, |number, watch| watch.publish(|| *number));
         *lock.lock() = 17;
-        thread::sleep(FOR_EVER);
+        thread::sleep(FOREVER);
     });
     assert_eq!((failure.kind, failure.message.as_str()), (FailureKind::Raised, "enough"));
     assert_eq!(failure.payload.unwrap().downcast_ref(), Some(&17_u32));
@@ -398,7 +398,7 @@ fn remaining_threads_end_with_the_run() {
         Node::new("S0").spawn("left over", move || {
             let _last = OnDrop(|| theirs.store(true, Ordering::SeqCst));
             tx.send(()).unwrap();
-            thread::sleep(FOR_EVER);
+            thread::sleep(FOREVER);
         });
         rx.recv().unwrap();
     });
@@ -432,16 +432,16 @@ fn draws_and_fates_of_a_real_run_are_those_of_its_seed() {
 /// `wait`, and the closure `end` releases it.
 fn stays_after(wait: impl FnOnce() + Send + 'static, end: impl FnOnce()) {
     let node = Node::new("paused");
-    let went_on = Arc::new(AtomicBool::new(false));
-    let waiter = spawn_on(node, "waiter", &went_on, move |went_on| {
+    let continued = Arc::new(AtomicBool::new(false));
+    let waiter = spawn_on(node, "waiter", &continued, move |continued| {
         wait();
-        went_on.store(true, Ordering::SeqCst);
+        continued.store(true, Ordering::SeqCst);
     });
     thread::sleep(20 * MS);
     node.pause();
     end();
     thread::sleep(60 * MS);
-    assert!(!went_on.load(Ordering::SeqCst), "it went on while its node was paused");
+    assert!(!continued.load(Ordering::SeqCst), "it went on while its node was paused");
     node.resume();
     waiter.join().unwrap();
 }
@@ -528,12 +528,12 @@ fn a_paused_thread_stays_at_its_next_call() {
 fn a_thread_that_pauses_its_own_node_stays_until_it_is_resumed_or_crashed() {
     run(|| {
         let node = Node::new("sleepy");
-        let goes_on = node.spawn("own", move || node.pause());
+        let continues = node.spawn("own", move || node.pause());
         wait_until(|| node.is_paused());
         thread::sleep(20 * MS);
-        assert!(!goes_on.is_finished());
+        assert!(!continues.is_finished());
         node.resume();
-        goes_on.join().unwrap();
+        continues.join().unwrap();
 
         let dies = node.spawn("own", move || node.pause());
         wait_until(|| node.is_paused());
@@ -641,13 +641,13 @@ fn threads_read_the_clock_of_their_node() {
             assert!(begun.elapsed() >= passed * 19 / 10);
 
             let before = Instant::now();
-            node.put_clock_forward(FOR_EVER);
-            assert!(before.elapsed() >= FOR_EVER);
+            node.put_clock_forward(FOREVER);
+            assert!(before.elapsed() >= FOREVER);
             node.set_clock_rate(-900_000);
-            assert!(before.elapsed() >= FOR_EVER, "it went back");
+            assert!(before.elapsed() >= FOREVER, "it went back");
         })
         .join()
         .unwrap();
-        assert!(node.spawn("reader", Instant::now).join().unwrap() > Instant::now() + FOR_EVER / 2);
+        assert!(node.spawn("reader", Instant::now).join().unwrap() > Instant::now() + FOREVER / 2);
     });
 }

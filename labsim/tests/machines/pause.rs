@@ -15,7 +15,7 @@ use crate::spawn_on;
 // A paused node does not run.
 
 #[test]
-fn a_paused_node_takes_not_one_more_step_until_it_is_resumed() {
+fn a_paused_node_performs_no_more_operations_until_it_is_resumed() {
     run_seeds(|| {
         let node = Node::new("counter");
         let steps = count_steps(&node);
@@ -65,7 +65,7 @@ fn threads_that_are_started_on_a_paused_node_begin_when_it_is_resumed() {
 }
 
 #[test]
-fn a_thread_that_pauses_its_own_node_stops_there_and_goes_on_later() {
+fn a_thread_that_pauses_its_own_node_stops_there_and_continues_later() {
     run_seeds(|| {
         let node = Node::new("sleepy");
         let own = node.spawn("own", move || {
@@ -82,7 +82,7 @@ fn a_thread_that_pauses_its_own_node_stops_there_and_goes_on_later() {
 }
 
 #[test]
-fn an_observer_that_pauses_its_node_stops_it_with_the_lock_open() {
+fn an_observer_that_pauses_its_node_stops_it_with_the_lock_released() {
     run_seeds(|| {
         let node = Node::new("leader");
         watch::subscribe(move |_, elected: &bool| {
@@ -91,26 +91,26 @@ fn an_observer_that_pauses_its_node_stops_it_with_the_lock_open() {
             }
         });
         let lock = Arc::new(Mutex::observed(false, |elected, watch| watch.publish(|| *elected)));
-        let went_on = Arc::new(AtomicBool::new(false));
-        let flag = Arc::clone(&went_on);
+        let continued = Arc::new(AtomicBool::new(false));
+        let flag = Arc::clone(&continued);
         let leader = spawn_on(node, "leader", &lock, move |lock| {
             *lock.lock() = true;
             flag.store(true, Ordering::Relaxed);
         });
         thread::sleep(5 * MS);
-        assert!(node.is_paused() && !went_on.load(Ordering::Relaxed));
+        assert!(node.is_paused() && !continued.load(Ordering::Relaxed));
         assert!(*lock.try_lock().expect("nobody holds it"));
 
         node.resume();
         leader.join().unwrap();
-        assert!(went_on.load(Ordering::Relaxed));
+        assert!(continued.load(Ordering::Relaxed));
     });
 }
 
 // Nothing is lost during a pause.
 
 #[test]
-fn a_time_out_that_passes_in_a_pause_is_found_afterwards() {
+fn a_timeout_that_passes_in_a_pause_is_found_afterwards() {
     run_seeds(|| {
         let node = Node::new("waiter");
         let (_tx, rx) = channel::unbounded::<()>();
@@ -127,7 +127,7 @@ fn a_time_out_that_passes_in_a_pause_is_found_afterwards() {
 }
 
 #[test]
-fn a_wait_that_is_not_over_goes_on_after_the_pause() {
+fn a_wait_that_is_not_over_continues_after_the_pause() {
     run_seeds(|| {
         let node = Node::new("sleeper");
         let begun = Instant::now();
@@ -288,7 +288,7 @@ fn the_end_of_a_run_ends_paused_threads_too() {
 }
 
 #[test]
-fn a_wait_for_a_paused_node_is_a_deadlock_at_once() {
+fn a_wait_for_a_paused_node_is_a_deadlock_immediately() {
     for seed in 0..50 {
         let failure = failure(seed, || {
             let node = Node::new("S1");
@@ -315,7 +315,7 @@ fn a_wait_for_a_paused_node_is_a_deadlock_at_once() {
 }
 
 #[test]
-fn a_pause_with_a_timer_left_is_no_deadlock() {
+fn a_pause_with_a_timer_left_is_not_a_deadlock() {
     run_seeds(|| {
         let node = Node::new("S1");
         let nap = node.spawn("nap", || thread::sleep(MS));

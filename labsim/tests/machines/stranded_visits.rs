@@ -82,7 +82,7 @@ fn a_panic_fails_the_run_only_while_the_node_is_up() {
 }
 
 #[test]
-fn a_call_that_needs_only_a_lock_takes_the_steps_of_a_plain_visit() {
+fn a_call_that_needs_only_a_lock_performs_the_operations_of_a_plain_visit() {
     let hash = |ends: bool| {
         let outcome = simulate(Config::seed(1), move || {
             let (server, state) = (Node::new("server"), Arc::new(Mutex::new(0)));

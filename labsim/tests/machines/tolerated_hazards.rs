@@ -58,15 +58,15 @@ fn the_listener_decides_whether_a_wait_under_a_lock_ends_the_run() {
 
 #[test]
 fn a_holder_whose_wait_has_no_end_still_leaves_others_stuck() {
-    let for_ever = || {
+    let forever = || {
         let (_sender, receiver) = channel::bounded::<()>(0);
         let _ = receiver.recv();
     };
-    assert_eq!(tolerating(true, move || behind_a_holder(for_ever)).1, Some(FailureKind::Stuck));
+    assert_eq!(tolerating(true, move || behind_a_holder(forever)).1, Some(FailureKind::Stuck));
 }
 
 #[test]
-fn a_thread_that_has_missed_its_notification_goes_on_waiting() {
+fn a_thread_that_has_missed_its_notification_continues_waiting() {
     let program = || {
         let shared = Arc::new((Mutex::new(false), Condvar::new()));
         let node = Node::new("server");
@@ -88,7 +88,7 @@ fn a_thread_that_has_missed_its_notification_goes_on_waiting() {
 }
 
 #[test]
-fn a_brief_wait_is_no_hazard_and_the_wait_after_it_is() {
+fn a_brief_wait_is_not_a_hazard_and_the_wait_after_it_is() {
     let (seen, _) = tolerating(true, || {
         let lock = Mutex::new(());
         let _held = lock.lock();

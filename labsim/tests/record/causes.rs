@@ -165,7 +165,7 @@ fn an_unparked_or_joining_thread_takes_over_the_cause() {
 }
 
 #[test]
-fn events_after_a_time_out_are_caused_by_the_timer() {
+fn events_after_a_timeout_are_caused_by_the_timer() {
     for seed in 0..SEEDS {
         let record = recorded(seed, || {
             let sleeper = Node::new("S").spawn("sleeper", || {
