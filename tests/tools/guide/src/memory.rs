@@ -35,17 +35,17 @@ pub(crate) struct PartMemory {
     pub(crate) grade: Option<Grade>,
     /// The test and the seed of the run that failed last, which the next round tries first.
     pub(crate) failed: Option<(String, u64)>,
-    /// The broken rules that the student has passed over, and that still occur as far as is known.
+    /// The violations that the student has skipped and that are not known to be fixed.
     #[serde(default)]
     pub(crate) passed_over: Vec<PassedOver>,
 }
 
-/// A broken safety rule whose harm was not found, and which the student has chosen to pass over in one part.
+/// A safety violation that the student has chosen to skip in one part, after a search found no harm.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct PassedOver {
     /// The code of the finding, such as `gap-accepted`.
     pub code: String,
-    /// The runs in which the finding is passed over.
+    /// The runs in which the finding is skipped.
     pub scope: Scope,
     /// A run that has the finding.
     pub run: RunName,
@@ -82,12 +82,12 @@ impl Memory {
         self.change(part, |part| part.graded = None);
     }
 
-    /// Returns what the student has passed over in a part.
+    /// Returns the violations that the student has skipped in a part.
     pub fn passed_over(&self, part: &str) -> Vec<PassedOver> {
         self.of(part).passed_over
     }
 
-    /// Notes that the student passes over a finding in a part.
+    /// Records that the student has skipped a violation in a part.
     pub fn pass_over(&mut self, part: &str, entry: PassedOver) {
         self.change(part, |part| {
             part.passed_over.retain(|known| known.code != entry.code || known.scope != entry.scope);
@@ -99,7 +99,8 @@ impl Memory {
         self.parts.get(part).cloned().unwrap_or_default()
     }
 
-    /// Changes what is known about a part, and stores it at once, since a save may end the round at any moment.
+    /// Updates a part's entry and writes it to disk immediately, because saving a source file can end the round at any
+    /// moment.
     pub(crate) fn change(&mut self, part: &str, change: impl FnOnce(&mut PartMemory)) {
         change(self.parts.entry(part.to_owned()).or_default());
         let Some(path) = &self.path else { return };

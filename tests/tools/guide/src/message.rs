@@ -31,7 +31,7 @@ pub struct Standing {
 }
 
 impl Standing {
-    /// True if a part is finished only because the student has passed over a broken rule.
+    /// True if a part is finished only because the student has skipped a violation.
     pub(crate) fn has_passed_over(&self) -> bool {
         self.parts.iter().any(|(_, state)| *state == PartState::PassedOver)
     }
@@ -42,11 +42,11 @@ impl Standing {
 pub enum PartState {
     /// The part has passed a graded run.
     Done,
-    /// The part has passed a graded run, except for the broken rules that the student has passed over.
+    /// The part has passed a graded run, except for the violations that the student has skipped.
     PassedOver,
     /// The student works on this part.
     Current,
-    /// The student has gone on to a later part, and this part has not passed a graded run.
+    /// The student has moved on to a later part, and this part has not passed a graded run.
     Skipped,
     /// The part is a bonus that the student has not begun.
     Bonus,
@@ -73,7 +73,7 @@ pub struct Obstacle {
     pub task: String,
     /// The hints, in the order in which they are given.
     pub hints: Vec<String>,
-    /// The report of the failed run, without colours.
+    /// The report of the failed run, without colors.
     pub report: String,
     /// True if the run has reached a stub of the skeleton.
     pub is_unwritten: bool,
@@ -81,7 +81,7 @@ pub struct Obstacle {
     pub page: Option<String>,
     /// The exit code that `cargo lab run` has for this failure.
     pub exit_code: u8,
-    /// The failed run, if the student may ask to pass over it: it has broken a safety rule, and has shown no harm.
+    /// The failed run, if the student may ask to skip it because it violated a safety rule without showing any harm.
     pub passable: Option<RunName>,
 }
 

@@ -16,7 +16,7 @@ use crate::text;
 const COLUMNS: usize = 80;
 /// The exit code if the workspace does not compile, which is cargo's.
 const NOT_BUILT: u8 = 101;
-/// The exit code if only what was passed over fails, which is that of a broken rule in `lab run`.
+/// The exit code when the only failures are skipped violations. `lab run` uses the same code for a rule violation.
 const RULE_BROKEN: u8 = 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -44,7 +44,7 @@ pub struct Hint {
 }
 
 impl Hint {
-    /// Makes one round, with the exit code of [`Next::execute`].
+    /// Runs one round and returns the same exit code as [`Next::execute`].
     ///
     /// # Errors
     ///
@@ -55,7 +55,7 @@ impl Hint {
 }
 
 impl Next {
-    /// Makes one round. The exit code is 0 if all parts are done, and otherwise that of the failed run.
+    /// Runs one round. The exit code is 0 if all parts are done, and otherwise that of the failed run.
     ///
     /// # Errors
     ///
@@ -95,7 +95,7 @@ fn exit_code(standing: &Standing) -> u8 {
     }
 }
 
-/// Makes a round, and returns its last result. Returns `None` after a signal.
+/// Runs a round and returns its last result. Returns `None` after a signal.
 fn last_standing(request: &Request, signals: &Signals) -> Result<Option<Standing>, Trouble> {
     let (mut round, mut last) = (Round::begin(request)?, None);
     while signals.exit_code().is_none() {

@@ -45,7 +45,7 @@ pub(crate) struct Request {
     jobs: Option<u16>,
     /// True if that part is graded again even if it is done. That holds until a round has had a result.
     pub(crate) reopens: bool,
-    /// The red run that the student wants to pass over. That holds for one round.
+    /// The failing run that the student wants to skip. The request applies to one round only.
     pub(crate) passes_over: Option<RunName>,
 }
 

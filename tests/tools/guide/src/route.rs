@@ -81,7 +81,8 @@ pub trait Examiner {
         first: Option<(String, u64)>,
     ) -> Result<Grade, Failed<Self::Run>>;
 
-    /// Returns the findings that runs have gone past since the last call, each with the first such run.
+    /// Returns the skipped violations that have occurred since the last call, each with the first run in which it
+    /// occurred.
     fn take_passed_over(&mut self) -> Vec<PassedOver>;
 
     /// Says that the current part of `parts` is about to be graded, which may take minutes.
@@ -121,9 +122,9 @@ struct Walk<'a, E> {
     chosen: Option<usize>,
     memory: &'a mut Memory,
     examiner: &'a mut E,
-    /// The parts behind the student that have to go on passing.
+    /// The parts that the student has finished, which must keep passing.
     passed: Vec<usize>,
-    /// The parts that the round has left out, since the student has gone on without them.
+    /// The parts that the round has left out, since the student has moved on without them.
     skipped: Vec<usize>,
 }
 
@@ -136,7 +137,7 @@ impl<E: Examiner> Walk<'_, E> {
                 self.skipped.push(at);
             } else if known.graded.is_some() || self.is_before_chosen(at) {
                 if known.sampled.as_ref() != Some(&stage.digest) {
-                    // Only all seeds can show that a step which was passed over is mended.
+                    // A skipped violation in a step counts as fixed only if the step passes with every seed.
                     let has_red_step = known.passed_over.iter().any(|entry| entry.scope == Scope::Steps);
                     self.run_steps(at, if has_red_step { Depth::Graded } else { Depth::Sample })?;
                 }
@@ -187,7 +188,8 @@ impl<E: Examiner> Walk<'_, E> {
         Ok(())
     }
 
-    /// A part that fails a step stays done. Each round runs its steps, so a slip costs no graded run.
+    /// A finished part stays done even if one of its steps fails. Every round runs those steps anyway, so a short-lived
+    /// bug does not force another graded run.
     fn run_steps(&mut self, at: usize, depth: Depth) -> Result<(), Stop<E::Run>> {
         let stage = &self.stages[at];
         let was_done = self.memory.of(&stage.name).graded.is_some();
@@ -196,7 +198,8 @@ impl<E: Examiner> Walk<'_, E> {
         result.map_err(|failed| Stop { at, was_done, run: failed.run })
     }
 
-    /// If all runs of a part's `scope` were made just now, keeps on the list only what these runs have gone past.
+    /// If every run in a part's `scope` has just been executed, keeps only the skipped violations that occurred in
+    /// those runs.
     fn update_list(&mut self, stage: &Stage, scope: Scope, has_made_all: bool) {
         let met = self.examiner.take_passed_over();
         if has_made_all && !self.memory.passed_over(&stage.name).is_empty() {
@@ -287,7 +290,8 @@ impl<E: Examiner> Walk<'_, E> {
         notes
     }
 
-    /// Returns a line for each code that the student has passed over, with its parts and the command for its report.
+    /// Returns a line for each finding code that the student has skipped, listing the affected parts and the command
+    /// that prints its report.
     fn list_notes(&self) -> Vec<String> {
         let mut codes: Vec<(PassedOver, Vec<String>)> = Vec::new();
         for stage in self.stages {
@@ -319,7 +323,7 @@ impl<E: Examiner> Walk<'_, E> {
             1 => " and a warning:".to_owned(),
             count => format!(" and {count} warnings:"),
         };
-        // A graded run searches for harm again, which would cost more points.
+        // A graded run repeats the harm search, and deducts more points if it finds harm.
         let result = if known.passed_over.is_empty() { "is done:" } else { "has skipped violations: at most" };
         let score = format!("{} {result} {points} points{ending}", stage.name.to_uppercase());
         [score].into_iter().chain(warnings.into_iter().take(WARNINGS_SHOWN)).collect()

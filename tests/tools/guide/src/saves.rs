@@ -30,7 +30,7 @@ pub(crate) struct Saves {
 
 impl Saves {
     pub(crate) fn new(root: &Path) -> Self {
-        // A round reports a mistake in the course's file.
+        // Errors in the course configuration are ignored here, because the round reports them.
         let parts = Course::read(root).unwrap_or_default().parts;
         let of_parts =
             parts.iter().flat_map(|part| ["src", "Cargo.toml"].map(|name| root.join(&part.package).join(name)));

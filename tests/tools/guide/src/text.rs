@@ -10,7 +10,7 @@ use crate::markdown;
 use crate::message::{Obstacle, PartState, Standing};
 use crate::stub::Stub;
 
-/// The answer to a student who wants to pass over any other failure.
+/// The message shown when a student tries to skip a failure that cannot be skipped.
 pub(crate) const NOT_PASSABLE: &str = "You can only skip a bug in your view, or a safety violation without harm.";
 const GRADING: &str = "Grading this part. No failures so far.";
 const ONLY_PASSED_OVER: &str = "Only the violations you skipped remain. Run `cargo lab run` to see the penalty.";

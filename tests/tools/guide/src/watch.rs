@@ -102,7 +102,8 @@ impl Session {
                 }
             }
         }
-        // Tests of old code are ended at once. A build is not, since the next build reuses its work.
+        // Tests of outdated code are stopped immediately. A build is allowed to finish, because the next build reuses
+        // its work.
         if self.is_due && !self.round.as_ref().is_some_and(Round::is_building) {
             (self.round, self.is_due, has_changed) = (None, false, true);
             self.round = Round::begin(&self.request).map_err(|trouble| self.screen.show_trouble(trouble)).ok();
@@ -131,7 +132,7 @@ impl Session {
         }
     }
 
-    /// Has the next round search for the harm of the failure on the screen, and go past the failure if it finds none.
+    /// Asks the next round to run a harm search for the displayed failure, and to skip the failure if no harm is found.
     fn pass_over(&mut self) {
         match self.screen.obstacle().and_then(|obstacle| obstacle.passable.clone()) {
             Some(run) => {

@@ -32,7 +32,7 @@ pub(super) fn describe(trace: &Trace<'_>, finding: &Finding) -> Vec<String> {
     unknown.into_iter().chain(locks).chain(unreported.map(|(_, sentence)| sentence).take(HANDLERS_SHOWN)).collect()
 }
 
-/// Returns the last refusal of an unknown method, if that can explain `finding`.
+/// Returns the last reply that rejected a call to an unknown method, if it can explain `finding`.
 pub(super) fn unknown_method<'a>(trace: &'a Trace<'a>, finding: &Finding) -> Option<Event<'a>> {
     let refusal = trace.events.iter().rfind(|event| event.raw.field("known_methods").is_some());
     // A program may probe for an optional method, and continue without it.

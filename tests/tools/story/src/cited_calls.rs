@@ -23,8 +23,8 @@ enum Weight {
     Start,
 }
 
-/// Shows the cited calls. A finding cites a call by the time of its return, or by that of its start if the test has
-/// waited for it in vain.
+/// Shows the cited calls. A finding cites a call by its return time, or by its start time if the test timed out waiting
+/// for it.
 pub(super) fn with_their_messages(failed: &FailedRun<'_>) -> Option<Story> {
     if failed.group.is_raft {
         return None;
@@ -62,7 +62,7 @@ pub(super) fn with_their_messages(failed: &FailedRun<'_>) -> Option<Story> {
         previous = Some(event);
         if !is_outer {
             let mishaps = mishaps(failed, invoke, during, client);
-            // Without mishaps a call is over at once, and its start says nothing new.
+            // A call without lost or duplicated messages returns immediately, so showing its start adds nothing.
             steps.extend((outcome.is_some() && !mishaps.is_empty()).then_some((Weight::Start, starts)));
             steps.extend(mishaps);
         }
@@ -73,7 +73,7 @@ pub(super) fn with_their_messages(failed: &FailedRun<'_>) -> Option<Story> {
     steps.sort_by_key(|(weight, step)| (*weight, std::cmp::Reverse(step.event)));
     steps.truncate(STEPS_MAX);
     steps.sort_by_key(|(_, step)| step.event);
-    // The last cited call is the failure itself, unless the test has waited in vain.
+    // The last cited call is the failure itself, unless the test timed out while waiting.
     let steps = Vec::from_iter(steps.into_iter().map(|(_, step)| step));
     Some(match failed.finding.waited_since {
         None if !steps.is_empty() => Story { steps, ..Story::default() },

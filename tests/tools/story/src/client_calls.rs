@@ -69,13 +69,13 @@ type Restored<'a> = (Event<'a>, Index);
 /// The server that sent a client the wrong reply, and the event in which it sent it.
 type Reader<'a> = Option<(ServerId, Event<'a>)>;
 
-/// The kind of mistake that the recorded events show in the handling of a call. The same bug gives the same kind.
+/// The kind of bug that the recorded events show in the handling of a call. The same bug gives the same kind.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Verdict {
     /// The server replied to the call although the call's log entry had been overwritten.
     Replaced,
-    /// The call was appended to the log twice, and between the two entries lies a delayed duplicate of the same
-    /// client's earlier call. That duplicate may have reset the service's duplicate detection.
+    /// The call was appended to the log twice, with a delayed duplicate of the same client's earlier call between the
+    /// two entries. That duplicate may have reset the service's duplicate detection.
     TwiceAroundLateCopy,
     /// The call was appended to the log twice, and the server that gave the wrong reply had loaded a snapshot that ends
     /// between the two entries. The snapshot may lack the state for duplicate detection.
@@ -289,12 +289,12 @@ impl<'a> Served<'a> {
         last.copied().filter(|(_, to)| *to > 0)
     }
 
-    /// Returns a delayed duplicate of an earlier call whose log entry lies between two entries of this call.
+    /// Returns a delayed duplicate of an earlier call whose log entry is between two entries of this call.
     fn late_copy(&self) -> Option<(Event<'a>, Index)> {
         self.late_copies.iter().copied().find(|(_, index)| self.is_parted_at(*index))
     }
 
-    /// Returns the kind of mistake that the recorded events show in the handling of this call, if any.
+    /// Returns the kind of bug that the recorded events show in the handling of this call, if any.
     fn verdict(&self, reader: Reader<'_>) -> Option<Verdict> {
         let (answered, reply, _) = self.answered()?;
         if answered.replaced.is_some_and(|(event, _)| event.number < reply.number) {
@@ -311,8 +311,8 @@ impl<'a> Served<'a> {
         }
     }
 
-    /// Returns the two contradictory facts that a report shows for the mistake `verdict`: what the client saw of its
-    /// call, and what happened to the call in the log.
+    /// Returns the two contradictory facts that a report shows for the bug `verdict`: what the client saw of its call,
+    /// and what happened to the call in the log.
     fn facts(&self, verdict: Verdict) -> Option<Vec<Fact>> {
         let ((answered, reply, _), mut kept) = (self.answered()?, self.kept());
         let both = match verdict {
@@ -332,7 +332,7 @@ impl<'a> Served<'a> {
     }
 
     /// Returns the story lines for this client call, each with its importance: the call, and what the servers did with
-    /// it. `wrong` is the kind of mistake, if it is known.
+    /// it. `wrong` is the kind of bug, if it is known.
     fn describe(&self, failed: &FailedRun<'_>, wrong: Option<Verdict>) -> Vec<(Weight, Step)> {
         let (mut steps, mut silent) = (Vec::new(), Vec::new());
         let answered = self.answered().map(|(one, ..)| one.arrival.number);

@@ -100,8 +100,8 @@ fn is_reason_to_wait(failed: &FailedRun<'_>, event: Event<'_>) -> bool {
     event.candidacy().is_some() || event.arrived().is_some_and(is_heeded)
 }
 
-/// True if a request arrives that must not restart the election timer: a request for a vote that the server refuses, or
-/// a request from the leader of an earlier term.
+/// True if a request arrives that must not restart the election timer: a vote request that the server denies, or a
+/// request from the leader of an earlier term.
 fn is_no_reason_to_wait(failed: &FailedRun<'_>, arrival: Event<'_>) -> bool {
     let Some(request) = arrival.arrived().filter(|request| request.is_request) else { return false };
     failed.reply_to(arrival).is_some_and(|reply| {
@@ -118,8 +118,8 @@ pub(super) fn due(setting: Event<'_>) -> Option<Duration> {
     }
 }
 
-/// Returns a sentence that says which message a server receives in the event `arrival`. If the server refuses a vote or
-/// an outdated leader, the sentence says so.
+/// Returns a sentence that says which message a server receives in the event `arrival`. If the server denies a vote or
+/// rejects an outdated leader, the sentence says so.
 fn arrived(failed: &FailedRun<'_>, arrival: Event<'_>) -> Option<String> {
     let message = arrival.arrived()?;
     let refusal = if message.is_of_leader() { ", and rejects it as stale" } else { ", which is denied" };

@@ -309,7 +309,8 @@ impl<'a> Run<'a> {
         self.events.iter().filter_map(describe).collect()
     }
 
-    /// Turns `faults` into steps. Faults with the same words share a step, unless a step of the story lies between them.
+    /// Turns `faults` into steps. Faults with the same words share a step, unless a step of the story comes between
+    /// them.
     fn lines(&self, faults: &[Fault<'_>]) -> Vec<Step> {
         let mut faults = Vec::from_iter(faults);
         faults.sort_by_key(|fault| fault.event.number);

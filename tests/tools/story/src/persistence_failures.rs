@@ -114,7 +114,7 @@ pub(super) fn forgotten(failed: &FailedRun<'_>) -> Option<Story> {
     let server = failed.server()?;
     let (boot, crash) = (failed.just(server, is!(Boot(_)))?, failed.last(server, is!(Crash))?);
     let now = failed.now(server)?;
-    // The server may have gone on to a later term since it gave the vote that it has forgotten.
+    // The server may have advanced to a later term since it granted the forgotten vote.
     let vote = (failed.peer(), failed.finding.term);
     let promise = failed.last_before(server, crash, is!(Vote { candidate, term } if (candidate, Some(term)) == vote));
     let promise = promise.filter(|_| failed.finding.code == Code::VoteForgotten);

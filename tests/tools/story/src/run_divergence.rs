@@ -30,7 +30,7 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
         |run: usize, event: &Event| (event.kind, node_of(event), thread(runs[run], event), words(runs[run], event));
     let pairs = || one.iter().zip(&other);
     let mut same = pairs().take_while(|(one, other)| described(0, one) == described(1, other)).count();
-    // Times count only if nothing else differs: each step of another seed takes another time.
+    // Compare times only if nothing else differs, because every operation's duration depends on the seed.
     if same == one.len().max(other.len()) {
         same = pairs().take_while(|(one, other)| one.at == other.at).count();
     }

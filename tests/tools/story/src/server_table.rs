@@ -26,7 +26,7 @@ const HEADING: [&str; 11] =
 const OF_LOGS: Range<usize> = 4..8;
 /// The column of what is on disk. It is hidden if the run has nothing to do with disks, as in the parts before 2C.
 const OF_DISKS: usize = 5;
-/// The columns of the server table that show the election timer, when a leader was last heard, and the last refused
+/// The columns of the server table that show the election timer, when a leader was last heard, and the last rejected
 /// request. They appear only for a timeout or another failure to make progress.
 const OF_TIME: Range<usize> = 8..11;
 

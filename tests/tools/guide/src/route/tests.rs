@@ -19,7 +19,7 @@ struct Student {
     written: &'static str,
     /// The checks that fail although their part is written, such as `tests 2a Graded`.
     failing: &'static str,
-    /// The checks whose runs go past a finding that the student has passed over, such as `steps 2a`.
+    /// The checks, such as `steps 2a`, whose runs continue after a skipped violation.
     going_past: &'static str,
     met: Vec<PassedOver>,
     /// The crate of each save so far.
@@ -32,7 +32,7 @@ struct Student {
 }
 
 impl Student {
-    /// Saves a change in one crate, makes a round, and returns its log.
+    /// Saves a change in one crate, runs a round, and returns its log.
     fn round(&mut self, saved: &'static str, chosen: Option<&str>) -> String {
         self.saves.push(saved);
         let stages = COURSE.map(|(name, own, needs)| {
@@ -205,7 +205,7 @@ fn what_is_passed_over_stays_on_the_list_until_all_its_runs_are_free_of_it() {
     assert!(student.notes.starts_with("2B has skipped violations: at most 9/10 points."), "{}", student.notes);
     assert!(student.notes.ends_with("Still to fix in 2A, 2B: `gap`. See `cargo lab run red --seed 3`."));
 
-    // The steps are run with all seeds at once. A sample of the tests proves nothing.
+    // The steps immediately run with all seeds. The tests are only sampled, which does not prove a fix.
     student.going_past = "";
     assert!(student.round("raft", None).starts_with("steps 2a Graded, steps 2b Sample"));
     assert_eq!(student.states[2..4], [PartState::Done, PartState::PassedOver]);

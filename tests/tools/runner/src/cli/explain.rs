@@ -76,7 +76,7 @@ fn rule_text(rule: RuleId, offers_harm: bool) -> String {
 
 /// Formats the explanation of an error or warning code: its class (such as `safety`), the reason for it, and its rule.
 fn code_text(code: CodeDefinition) -> String {
-    // A lab's own code may name a rule of Raft's services, but `--harm` refuses such a code.
+    // A lab's own code may name a rule of Raft's services, but `--harm` rejects such a code.
     let offers_harm = code.code() != Code::Registered;
     let rule = code.rule().map_or(String::new(), |rule| format!("\nRule: {}", rule_text(rule, offers_harm)));
     format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())

@@ -24,7 +24,7 @@ pub(super) enum NamedRuns {
 /// The options of `lab run --harm`.
 pub(super) struct HarmOptions {
     pub(super) setting: Setting,
-    /// The budget of the search, in simulator steps.
+    /// The budget of the search, in simulator operations.
     pub(super) steps: u64,
     pub(super) shrinks: bool,
     pub(super) json: bool,

@@ -99,7 +99,7 @@ impl ReportCommand {
         are_shards_whole.map(|()| exit_code(results.card.worst()))
     }
 
-    /// Makes the searches for harm that `card` lacks. `file` is the first of the files that the card is made from.
+    /// Runs the harm searches that are missing from `card`. `file` is the first of the card's results files.
     fn search(&self, card: &mut Card, file: &SweepFile, registry: &Registry, scoring: Scoring) -> Result<(), String> {
         if card.due_searches(registry).is_empty() {
             return Ok(());

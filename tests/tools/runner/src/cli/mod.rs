@@ -145,8 +145,8 @@ pub fn finish(done: Result<ExitCode, String>) -> ExitCode {
 ///
 /// # Errors
 ///
-/// If it was built from other sources, with the command that does what was asked for; or if `tests/course.toml` has a
-/// mistake.
+/// Fails if `tests/course.toml` is invalid, or if the executable was built from different sources. In the latter case,
+/// the error includes the command to run instead.
 pub fn with_own_code() -> Result<(), String> {
     check_course()?;
     let Some(difference) = sources::difference() else { return Ok(()) };

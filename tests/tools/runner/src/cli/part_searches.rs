@@ -11,13 +11,13 @@ use crate::run::{HarmSearch, HarmSearcher, PartSearch, Pool, Setting, interrupte
 /// The limits of the searches for harm of one command.
 #[derive(Clone, Copy, Default)]
 pub(super) struct SearchLimits {
-    /// The budget of each search in simulator steps, if the command line sets one in place of the course's.
+    /// The budget of each search in simulator operations, if the command line overrides the course's budget.
     pub(super) steps: Option<u64>,
     /// The time at which all searches have to end.
     pub(super) deadline: Option<Instant>,
 }
 
-/// Makes the searches that the points on `card` depend on, and adds their results to the card. `store` gets each result
+/// Runs the searches that the points on `card` depend on, and adds their results to the card. `store` gets each result
 /// that settles a part. `is_quiet` turns off the lines that show progress in a pipe.
 ///
 /// # Errors

@@ -15,7 +15,7 @@ use crate::run::{Continuation, HarmSearch, HarmSearcher, Job, Pool, Report, Run}
 /// The search for the harm of a step has this share of a part's budget, since it has only that step to try.
 const STEP_BUDGET_DIVISOR: u64 = 10;
 
-/// The answer to a student who wants to pass over a run.
+/// The response to a student's request to skip a failing run.
 pub(super) enum Answer {
     /// No harm was found in this many runs.
     Granted(PassedOver, u64),
@@ -33,14 +33,15 @@ pub(super) fn covering<'a>(list: &'a [PassedOver], run: &Run) -> Option<&'a Pass
     list.iter().find(|entry| entry.code == finding.definition().name() && entry.scope == scope_of(run.job))
 }
 
-/// Returns the name of the run, if the student may ask to pass over its failure.
+/// Returns the name of the run, if the student may ask to skip its failure.
 pub(super) fn offer(list: &[PassedOver], report: &Report) -> Option<RunName> {
     let Report { run, saved, .. } = report;
     let is_passable = run.finding().is_some_and(Continuation::can_follow) && covering(list, run).is_none();
     (is_passable && saved.is_none()).then(|| RunName { test: run.job.case.test.name.to_owned(), seed: run.job.seed })
 }
 
-/// Searches for the harm of the red run `red`, with the `budget` of a part. `on_progress` gets a percentage.
+/// Searches for harm caused by the violation in `failing`. `budget` is the search budget for a whole part, and
+/// `on_progress` receives a percentage.
 ///
 /// # Errors
 ///

@@ -116,7 +116,7 @@ pub(super) struct Why {
     field: String,
 }
 
-/// An output file that is opened before the run, so that a bad path is reported at once. An existing file keeps its
+/// An output file that is opened before the run, so that a bad path is reported immediately. An existing file keeps its
 /// contents until `write`.
 pub(super) struct OutputFile {
     pub(super) path: PathBuf,

@@ -122,13 +122,13 @@ struct Tests<'a> {
     /// The runs that the student has saved, which `cargo lab run` replays too.
     saved: Vec<Saved>,
     pool: Pool,
-    /// What to show in place of the last failure, if the current graded run goes on for a while.
+    /// What to show in place of the last failure, if the current graded run takes a while.
     grading: Option<Standing>,
-    /// What the student has passed over, by the name of the part.
+    /// The violations that the student has skipped, keyed by part name.
     passed_over: BTreeMap<&'static str, Vec<PassedOver>>,
-    /// The findings that runs have gone past, until the route asks for them.
+    /// The skipped violations that runs have encountered since the route last asked for them.
     gone_past: Vec<PassedOver>,
-    /// The answer to a student who has asked this round to pass over a failure.
+    /// The response to show if the student has asked this round to skip a failure.
     answer: Option<String>,
     /// The first warning in a step that has passed.
     step_warning: Option<StepWarning>,
@@ -167,7 +167,7 @@ impl Tests<'_> {
         self.passed_over.get(test.part.name).map_or(&[], Vec::as_slice)
     }
 
-    /// Searches for the harm of a red run, and notes in `memory` that the student passes over the run if it finds none.
+    /// Runs a harm search for a failing run. If no harm is found, records the violation in `memory` as skipped.
     fn pass_over(&mut self, test: &'static LabTest, seed: u64, memory: &mut Memory) -> Result<(), String> {
         let Err(red) = self.run("the failed run again", vec![(test, seed)]) else { return Ok(()) };
         let told = Cell::new(None);
@@ -189,7 +189,7 @@ impl Tests<'_> {
         Ok(())
     }
 
-    /// Returns the report of what fails after the violation of `red`, which the student has passed over.
+    /// Returns the report of the failure that follows the skipped violation in `failing`.
     fn later_failure(&mut self, red: Report) -> Report {
         let job = Job { strictness: Strictness::UntilHarm, ..red.run.job };
         let jobs = Jobs::new([(job.case, SeedRange::only(job.seed))], job.strictness);
@@ -203,7 +203,8 @@ impl Tests<'_> {
         later.unwrap_or(red)
     }
 
-    /// Makes the runs in their order, until one fails in a way that is not passed over. The runs are those of one part.
+    /// Executes the runs in order until one fails with a finding that the student has not skipped. All the runs belong
+    /// to one part.
     fn run(&mut self, what: &str, runs: Vec<(&'static LabTest, u64)>) -> Result<Grade, Failed<Box<Report>>> {
         let list = runs.first().map_or(Vec::new(), |(test, _)| self.passed_over_in(test).to_vec());
         let ranges = runs.into_iter().map(|(test, seed)| (TestCase::whole(test), SeedRange::only(seed)));
@@ -305,7 +306,8 @@ impl Examiner for Tests<'_> {
         let tests = self.graded(stage);
         let seeds = |test: &LabTest| if depth == Depth::Sample { 1 } else { test.seeds() };
         let mut runs = Vec::from_iter(tests.iter().flat_map(|test| (0..seeds(test)).map(|seed| (*test, seed))));
-        // Most mistakes show under the first seed of some test, and above all in the run that failed last time.
+        // Most bugs show up with the first seed of some test, and the run that failed last time is the likeliest to
+        // fail.
         let first = first.and_then(|(name, seed)| Some((*tests.iter().find(|test| test.name == name)?, seed)));
         runs.sort_by_key(|(test, seed)| {
             (first.is_none_or(|first| (first.0.name, first.1) != (test.name, *seed)), *seed)

@@ -134,7 +134,7 @@ impl RunCommand {
         {
             eprintln!("note: Ctrl-C will exit immediately without printing a report card: {error}");
         }
-        logger::install(); // It warns of a mistake in `RUST_LOG`, which a worker cannot do.
+        logger::install(); // This warns about an invalid `RUST_LOG`, which a worker cannot do.
         let of_files = Setting { limits: self.limits(), ..Setting::of(usize::from(!self.debug)) };
         let style = Style::for_stdout(self.verbose);
         if self.strict.harm {
@@ -186,7 +186,7 @@ impl RunCommand {
         let deadline = self.limit_sweep_ms.map(|ms| Instant::now() + Duration::from_millis(ms.into()));
         sweep.results.fail_fast.deadline = deadline;
         sweep.jobs.is_graded = matches!(scoring, Scoring::ByHarm(_));
-        // On OS threads two clusters at once would disturb each other's timers.
+        // On OS threads, clusters running in parallel would disturb each other's timers.
         let is_real = sweep.plan.mode == Mode::Real;
         let workers = self.jobs.map_or_else(|| if is_real { 1 } else { processors() }, usize::from);
         let options = SweepOptions {
@@ -266,7 +266,7 @@ impl RunCommand {
         begin(plan, registry)
     }
 
-    /// Plans the runs that an interrupted `lab run` has not made yet, for `--resume`.
+    /// Plans the runs that an interrupted `lab run` has not executed yet, for `--resume`.
     fn rest(&self, word: &str, registry: &Registry) -> Result<Sweep, String> {
         let path = find_record(word, registry, SweepFile::is_complete)?;
         let mut record = RecordWriter::open(&path)?;

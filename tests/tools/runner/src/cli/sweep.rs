@@ -22,7 +22,7 @@ use crate::worker;
 use grading::check::Kind;
 use grading::suites::{Registry, Scoring};
 
-/// The time after the start of `lab run` during which its progress bar stays at zero, and no red run is announced.
+/// The time after the start of `lab run` during which its progress bar stays at zero, and no failing run is announced.
 const BAR_AFTER: Duration = Duration::from_secs(1);
 
 /// A sweep (a batch of runs of tests under many seeds) that is about to begin or to resume.
@@ -75,7 +75,7 @@ impl SweepOptions {
     }
 
     /// Returns the detailed report of the run with the worst failure or warning, which `lab run` prints at its end. The
-    /// run is executed again if it has only a warning, or was made before a `--resume`.
+    /// run is executed again if it has only a warning, or finished before a `--resume`.
     fn worst_run(
         self,
         mistakes: &mut Mistakes,
@@ -98,9 +98,9 @@ struct Aftermath {
     dedup: ReportDeduplicator,
     /// The remarks of the runs, which stand above the short card.
     remarks: String,
-    /// The number of runs that were not made.
+    /// The number of runs that were not executed.
     missing: u64,
-    /// Why runs were not made, if that is a fault of the tests or of the machine.
+    /// The reason why some runs were not executed, if the tests or the machine are at fault.
     fault: Option<String>,
     /// True if a run in this process has damaged it.
     must_exit: bool,
@@ -253,7 +253,7 @@ impl Sweep {
         Aftermath { missing, fault: fault.map(|fault| format!("{fault}\n{missing} runs were skipped")), ..after }
     }
 
-    /// Makes the searches for harm that the points depend on, and records their results.
+    /// Runs the harm searches that the points depend on, and records their results.
     fn search(&mut self, registry: &Registry, options: SweepOptions) -> Result<(), String> {
         let setting = Setting { limits: options.limits, ..Setting::of(options.workers) };
         let store = |search: &_| add(&mut self.record, &sweep_record::search_line(search));
@@ -261,7 +261,7 @@ impl Sweep {
             .map_err(|fault| format!("{fault}\nthe search for harm was skipped"))
     }
 
-    /// Returns the command that goes on from this sweep's runs with the searches for harm, if there is such a command.
+    /// Returns the command that runs the harm searches for this sweep's results, if there is one.
     fn settling_command(&self, options: SweepOptions) -> Option<String> {
         if self.plan.shard.is_some() {
             return Some("cargo lab report --search-harm, with every shard's results file".to_owned());
@@ -270,7 +270,7 @@ impl Sweep {
         Some(format!("cargo lab run --resume={}", record.name()))
     }
 
-    /// Says why runs were not made, if any were not, and returns the exit code.
+    /// Explains why any missing runs were not executed, and returns the exit code.
     fn exit_code(&self, after: &Aftermath, saved: &SavedResults) -> ExitCode {
         let Aftermath { missing, must_exit, .. } = *after;
         let card = &self.results.card;

@@ -31,7 +31,7 @@ pub(crate) struct Style {
 }
 
 impl Style {
-    /// The style of `--verbose`, without colour.
+    /// The style of `--verbose`, without color.
     pub(crate) const VERBOSE: Self =
         Self { is_verbose: true, is_cargo_test: false, follows_output: false, has_colour: false };
 

@@ -57,7 +57,7 @@ impl ReportDeduplicator {
             .collect()
     }
 
-    /// Formats the full report of a failed run, or a short report if an earlier report was about the same mistake.
+    /// Formats the full report of a failed run, or a short report if an earlier report was about the same bug.
     pub(crate) fn full_report(&mut self, report: &Report, style: Style) -> String {
         match mistake(report).map(|mistake| self.by_mistake.entry(mistake)) {
             Some(Entry::Occupied(earlier)) => return repeated_report(report, earlier.get(), style),
@@ -149,8 +149,8 @@ mod tests {
         assert_eq!(figures.map(|figure| is_short(Code::LimitExceeded, figure, "main", "")), [false, false, true]);
     }
 
-    /// Two linearizability failures count as the same bug if the servers made the same mistake in both, whatever the
-    /// clients saw.
+    /// Two linearizability failures count as the same bug if the servers mishandled a call in the same way in both,
+    /// whatever the clients saw.
     #[test]
     fn a_services_mistakes_are_told_apart_by_what_the_servers_did() {
         let finding = Finding::from(&Violation::new(Kind::NotLinearizable, "Linearizable", "a Get returned something"));

@@ -66,7 +66,7 @@ fn times(run: &Run) -> String {
     format!("{clock} time {elapsed}, wall time {}", seconds(run.stats.wall))
 }
 
-/// Says that the run's process has died, if it has, and how many runs that process had made.
+/// Describes the death of the run's process, if it died, including how many runs it had completed.
 fn death(run: &Run) -> Option<String> {
     let ProcessState::Died { runs_before } = run.process else { return None };
     let mut text = "the process died, so the run's notes were lost".to_owned();

@@ -30,11 +30,11 @@ const WARNINGS_BESIDE_ERROR: usize = 2;
 /// How many other source locations the report of an error lists.
 const PLACES_SHOWN: usize = 2;
 const TESTS_SHOWN: usize = 2;
-/// The largest number of occurrences that are stored for one mistake.
+/// The largest number of occurrences that are stored for one bug.
 const OCCURRENCES_MAX: usize = 64;
 
-/// The findings of several runs, grouped so that those with the same code and rule count as one mistake. The mistakes
-/// are in the order in which they were found.
+/// The findings of several runs, grouped so that those with the same code and rule count as one bug. The bugs are in
+/// the order in which they were found.
 #[derive(Debug, Default)]
 pub(crate) struct Mistakes {
     all: Vec<Mistake>,
@@ -53,21 +53,20 @@ enum Danger {
 
 #[derive(Debug)]
 struct Mistake {
-    /// The finding code that names this mistake, such as `two-leaders`. Results from an earlier release have no code,
-    /// and use the rule id or the failure kind.
+    /// The finding code that names this bug, such as `two-leaders`. Results from an earlier release have no code, and
+    /// use the rule id or the failure kind.
     name: String,
     rule: Option<String>,
     class: Class,
-    /// True if the mistake's findings are warnings, which do not stop a run.
+    /// True if the bug's findings are warnings, which do not stop a run.
     is_warning: bool,
     /// The stub that the runs reached, if that is why they failed. A stub gets a notice instead of a report.
     stub: Option<Stub>,
     runs: u64,
     tests: Vec<String>,
-    /// The first occurrence of this mistake at each source line. A warning also has one for each quantity that it
-    /// measures.
+    /// The first occurrence of this bug at each source line. A warning also has one for each quantity that it measures.
     occurrences: Vec<Occurrence>,
-    /// The report of the first run with this mistake. It is `None` if that run passed or was read from stored results.
+    /// The report of the first run with this bug. It is `None` if that run passed or was read from stored results.
     report: Option<Report>,
 }
 
@@ -76,7 +75,7 @@ struct Occurrence {
     test: String,
     /// The seed of the run, or `None` if the run was replayed from a `.run` file.
     seed: Option<u64>,
-    /// The arguments of `cargo lab run` that repeat the run in which the mistake occurred.
+    /// The arguments of `cargo lab run` that repeat the run in which the bug occurred.
     arguments: String,
     /// The extra flags that `cargo lab run` needs for the run to fail with this finding, such as `--strict` for a
     /// warning.
@@ -101,8 +100,8 @@ impl Mistakes {
         self.add_findings(run, None, strictness, is_real);
     }
 
-    /// Files each warning of a run, and its failure, under the mistake with the same code and rule. If no earlier run
-    /// failed with that mistake, returns the mistake's index in the list.
+    /// Files each warning of a run, and its failure, under the bug with the same code and rule. If no earlier run
+    /// failed with that bug, returns the bug's index in the list.
     fn add_findings(
         &mut self,
         run: &RunSummary,
@@ -183,19 +182,19 @@ impl Mistakes {
         })
     }
 
-    /// Formats the first error briefly, for a sweep that goes on. Returns `None` if there is no error yet.
+    /// Formats the first error briefly, for a sweep that is still running. Returns `None` if there is no error yet.
     pub(crate) fn first_error(&self) -> Option<String> {
         let error = self.all.iter().find(|mistake| !mistake.is_warning && mistake.stub.is_none())?;
         Some(error.brief() + "  = note: the remaining runs continue; press Ctrl-C to stop\n")
     }
 
-    /// Drops all mistakes that are not warnings, for a caller that has already reported the failures.
+    /// Drops all bugs that are not warnings, for a caller that has already reported the failures.
     pub(crate) fn keep_warnings(&mut self) {
         self.all.retain(|mistake| mistake.is_warning);
     }
 
-    /// Returns the indexes of the mistakes, the worst first: by class, then by harm, and then by the number of runs.
-    /// Stubs are omitted, because there is nothing to investigate.
+    /// Returns the indexes of the bugs, the worst first: by class, then by harm, and then by the number of runs. Stubs
+    /// are omitted, because there is nothing to investigate.
     fn ranked(&self) -> Vec<usize> {
         let mut numbers = Vec::from_iter((0..self.all.len()).filter(|number| self.all[*number].stub.is_none()));
         numbers.sort_by_key(|number| {
@@ -218,16 +217,16 @@ impl Mistakes {
         }
     }
 
-    /// Removes and returns the report of the first run that failed with the most severe mistake. Returns `None` if that
-    /// run passed, or was read from stored results.
+    /// Removes and returns the report of the first run that failed with the most severe bug. Returns `None` if that run
+    /// passed, or was read from stored results.
     pub(crate) fn take_worst_run(&mut self) -> Option<Report> {
         let worst = *self.ranked().first()?;
         self.all[worst].report.take()
     }
 
-    /// Returns a job that reproduces the most severe mistake: the test and the seed that first showed it. If the
-    /// mistake is a warning, the job makes that warning fail the run. Otherwise it keeps `strictness`, the setting of
-    /// the original runs.
+    /// Returns a job that reproduces the most severe bug: the test and the seed that first showed it. If the bug is a
+    /// warning, the job makes that warning fail the run. Otherwise it keeps `strictness`, the setting of the original
+    /// runs.
     pub(crate) fn worst_job(&self, registry: &Registry, strictness: Strictness) -> Option<Job> {
         let worst = &self.all[*self.ranked().first()?];
         let strictness =
@@ -239,9 +238,9 @@ impl Mistakes {
         })
     }
 
-    /// Formats one report per mistake, each after an empty line. The most severe mistake comes last, with the full
-    /// report of `worst_run`, a run that has it. `card` is the table of scores above the reports, which takes up room
-    /// on the screen.
+    /// Formats one report per bug, each after an empty line. The most severe bug comes last, with the full report of
+    /// `worst_run`, a run that has it. `card` is the table of scores above the reports, which takes up room on the
+    /// screen.
     pub(crate) fn render(&self, card: &str, worst_run: Option<&Report>, style: Style) -> String {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.all[number]));
         let notice = self.stub_notice();
@@ -265,7 +264,7 @@ impl Mistakes {
         } else {
             reports.push(errors.iter().rev().map(|error| error.brief()).collect());
         }
-        // The run that was made for a warning may have ended with something else.
+        // The rerun that was meant to reproduce a warning may have ended with a different finding.
         let found = worst_run.and_then(|report| Some((report, report.run.finding()?)));
         let others = reports.iter().chain(&closing).map(|report| report.lines().count() + 1);
         let other_lines = card.lines().count() + others.sum::<usize>() + 1;
@@ -331,7 +330,7 @@ impl Mistake {
         }
     }
 
-    /// Formats the reports of `warnings`, the least severe first, for an output that ends with this mistake.
+    /// Formats the reports of `warnings`, the least severe first, for an output that ends with this bug.
     fn with_warnings(&self, warnings: Vec<&Self>, style: Style) -> Vec<String> {
         // Warnings that mark the same line are one habit, which the worst of them explains.
         let mut places = BTreeSet::from_iter(self.occurrences[0].place.clone());
@@ -352,7 +351,7 @@ impl Mistake {
         reports
     }
 
-    /// Formats the mistake as its sentence with its source line, and the command that prints its report.
+    /// Formats the bug as its sentence with its source line, and the command that prints its report.
     fn brief(&self) -> String {
         let Occurrence { sentence, place, arguments, flags, .. } = &self.occurrences[0];
         let level = if self.is_warning { "warning" } else { "error" };
@@ -376,7 +375,7 @@ impl Mistake {
         }
     }
 
-    /// Formats a short report of the mistake from the stored data, without running the test again.
+    /// Formats a short report of the bug from the stored data, without running the test again.
     fn short(&self, source_lines: SourceLines, style: Style) -> String {
         let Occurrence { arguments, flags, .. } = &self.occurrences[0];
         self.short_with(format!("cargo lab run {arguments}{flags}"), source_lines, style)
@@ -398,9 +397,9 @@ impl Mistake {
             .render(style)
     }
 
-    /// Returns the `seen` and `also` notes of this mistake's report. They say in how many runs and tests it occurred,
-    /// and at which other source lines or with which other measurements. `reported` is a location that the report
-    /// already shows.
+    /// Returns the `seen` and `also` notes of this bug's report. They say in how many runs and tests it occurred, and
+    /// at which other source lines or with which other measurements. `reported` is a location that the report already
+    /// shows.
     fn elsewhere(&self, reported: Option<&str>) -> Vec<Note> {
         let tests = match &self.tests[..] {
             few if few.len() <= TESTS_SHOWN => few.join(" and "),
@@ -447,7 +446,7 @@ pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(
     text
 }
 
-/// Formats a brief report of a failed run that refers to `first_test`, where the same mistake is reported in full.
+/// Formats a brief report of a failed run that refers to `first_test`, where the same bug is reported in full.
 pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let title = format!("see {first_test}");

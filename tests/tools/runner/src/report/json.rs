@@ -34,7 +34,7 @@ struct SummaryLine<'a> {
     points: f64,
     of: u64,
     parts: Vec<PartLine<'a>>,
-    /// True if the points of a part depend on a search for harm that was not made, or was cut short.
+    /// True if a part's score depends on a harm search that was not run or was cut short.
     provisional: bool,
     /// Which warnings fail a run, as a value of `LAB_STRICT`. It is null if none does.
     strict: Option<&'static str>,
@@ -66,7 +66,7 @@ struct PartLine<'a> {
     runs_without_harm: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     search: Option<PartSearch>,
-    /// The command that makes the search, if the points are provisional.
+    /// The command that runs the harm search, if the points are provisional.
     #[serde(skip_serializing_if = "Option::is_none")]
     settled_by: Option<String>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -12,9 +12,9 @@ use crate::run::{Job, PartSearch, TestCase};
 /// What the runs of one test have shown of its safety.
 #[derive(Debug, Default)]
 pub(super) struct TestSafety {
-    /// The lowest seed that has broken a safety rule of Raft and has gone on.
+    /// The lowest seed whose run violated a Raft safety rule and was continued.
     first_seed: Option<u64>,
-    /// The number of runs that have gone on past a violation.
+    /// The number of runs that were continued after a violation.
     continued_runs: u64,
     /// The number of those runs that have then passed.
     pub(super) kept_runs: u64,
@@ -34,7 +34,7 @@ impl TestSafety {
                 self.is_limited |= continuation.limits_part;
                 continuation.harm
             }
-            // So the line of an earlier release keeps its price too.
+            // Results from earlier releases have no continuation either, so they keep their original penalty.
             None => {
                 self.is_limited |= run.class() == Some(Class::Safety);
                 run.harm
@@ -49,7 +49,7 @@ impl TestSafety {
 /// What the runs of a part, and its search for harm, have shown of its safety.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PartSafety {
-    /// The first run, by test and seed, that has broken a safety rule of Raft and has gone on.
+    /// The first run, ordered by test and seed, that violated a Raft safety rule and was continued.
     pub(super) first_violation: Option<Job>,
     pub(super) continued_runs: u64,
     pub(super) is_limited: bool,
@@ -95,7 +95,8 @@ impl PartSafety {
         (self.first_violation.is_some() && !self.is_limited).then_some(self.continued_runs + searched)
     }
 
-    /// Returns the card's line about the part's broken rules of Raft: the harm that they have led to, or else their price.
+    /// Returns the report card's line about the part's Raft safety violations. It describes the harm that they caused,
+    /// or their penalty if no harm was found.
     pub(super) fn remark(&self, points: &PartPoints) -> Option<String> {
         self.first_violation?;
         let part = points.part.name;

@@ -86,7 +86,7 @@ fn holds_up_server(warning: &Finding) -> bool {
 
 fn earlier_warnings(run: &Run, is_listed: impl Fn(&Finding) -> bool) -> Vec<String> {
     let mut causes: Vec<&Finding> = Vec::new();
-    // Only a run that goes on after a violation has violations among its warnings, and they explain more.
+    // A run that continues after violations lists them among its warnings. They explain more than ordinary warnings do.
     let worst = run.warnings.iter().map(Finding::class).min();
     let warnings = run.warnings.iter().filter(|warning| Some(warning.class()) == worst && is_listed(warning));
     for warning in warnings.clone().take(1).chain(warnings.rev()) {
@@ -127,7 +127,7 @@ fn may_cause(run: &Run, warning: &Finding) -> bool {
     if !holds_up_server(warning) && failure.waited_since.is_some_and(|since| warning.at < since) {
         return false;
     }
-    // A test that waits in vain, and blames no server, waits for each of them.
+    // If a wait times out and no server is blamed, the test was waiting for all of them.
     let waits_for_all = failure.node.is_none() && (failure.waited_since.is_some() || holds_up_server(warning));
     waits_for_all && failure.group.as_ref().is_none_or(|group| warning.group.as_ref() == Some(group))
         || is_same_server(run, failure, warning)

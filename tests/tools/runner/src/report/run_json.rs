@@ -53,13 +53,13 @@ pub struct RunLine {
     pub wall_us: u64,
     /// The CPU time that the run used.
     pub cpu_us: u64,
-    /// The number of scheduling steps that all threads took together.
+    /// The total number of operations that all threads performed.
     pub steps: u64,
     /// The number of RPCs that were sent.
     pub rpcs: u64,
     /// Bytes that crossed the network.
     pub bytes: u64,
-    /// A hash over every scheduling step of the run, in hexadecimal.
+    /// A hash over every operation in the run, in hexadecimal.
     pub hash: String,
 
     /// The coverage goals that the run has reached: situations that a test should exercise, such as an election.
@@ -114,7 +114,8 @@ pub struct RunSummary {
     /// The harm that the finding is by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) harm: Option<Harm>,
-    /// How the run ends if it goes on past its violation. A safety violation without this limits its part.
+    /// How the run ends when it continues after its violation. A safety violation without a continuation caps the
+    /// part's score.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) continuation: Option<Continuation>,
 }

@@ -35,7 +35,7 @@ pub(crate) fn full_report(report: &Report, style: Style) -> String {
     screen(report, finding, false, Vec::new(), lines_above, style)
 }
 
-/// Formats a brief report for a run that has failed with the same mistake as the test `earlier`, whose report is above.
+/// Formats a brief report for a run that has failed with the same bug as the test `earlier`, whose report is above.
 pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let elsewhere = vec![Note::of("see", [format!("the same bug as in {earlier}, above")], 0)];
@@ -245,7 +245,7 @@ fn details(report: &Report, finding: &Finding, story: &Story, output: &Excerpts,
         Note::verbatim("after a fix", has_sweep.then(|| shrink::sweep_command(&report.run, style))),
         Note::of("notes", &output.notes, MOMENT_WIDTH),
     ];
-    // If a test has waited in vain, no line is at fault, and the servers' states say most.
+    // When a wait times out, no source line is at fault, and the servers' states are the most useful detail.
     if finding.waited_since.is_some() {
         details[..3].rotate_right(1);
     }

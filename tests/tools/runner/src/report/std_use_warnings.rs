@@ -22,7 +22,7 @@ const PLACES_MAX: usize = 20;
 /// The uses in the crates of the course's parts. `LAB_STD_USES=1` asks for all kinds on any system, and `0` for none.
 static USES: LazyLock<BTreeSet<StdUse>> = LazyLock::new(|| {
     let asked = variable("LAB_STD_USES").map(|value| value != "0");
-    // On Linux the grader has no use for warnings that cost no points.
+    // On Linux the grader has no use for warnings that do not affect the score.
     let is_wanted = asked.unwrap_or(!(IS_INTERCEPTED && hand_in::is_graded()));
     let Some(root) = is_wanted.then(sources::root).flatten() else { return BTreeSet::new() };
     let crates = BTreeSet::from_iter(course().parts.iter().map(|part| &part.package));

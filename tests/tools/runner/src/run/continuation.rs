@@ -11,7 +11,7 @@ use super::harm_search::harm_of;
 use super::job::Job;
 use super::result::Run;
 
-/// How a run ends if it goes on past its violation of a safety rule of Raft.
+/// How a run ends when it continues after violating a Raft safety rule.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Continuation {
@@ -54,7 +54,7 @@ impl Continuation {
         }
     }
 
-    /// Judges the run `continued`, which has gone on where the run `red` has ended.
+    /// Evaluates `continued`, the run that continued after the violation that ended `failing`.
     fn of(red: &Run, continued: &Run) -> Self {
         let end = continued.finding();
         // A run whose process has died leaves no findings but its end.

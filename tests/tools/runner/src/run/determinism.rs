@@ -68,8 +68,8 @@ pub(super) fn run_twice(job: Job) -> Run {
     })
 }
 
-/// True if `--check-determinism` should make this run a second time. Its result must be fit for comparison, and it must
-/// not have left a stuck thread, since the second run would waste time in the same way.
+/// True if `--check-determinism` should repeat this run. Its result must be fit for comparison, and it must not have
+/// left a stuck thread, since the second run would waste time in the same way.
 fn is_repeatable(run: &Run) -> bool {
     is_comparable(run) && !run.process.is_thread_abandoned()
 }
@@ -144,7 +144,7 @@ fn compare(mut first: Run, second: Run, first_difference: impl FnOnce() -> io::R
     let finding = Finding::quoting(Code::NotDeterministic, message);
     match &mut worse.outcome {
         Outcome::Failed(failure) => {
-            // If both runs failed, the step that failed one of them is of no interest.
+            // If both runs failed, the operation that failed one of them is of no interest.
             failure.caused_by.take_if(|_| both_ended && other.failure().is_some());
             failure.finding = finding;
             failure.finding.place = failure.caused_by.as_ref().and_then(|by| by.place.clone());

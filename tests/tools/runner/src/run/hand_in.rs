@@ -3,15 +3,15 @@
 //! The grader builds one `lab` with the skeletons, and one with each student's sources. The first program is the pool:
 //! it counts the runs and writes the reports. The second program only serves as its worker, inside a sandbox.
 
-/// The environment variable that has the command, in the words of a shell, which starts the hand-in's own `lab`.
+/// The environment variable that holds the shell-quoted command for starting the submission's own `lab`.
 const PROGRAM: &str = "LAB_HAND_IN";
 
-/// Returns true if this process works on a hand-in. The sources in its folder are then those of the hand-in.
+/// Returns true if this process is grading a submission, in which case its folder contains the submission's sources.
 pub(crate) fn is_graded() -> bool {
     std::env::var_os(PROGRAM).is_some()
 }
 
-/// Returns the command that starts the hand-in's own `lab`, if this process works on a hand-in.
+/// Returns the command that starts the submission's own `lab`, if this process is grading a submission.
 pub(super) fn command() -> Option<std::io::Result<std::process::Command>> {
     let words = std::env::var(PROGRAM).ok().map(|line| shlex::split(&line).unwrap_or_default())?;
     let Some((program, arguments)) = words.split_first() else {

@@ -22,14 +22,14 @@ use super::scenario::ScenarioFile;
 
 /// How many runs are chosen at a time, before their results change the choice.
 const BATCH_RUNS: usize = 16;
-/// The cost in steps that is assumed for a run whose cost is not known yet.
+/// The assumed cost, in operations, of a run whose cost is not known yet.
 const UNTRIED_STEPS: u64 = 30_000;
 /// How many times as valuable as another violation a violation is that comes near to harm.
 const NEAR_WEIGHT: u64 = 4;
 /// The ending of the name of a scenario file with aimed faults.
 const AIMED: &str = "-aimed.scenario";
 
-/// Iterates over the safety violations of a run that goes on past its violations, from the first to the last.
+/// Iterates over the safety violations of a run that continues after its violations, from the first to the last.
 pub(super) fn violations(run: &Run) -> impl Iterator<Item = &Finding> {
     run.warnings.iter().chain(run.finding()).filter(|finding| finding.class() == Class::Safety)
 }
@@ -49,7 +49,7 @@ struct Cost {
 }
 
 impl Cost {
-    /// Estimates the steps of all chosen runs and of `more` further runs.
+    /// Estimates the total cost, in operations, of all chosen runs and of `more` further runs.
     fn estimate(&self, more: u64) -> u64 {
         (self.chosen + more) * self.steps.checked_div(self.finished).unwrap_or(UNTRIED_STEPS)
     }
@@ -68,7 +68,7 @@ struct Source {
 }
 
 impl Source {
-    /// Returns the source's steps divided by its share. The source with the lowest load supplies the next run.
+    /// Returns the source's cost divided by its share. The source with the lowest load supplies the next run.
     fn load(&self) -> u64 {
         // A source whose runs never score keeps a small share.
         self.cost.estimate(1) / (10 + 100 * (self.score + 1) / (self.cost.finished + 1))
@@ -79,13 +79,13 @@ impl Source {
 struct Target {
     job: Job,
     violation: Finding,
-    /// The steps that the run takes.
+    /// The cost of the run, in operations.
     steps: u64,
     attempts: u64,
 }
 
 impl Target {
-    /// Returns the target's steps divided by its share. The target with the lowest load is attacked next.
+    /// Returns the target's cost divided by its share. The target with the lowest load is attacked next.
     fn load(&self) -> u64 {
         (self.attempts + 1) * self.steps / weight(&self.violation)
     }
@@ -189,7 +189,7 @@ impl<'a> HarmPlanner<'a> {
         Some(Job { case: TestCase::of_file(file), ..target.job })
     }
 
-    /// Notes the result of a chosen run, which has cost `steps`.
+    /// Records the result of a chosen run, whose cost was `operations`.
     pub(super) fn learn(&mut self, run: &Run, steps: u64) {
         let Some(source) = self.sources.iter_mut().find(|source| is_same(source.case, run.job.case)) else {
             let is_scenario = run.job.case.file.is_some_and(|file| file.script.test.is_none());

@@ -28,7 +28,7 @@ use super::scenario;
 use super::seeds::SeedRange;
 use super::shrink::{CALL_STEPS, overhead};
 
-/// The cost in steps of a run that had to be ended by force, which takes seconds.
+/// The cost, in operations, charged for a run that had to be aborted. Such a run takes seconds.
 const STOPPED_STEPS: u64 = 8_000_000;
 /// After this many runs of a test had to be ended by force, the search for a first violation leaves the test out.
 const STOPPED_MAX: u32 = 3;
@@ -57,7 +57,7 @@ pub struct HarmSearch {
     pub aimed_runs: u64,
     /// The number of runs that have broken a safety rule.
     pub violating_runs: u64,
-    /// The cost in simulator steps of the runs after the first violation.
+    /// The cost in simulator operations of the runs after the first violation.
     pub steps: u64,
     /// The CPU time of all runs, including the trials of shrinking.
     pub cpu: Duration,
@@ -68,7 +68,7 @@ pub struct HarmSearch {
 }
 
 impl HarmSearch {
-    /// The default budget in simulator steps. With shrinking it takes up to about 30 seconds of CPU time.
+    /// The default budget in simulator operations. With shrinking it takes up to about 30 seconds of CPU time.
     pub const STEPS: u64 = 20_000_000;
 
     /// Returns the number of all runs of the search, without the trials of shrinking.
@@ -82,12 +82,12 @@ impl HarmSearch {
     }
 }
 
-/// Returns the first safety violation of a run that goes on past its violations.
+/// Returns the first safety violation of a run that continues after its violations.
 pub(crate) fn first_violation(run: &Run) -> Option<&Finding> {
     violations(run).next()
 }
 
-/// Returns the harm of a run that goes on past its violations.
+/// Returns the harm of a run that continues after its violations.
 pub(super) fn harm_of(run: &Run) -> Option<Harm> {
     let holds = |finding: &&Finding| run.job.case.file.is_none() || !finding.code.relies_on_own_faults();
     let end = run.finding().filter(holds)?;
@@ -128,8 +128,8 @@ pub struct HarmSearcher<'a> {
 }
 
 impl<'a> HarmSearcher<'a> {
-    /// Prepares a search that spends up to `budget` simulator steps after the first violation, and calls `on_progress`
-    /// after each run.
+    /// Prepares a search that spends up to `budget` simulator operations after the first violation, and calls
+    /// `on_progress` after each run.
     pub fn new(pool: &'a mut Pool, registry: &'a Registry, budget: u64, on_progress: &'a dyn Fn(&HarmSearch)) -> Self {
         Self { pool, registry, budget, deadline: None, on_progress, result: HarmSearch::default() }
     }
@@ -163,7 +163,7 @@ impl<'a> HarmSearcher<'a> {
     ///
     /// # Errors
     ///
-    /// If the run cannot be made.
+    /// If the run cannot be executed.
     pub fn replay(&mut self, job: Job, saved: &Saved) -> Result<(), String> {
         let report = self.pool.replay(until_harm(job), saved);
         let report = report.ok_or_else(|| format!("{} did not run to completion", saved.path))?;
@@ -242,7 +242,8 @@ impl<'a> HarmSearcher<'a> {
                 planner.learn(&run, cost_of(&run));
                 result.steps += cost_of(&run);
                 if harm_of(&run).is_some() {
-                    // Harm after another rule may come from another mistake. It is kept if no better run comes soon.
+                    // Harm that follows a violation of a different rule may come from a different bug. That run is kept
+                    // unless a better one is found soon.
                     let rule = first_violation(&run).and_then(|first| first.rule);
                     let is_of_rule = preferred.is_none_or(|preferred| preferred.rule == rule);
                     limit = limit.min(result.steps + if is_of_rule { 0 } else { budget / 10 });
@@ -282,7 +283,7 @@ impl<'a> HarmSearcher<'a> {
         Ok(parts)
     }
 
-    /// Makes runs that go on past their violations, and passes each run to `is_last` until that returns true.
+    /// Executes runs that continue after their violations, and passes each run to `is_last` until that returns true.
     fn execute(
         &mut self,
         jobs: impl Iterator<Item = Job>,

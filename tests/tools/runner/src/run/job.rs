@@ -171,7 +171,7 @@ pub struct Jobs {
     ranges: Vec<(u64, TestCase, SeedRange)>,
     /// Which warnings fail a run, for all jobs in the list.
     pub(crate) strictness: Strictness,
-    /// True if a run that breaks a safety rule of Raft goes on for its points.
+    /// True if a run that violates a Raft safety rule is continued to determine its score.
     pub(crate) is_graded: bool,
 }
 
@@ -185,9 +185,10 @@ impl Jobs {
         jobs
     }
 
-    /// Reorders the jobs so that a red run comes early. Most mistakes show under the first seed of some test, so these runs
-    /// come first. Then each part continues with the tests to which the course gives most seeds, since they find the rare
-    /// mistakes. A list with steps of a handout keeps its order, because each step builds on the steps before it.
+    /// Reorders the jobs so that failures are found early. Most bugs show up with the first seed of some test, so those
+    /// runs come first. Each part then continues with the tests that have the most seeds in the course, because they
+    /// find the rare bugs. A list that contains handout steps keeps its order, because each step builds on the previous
+    /// ones.
     pub(crate) fn likeliest_first(&self) -> Self {
         if self.ranges.iter().any(|(_, case, _)| case.test.handout_step().is_some()) {
             return self.clone();

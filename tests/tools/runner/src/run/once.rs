@@ -101,7 +101,7 @@ pub(crate) fn run_watching(job: Job, watching: Watching, record: bool) -> Run {
 }
 
 /// Simulates one attempt at shrinking a failed run: `job` with only the faults and preemptions that `trial` keeps, and
-/// with its limits on time and steps. `checks_disks` turns on the check that servers persist their state in time.
+/// with its limits on time and operations. `checks_disks` turns on the check that servers persist their state in time.
 pub(crate) fn run_trial(job: Job, trial: &Trial, checks_disks: bool) -> Run {
     let watching = if checks_disks { Watching::Promises } else { Watching::Steps };
     attempt(job, RunOptions { watching, trial: Some(trial), ..RunOptions::default() }).0

@@ -11,9 +11,9 @@ pub struct PartSearch {
     pub part: String,
     /// The arguments of the run at which the search has begun, such as `backup_2b --seed 3`.
     pub from: String,
-    /// The number of runs that the search has made.
+    /// The number of runs that the search has executed.
     pub runs: u64,
-    /// The cost of these runs, in simulator steps.
+    /// The cost of these runs, in simulator operations.
     pub steps: u64,
     /// The harm that the search has found.
     pub harm: Option<Harm>,

@@ -20,7 +20,7 @@ const LINE_CHARS_MAX: usize = 500;
 /// The reading end of the file, while output is captured.
 static CAPTURED: Mutex<Option<Arc<File>>> = Mutex::new(None);
 
-/// Calls `record`, which makes a recorded run, and adds the lines that the run prints to its record.
+/// Calls `record`, which records a run, and adds the lines that the run prints to its record.
 pub(crate) fn with_printed_lines<T>(record: impl FnOnce() -> T) -> T {
     let _redirection = Redirection::begin().inspect_err(|error| {
         eprintln!(

@@ -29,23 +29,24 @@ pub struct Run<J = Job> {
     pub job: J,
     /// Whether the run passed.
     pub outcome: Outcome,
-    /// The measurements of the run, such as times, steps and RPCs.
+    /// The measurements of the run, such as times, operations and RPCs.
     pub stats: Stats,
     /// The state in which the run left its process: intact, damaged or dead.
     pub process: ProcessState,
     /// The run's warnings that were not fatal, without repeats, in the order in which they were found.
     pub warnings: Vec<Finding>,
-    /// Remarks for the reader that cost no points.
+    /// Remarks for the reader that do not affect the score.
     pub remarks: Vec<String>,
     /// The faults that the test has injected, one per line.
     pub faults: Vec<String>,
     /// The faults, preemptions and other random decisions that the run took. It is filled in only during shrinking, and
     /// in the replay of a `.run` file.
     pub decisions: Taken,
-    /// How the run ends if it goes on past its violation. Only a graded run that breaks a safety rule of Raft has this.
+    /// How the run ends if it continues after its violation. Only a graded run that breaks a safety rule of Raft has
+    /// this.
     #[serde(skip)]
     pub continuation: Option<Continuation>,
-    /// What the run printed in a worker process, unless that was shown at once.
+    /// What the run printed in a worker process, unless the output was shown live.
     #[serde(skip)]
     pub output: Output,
 }
@@ -116,7 +117,7 @@ pub enum ProcessState {
     Intact,
     /// The OS thread of the run could not be ended. It still spins or sleeps, with every lock that it holds.
     ThreadAbandoned,
-    /// The run has damaged the process so that it cannot go on, for example because a stuck thread holds the lock of
+    /// The run has damaged the process so that it cannot continue, for example because a stuck thread holds the lock of
     /// stdout. It has to end by calling `labsim::exit`.
     MustExit {
         /// True if, in addition, the OS thread of the run is stuck and could not be ended.
@@ -167,13 +168,13 @@ pub struct Stats {
     pub usable: Duration,
     /// The CPU time of the simulation's thread. In [`Mode::Twice`](super::Mode::Twice), it is the sum of both runs.
     pub cpu: Duration,
-    /// The number of scheduling steps that all threads took together.
+    /// The total number of operations that all threads performed.
     pub steps: u64,
     /// The number of RPCs that were sent.
     pub rpcs: u64,
     /// The bytes that crossed the network.
     pub bytes: u64,
-    /// A hash over every scheduling step, which shows whether two runs were identical.
+    /// A hash over every operation, which shows whether two runs were identical.
     pub hash: u64,
     /// The coverage goals that the run has reached.
     pub goals: BTreeSet<Goal>,
@@ -281,7 +282,7 @@ impl Run {
         Some(FailureSignature { finding: finding.signature(), kind: finding.kind, thread })
     }
 
-    /// True if both runs took the same steps, and ended in the same way.
+    /// True if both runs performed the same operations and ended in the same way.
     pub(crate) fn is_same_as(&self, other: &Self) -> bool {
         let digest = |Self { stats, process, .. }: &Self| {
             (stats.hash, stats.steps, stats.elapsed, stats.rpcs, stats.bytes, process.has_died())

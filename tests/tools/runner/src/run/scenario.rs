@@ -39,7 +39,7 @@ impl ScenarioFile {
     ///
     /// # Errors
     ///
-    /// If the text has a mistake, or does not fit the test that it names.
+    /// If the text is invalid or does not fit the test that it names.
     pub fn new(registry: &Registry, path: &str, text: &str) -> Result<&'static Self, String> {
         let script: Script = text.parse().map_err(|error: ParseError| match error.line {
             0 => format!("{path}: {error}"),
@@ -60,7 +60,7 @@ impl ScenarioFile {
     ///
     /// # Errors
     ///
-    /// If the file cannot be read, or has a mistake.
+    /// If the file cannot be read or is invalid.
     pub fn read(registry: &Registry, path: &str) -> Result<&'static Self, String> {
         static KNOWN: Mutex<BTreeMap<String, &ScenarioFile>> = Mutex::new(BTreeMap::new());
         let mut known = KNOWN.lock();
@@ -139,13 +139,14 @@ fn text_at(path: &str) -> Result<String, String> {
         }
         _ => format!("{path} cannot be read: {error}"),
     };
-    // Opening a pipe may wait for ever.
+    // Opening a pipe may block forever.
     let kind = there.metadata().map_err(unreadable)?.file_type();
     if !kind.is_file() {
         let what = if kind.is_dir() { "a folder" } else { "a device or a pipe" };
         return Err(format!("{path} is {what}; expected a text file"));
     }
-    // A character takes up to four bytes. The parser refuses a text that is cut off here, since it is too long.
+    // A character takes up to four bytes, so any text that is truncated here is still long enough for the parser to
+    // reject.
     let (mut bytes, most) = (Vec::new(), 4 * (Script::BYTES_MAX as u64 + 2));
     File::open(there).and_then(|file| file.take(most).read_to_end(&mut bytes)).map_err(unreadable)?;
     decoded(bytes).ok_or_else(|| format!("{path} is not plain text; save it as UTF-8 text"))

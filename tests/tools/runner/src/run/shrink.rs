@@ -17,18 +17,19 @@ use super::saved::Saved;
 use super::sources::root;
 use super::strictness;
 
-/// The fixed cost, in simulator steps, that each attempted run adds towards the limit on the work of shrinking. It
-/// covers the worker's messages and the cluster's setup.
+/// The fixed cost of each trial, in simulator operations, that is charged to the shrinking budget. It covers the
+/// worker's messages and the cluster's setup.
 pub(super) const RUN_STEPS: u64 = 1000;
-/// The cost of one RPC, in simulator steps, that counts towards the limit on the work of shrinking.
+/// The cost of one RPC, in simulator operations, that is charged to the shrinking budget.
 pub(super) const CALL_STEPS: u64 = 5;
-/// The cost of one RPC, in simulator steps, that counts towards the limit on the work of shrinking if disks are checked
-/// for unsaved state. It is high, because that check starts a server from a copy of the disk.
+/// The cost of one RPC, in simulator operations, when disks are checked for unsaved state. It is high because that
+/// check starts a server from a copy of the disk.
 const CHECKED_CALL_STEPS: u64 = 70;
-/// How many bytes of messages cost as much as one simulator step, towards the limit on the work of shrinking.
+/// The number of message bytes that count as one simulator operation in the shrinking budget.
 const BYTES_PER_STEP: u64 = 50;
 
-/// Returns the work that a run costs besides its steps, converted to steps. `call_steps` is the cost of one RPC.
+/// Returns the cost of a run's other work, expressed as an equivalent number of operations. `call_operations` is the
+/// cost of one RPC.
 pub(super) fn overhead(run: &Run, call_steps: u64) -> u64 {
     RUN_STEPS + run.stats.bytes / BYTES_PER_STEP + run.stats.rpcs * call_steps
 }
@@ -36,10 +37,10 @@ pub(super) fn overhead(run: &Run, call_steps: u64) -> u64 {
 /// How much shrinking may cost.
 #[derive(Clone, Copy, Debug)]
 pub struct ShrinkBudget {
-    /// The limit on the steps of all candidate runs together.
+    /// The limit on the total number of operations in all candidate runs.
     pub steps: u64,
-    /// The limit on the CPU time of all candidate runs, for programs with very slow steps. If a search reaches it, the
-    /// result depends on the machine.
+    /// The limit on the CPU time of all candidate runs, for programs with very slow operations. If a search reaches it,
+    /// the result depends on the machine.
     pub cpu: Duration,
 }
 
@@ -78,7 +79,7 @@ pub(crate) struct Search<'a> {
     pub(crate) on_progress: Option<ProgressCallback<'a>>,
 }
 
-/// A callback that shows the progress of shrinking. It receives the simulator steps spent so far, and the smallest
+/// A callback that shows the progress of shrinking. It receives the simulator operations spent so far, and the smallest
 /// failing run so far.
 type ProgressCallback<'a> = &'a dyn Fn(u64, &TrialResult);
 
@@ -121,7 +122,7 @@ impl<'a> Search<'a> {
             _ if !run.has_ended_cleanly() => Verdict::Lost,
             Outcome::Failed(_) if self.fails_alike(run) => Verdict::Same,
             Outcome::Failed(_) => Verdict::Other,
-            // The test has waited in vain, or has seen the same violation. That proves nothing, but it is not a pass.
+            // The test timed out while waiting, or saw the same violation. That proves nothing, but it is not a pass.
             Outcome::Excused(excused)
                 if !matches!(excused.kind, Kind::Safety | Kind::Panic) || excused.rule == rule =>
             {

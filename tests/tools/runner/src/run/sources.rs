@@ -290,12 +290,12 @@ pub(crate) fn build_id() -> u64 {
 }
 
 /// Compares the sources that this program was built from with the files in the current workspace. Returns `None` if
-/// they are equal, if there is no workspace, or if `lab grade` has started this program for a hand-in.
+/// they are equal, if there is no workspace, or if `lab grade` has started this program for a submission.
 pub fn difference() -> Option<Difference> {
     compare(&root().filter(|_| !hand_in::is_graded())?, compiled_packages())
 }
 
-/// True if the working folder, or the package that cargo runs, lies in a folder that has `raft/src/lib.rs`.
+/// True if the working folder, or the package that cargo runs, is in a folder that has `raft/src/lib.rs`.
 pub fn has_raft() -> bool {
     root().is_some()
 }
@@ -344,7 +344,7 @@ fn compare(root: &Path, packages: &[Package]) -> Option<Difference> {
         saved: None,
     };
     for package in packages {
-        // A student may hand in only some crates, and only their sources.
+        // A student may submit only some crates, and only their sources.
         let is_there = |name: &str| is_workspace || (root.join(package.name).is_dir() && name.contains("/src/"));
         let differ = package.files.iter().filter(|(digest, name)| {
             is_there(name) && !fs::read(root.join(name)).is_ok_and(|bytes| digest_of(&bytes) == *digest)

@@ -3,7 +3,7 @@
 use grading::check::{Class, CodeDefinition};
 use grading::watch::Strictness;
 
-/// The text by which a recorded run says that it goes on until harm.
+/// The strictness value that marks a recorded run as continuing until harm occurs.
 const UNTIL_HARM: &str = "harm";
 
 /// Parses a strictness: `1` makes all warnings fail a run, `0` none, and the code of a warning only that one.
@@ -17,8 +17,8 @@ pub(crate) fn parse(text: &str) -> Result<Strictness, String> {
     }
 }
 
-/// Parses the strictness in the header of a recorded run, which may be a run that goes on until harm. [`parse`] refuses
-/// that setting, since a graded run must end at a violation.
+/// Parses the strictness in a recorded run's header, including the setting that continues a run until harm occurs.
+/// [`parse`] rejects that setting, because a graded run must end at a violation.
 pub(crate) fn parse_recorded(text: &str) -> Result<Strictness, String> {
     if text == UNTIL_HARM { Ok(Strictness::UntilHarm) } else { parse(text) }
 }

@@ -119,7 +119,7 @@ mod tests {
 
     use super::*;
 
-    /// Builds a serialized trace from steps, each given as its thread, source location, time and hash.
+    /// Builds a serialized trace from thread switches, each given as its thread, source location, time and hash.
     fn recorded(steps: &[(u32, &'static Location<'static>, u64, u64)]) -> Vec<u8> {
         let step = |&(thread, place, nanos, hash): &(u32, _, u64, u64)| TraceStep { hash, nanos, thread, place };
         let threads = vec!["main".into(), "other".into()];

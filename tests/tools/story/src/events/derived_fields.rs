@@ -23,8 +23,9 @@ pub fn complete(record: &mut Record, servers: usize) {
     add_fields(record, fields);
 }
 
-/// Gives the kind `freeze` to each pause that a crash of its server follows at once. A scenario cannot crash a server
-/// inside a critical section, so it pauses the server there, and another thread crashes it. That is one fault, not two.
+/// Gives the kind `freeze` to each pause that is immediately followed by a crash of the same server. A scenario cannot
+/// crash a server inside a critical section, so it pauses the server there, and another thread crashes it. That is one
+/// fault, not two.
 fn mark_freezes(record: &mut Record) {
     for at in 0..record.events.len() {
         let (pause, later) = (&record.events[at], &record.events[at + 1..]);

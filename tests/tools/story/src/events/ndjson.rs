@@ -69,13 +69,13 @@ pub struct Header {
     pub events: u64,
     /// The number of events that the recorder dropped because the run was long. They are not in the file.
     pub dropped: u64,
-    /// The number of scheduling steps that all threads took together.
+    /// The total number of operations that all threads performed.
     pub steps: u64,
     /// The number of RPCs that were sent.
     pub rpcs: u64,
     /// Bytes that crossed the network.
     pub bytes: u64,
-    /// A hash over every scheduling step of the run, in hexadecimal.
+    /// A hash over every operation in the run, in hexadecimal.
     pub hash: String,
     /// The short explanation of the run, as a serialized [`Story`](crate::Story).
     pub story: serde_json::Value,

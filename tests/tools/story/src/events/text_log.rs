@@ -66,7 +66,7 @@ fn write_dslogs(record: &Record, named_groups: &Topology, event: &Event, to: &mu
     writeln!(to, "{:06} {topic} {}", event.at.as_micros() / 100, plain(&text))
 }
 
-/// Escapes the square brackets in `text` that the `dslogs` script would read as a colour or a style.
+/// Escapes the square brackets in `text` that the `dslogs` script would read as a color or a style.
 fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut backslashes = 0;
@@ -78,7 +78,7 @@ fn plain(text: &str) -> String {
         backslashes = if char == '\\' { backslashes + 1 } else { 0 };
         plain.push(char);
     }
-    // The script adds the end of a colour after the text.
+    // The script appends a closing color tag to the text.
     plain.extend(std::iter::repeat_n('\\', backslashes));
     plain
 }

@@ -93,7 +93,7 @@ impl<'a> Walk<'a> {
                     .blame(write, "the reply is sent before this write is synced, and a crash undoes the write");
             }
         }
-        // If the check has accepted such a reply since the restart, the state went wrong only later. A refusal
+        // If the check has accepted such a reply since the restart, the state went wrong only later. A rejected request
         // writes nothing, and proves little.
         let method = reply.sent()?.method;
         let mut incarnation = self.trace.on_node_before(reply).take_while(|event| !matches!(event.what, Crash));

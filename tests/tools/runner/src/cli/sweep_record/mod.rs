@@ -82,7 +82,7 @@ impl SweepPlan {
         serde_json::from_slice(&line).ok()
     }
 
-    /// Returns true if this sweep makes the searches for harm that its points depend on. A shard lacks the first violation
+    /// Returns true if this sweep runs the harm searches that its points depend on. A shard lacks the first violation
     /// of the whole sweep, `--failed` lacks the runs that passed, and no seed repeats a run on OS threads.
     pub(super) fn makes_searches(&self) -> bool {
         self.shard.is_none() && !self.have_failed && self.mode != Mode::Real
@@ -181,7 +181,7 @@ impl SweepResults {
         // The output of `--json` names its strictness only at its end. Only in a strict run is a warning a failure.
         let own = if run.class() == Some(Class::Warning) { Strictness::Strict } else { Strictness::Lenient };
         let strictness = plan.map_or(own, |plan| plan.strictness);
-        // In real time the same seed makes a different run.
+        // In real time the same seed produces a different run.
         if self.runs.contains(&run.test, run.seed) && !is_real {
             self.repeated += 1;
             if self.compare(run) {
@@ -268,7 +268,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
         if let Ok(mut run) = serde_json::from_slice::<RunSummary>(&line) {
             mark_untimed(&mut run.line);
             if run.verdict == Verdict::Fail {
-                run.line.kind.get_or_insert(Kind::Harness); // A card with a red run is red.
+                run.line.kind.get_or_insert(Kind::Harness); // Any failing run must fail the report card.
             }
             file.runs += 1;
             *file.shards.last_mut().filter(|_| is_in_shard).map_or(&mut unlabelled_runs, |(_, runs)| runs) += 1;
@@ -313,9 +313,9 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     Ok(file)
 }
 
-/// Sets the `died` flag of a run's result if it shows no steps and no virtual time, which means that its process died
-/// or that it was skipped. `--json` output lacks that flag, and without it such a run would be named as the shortest
-/// failure.
+/// Sets the `died` flag of a run's result if it shows no operations and no virtual time, which means that its process
+/// died or that it was skipped. `--json` output lacks that flag, and without it such a run would be named as the
+/// shortest failure.
 pub(super) fn mark_untimed(run: &mut RunLine) {
     run.died |= run.steps == 0 && run.virtual_us == 0;
 }

@@ -115,8 +115,8 @@ impl SweepStore {
         Err(format!("there is no sweep {word}: {} contains {known}", self.folder.display()))
     }
 
-    /// Returns the path of the newest results file, for `--resume` or `--failed`. It passes over a file with a single
-    /// run if `is_over` says that nothing in it is left to do, unless there is no other kind of file.
+    /// Returns the path of the newest results file, for `--resume` or `--failed`. It skips a file with a single run if
+    /// `is_over` says that nothing in it is left to do, unless there is no other kind of file.
     pub(in crate::cli) fn last(
         &self,
         registry: &Registry,

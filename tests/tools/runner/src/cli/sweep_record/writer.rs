@@ -71,7 +71,7 @@ impl RecordWriter {
 #[cfg(not(windows))]
 fn open_locked(path: &Path, options: &mut OpenOptions) -> std::io::Result<File> {
     let file = options.read(true).write(true).open(path)?;
-    // Some file systems have no locks. Then a command that resumes a running sweep makes its runs twice.
+    // Some file systems do not support locking. There, resuming a sweep that is still running executes its runs twice.
     match file.try_lock() {
         Err(std::fs::TryLockError::WouldBlock) => Err(ErrorKind::WouldBlock.into()),
         _ => Ok(file),

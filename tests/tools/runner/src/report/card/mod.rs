@@ -104,7 +104,8 @@ impl Row {
     fn note_findings(&mut self, run: &RunSummary) {
         self.safety.note(run);
         self.warned_rules.extend(run.warnings.iter().filter_map(|warning| warning.rule.clone()));
-        // A line of an earlier release has its thrift only in its figures. In a strict run, waste is the failure.
+        // Results from earlier releases have no efficiency warnings, only resource measurements. In a strict run,
+        // wasting a resource is the failure itself.
         if run.verdict == Verdict::Pass && run.spent.values().any(is_waste) {
             self.warned_rules.insert(Rule::Economy.id().to_owned());
         }
@@ -129,7 +130,7 @@ pub struct Card {
     /// should reach. The card then reports no goal as missed.
     lacks_goals: bool,
     searches: Vec<PartSearch>,
-    /// The command that makes the searches for harm that this card lacks, if a command can go on from its runs.
+    /// The command that runs the harm searches missing from this card, if any command can continue from its results.
     pub(crate) settled_by: Option<String>,
 }
 
@@ -202,7 +203,7 @@ impl Card {
             let rows = Vec::from_iter(rows.iter().filter(|(case, _)| case.test.part.name == part.name));
             let sum = |[a, b]: [Points; 2], [c, d]: [Points; 2]| [a.and(c), b.and(d)];
             let points = rows.iter().map(|(case, row)| row.points(*case, scoring)).reduce(sum)?;
-            // What a step of a handout finds costs no points.
+            // Findings in handout steps do not affect the score.
             let rows = Vec::from_iter(rows.into_iter().filter(|(case, _)| case.test.handout_step().is_none()));
             let warned_rules = rows.iter().flat_map(|(_, row)| row.warned_rules.iter().cloned()).collect();
             Some(PartPoints::new(part, points, warned_rules, &self.safety(registry, part), scoring))
@@ -239,7 +240,7 @@ impl Card {
         tests.all(|test| self.rows.contains_key(test.name) || test.unbegun_other_part().is_some())
     }
 
-    /// Returns the first violation of `part`, if the part's points depend on a search that was not made.
+    /// Returns the first violation of `part`, if the part's points depend on a search that has not been run.
     fn unsettled(&self, registry: &Registry, part: Part) -> Option<Job> {
         let has_points =
             self.rows(registry).iter().any(|(case, _)| case.test.part.name == part.name && case.points() > 0);

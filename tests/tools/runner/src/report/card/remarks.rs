@@ -43,7 +43,8 @@ impl Card {
         reasons.into_iter().map(line).chain(self.safety_remarks(registry, scoring)).collect()
     }
 
-    /// Returns the lines that say what each part's broken rules cost, what harm was found, and what is provisional.
+    /// Returns lines that describe each part's penalty for rule violations, any harm found, and which scores are
+    /// provisional.
     fn safety_remarks(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
         let mut lines = Vec::new();
         if self.rows(registry).iter().any(|(case, row)| row.safety.kept_runs > 0 && case.points() > 0) {

@@ -74,7 +74,7 @@ fn by_harm() -> Scoring {
     Scoring::ByHarm(Weights::default())
 }
 
-/// Returns a card of two seeds of each test of 2A and 2B. In `reelection_2a`, seed 1 breaks a rule and goes on.
+/// Returns a card of two seeds of each test of 2A and 2B. In `reelection_2a`, seed 1 breaks a rule and continues.
 fn card_with(continuation: Option<Continuation>) -> Card {
     let mut card = Card::default();
     for test in Registry::labs().all().filter(|test| ["2a", "2b"].contains(&test.part.name)) {

@@ -48,7 +48,7 @@ pub struct Setting {
     pub mode: Mode,
     /// The resources that each run may use.
     pub limits: Limits,
-    /// True if the output of runs is passed to standard error at once, and not kept for their reports.
+    /// True if the output of runs is passed to standard error immediately instead of being kept for their reports.
     pub shows_output: bool,
     /// The path of another build of this program to start as the workers, in place of this one.
     pub program: Option<PathBuf>,
@@ -135,7 +135,7 @@ impl Pool {
     /// Runs all jobs on the workers, and passes the results to `each` in job order. It stops early if `each` returns
     /// `Break`, or on Ctrl-C. `begins` is called before each run, with the number of its worker.
     ///
-    /// A run whose process dies or is killed fails, and the other runs go on. A run that the machine does not let
+    /// A run whose process dies or is killed fails, and the other runs continue. A run that the machine does not let
     /// finish is tried again. Once `fail_fast` has given up a test, its other jobs fail without being run.
     ///
     /// # Errors

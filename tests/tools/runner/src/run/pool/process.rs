@@ -33,8 +33,8 @@ const READ_BYTES: usize = 64 * 1024;
 /// this process was suspended, which is not the worker's fault.
 const CHECK_GAP_MAX: Duration = Duration::from_secs(1);
 
-/// How often the limits of a hand-in's worker are checked. A grader's container has little memory to spare, and a program
-/// can fill several gigabytes in a second.
+/// How often the limits of a submission's worker are checked. A grader's container has little memory to spare, and a
+/// program can fill several gigabytes in a second.
 const GRADED_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// How much time may pass between the end of a process and the end of its pipe, in either order. A child of the process
@@ -70,8 +70,8 @@ pub(super) struct Process {
     began: Option<Instant>,
     /// How many runs this worker process has completed so far.
     runs_before: u64,
-    /// The tests of which this process has made a warm-up run. `--check-determinism` makes such a run, and discards its
-    /// result, to expose state that outlives a run.
+    /// The tests for which this process has done a warm-up run. `--check-determinism` uses such a run, whose result is
+    /// discarded, to expose state that outlives a run.
     pub(super) rehearsed: BTreeSet<String>,
     /// When the limits were last checked.
     checked: Instant,

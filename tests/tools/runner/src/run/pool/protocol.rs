@@ -65,8 +65,8 @@ pub(crate) enum Task {
     /// Runs the test once under its seed, with no fault or preemption left out. The pool's `Mode` says how, for example
     /// simulated or on OS threads.
     Seed,
-    /// Runs the test as `Seed` does. If the run breaks a safety rule of Raft, the pool then has it made once more, to go on
-    /// past that violation.
+    /// Runs the test as `Seed` does. If the run violates a Raft safety rule, the pool then requests a rerun that
+    /// continues after the violation.
     Graded,
     /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,

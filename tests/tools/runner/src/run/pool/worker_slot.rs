@@ -62,7 +62,7 @@ impl WorkerSlot {
         }
     }
 
-    /// Makes the run of an assignment, and its continuation if it needs one.
+    /// Executes an assignment's run, followed by its continuation if it needs one.
     fn carry_out(
         &mut self,
         launcher: &Launcher,
@@ -86,7 +86,7 @@ impl WorkerSlot {
             return Ok(());
         }
         let continued = if launcher.setting.shows_output {
-            // The student reads the output of the red run, and not that of a second run.
+            // The student should see only the failing run's output, not the continuation's.
             let mut silent = launcher.clone();
             silent.setting.shows_output = false;
             let mut slot = Self::default();
