@@ -15,7 +15,7 @@ use crate::files::at;
 use crate::framework::{Framework, Unit, stem_of};
 use crate::sandbox::{Call, Cell, Finished, Limit, Policy, Role};
 
-/// The variable that tells a supervisor how to start its worker (`tests/tools/runner/src/run/hand_in.rs`).
+/// The variable that tells a supervisor how to start its worker (`tests/tools/runner/src/run/submission.rs`).
 const SUBMISSION_VARIABLE: &str = "LAB_HAND_IN";
 /// The most CPU time of one call of the compiler. The solution's Raft needs a few seconds.
 const COMPILER_CPU_MAX: Duration = Duration::from_secs(120);

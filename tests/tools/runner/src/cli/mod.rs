@@ -14,7 +14,7 @@ mod merge_results;
 mod mit_name_hints;
 mod obstacle;
 mod part_searches;
-mod passing_over;
+mod skipping;
 mod progress;
 mod replay;
 mod round;

@@ -20,7 +20,7 @@ use guide::message::{Message, Obstacle, PartState, RunName, Standing};
 use guide::route::{self, Depth, Examiner, Failed, Stage};
 
 use super::obstacle::{is_unwritten, obstacle};
-use super::passing_over::{self, Answer};
+use super::skipping::{self, Answer};
 use super::{USAGE, print, processors, workspace};
 use crate::debug::latest_failure;
 use crate::report::{self, Card, Style};
@@ -177,7 +177,7 @@ impl Tests<'_> {
             }
         };
         let budget = self.course.weights.harm_search_steps;
-        let answer = passing_over::examine(&red.run.run, &mut self.pool, self.registry, budget, &on_progress)?;
+        let answer = skipping::examine(&red.run.run, &mut self.pool, self.registry, budget, &on_progress)?;
         self.answer = Some(match answer {
             Answer::Refused(reason) => reason,
             Answer::Granted(entry, runs) => {
@@ -217,7 +217,7 @@ impl Tests<'_> {
         let mut grading = self.grading.take();
         let each = |report: Report| {
             let then_passes = report.run.continuation.as_ref().is_some_and(|continuation| continuation.passed);
-            if let Some(entry) = passing_over::covering(&list, &report.run).filter(|_| then_passes) {
+            if let Some(entry) = skipping::covering(&list, &report.run).filter(|_| then_passes) {
                 if gone_past.iter().all(|known| known.code != entry.code) {
                     let run = RunName { test: report.run.job.case.test.name.to_owned(), seed: report.run.job.seed };
                     gone_past.push(PassedOver { run, ..entry.clone() });
@@ -249,7 +249,7 @@ impl Tests<'_> {
         self.gone_past = gone_past;
         match last {
             None => Ok(grade),
-            Some(red) if passing_over::covering(&list, &red.run).is_some() => Err(failed(self.later_failure(red))),
+            Some(red) if skipping::covering(&list, &red.run).is_some() => Err(failed(self.later_failure(red))),
             Some(red) => Err(failed(red)),
         }
     }
@@ -317,7 +317,7 @@ impl Examiner for Tests<'_> {
             let job = saved.find_job(self.registry, self.strictness).ok();
             let replayed = job.and_then(|job| self.pool.replay(job, saved));
             let Some(red) = replayed.filter(|report| report.run.failure().is_some()) else { continue };
-            match passing_over::covering(self.passed_over_in(red.run.job.case.test), &red.run).cloned() {
+            match skipping::covering(self.passed_over_in(red.run.job.case.test), &red.run).cloned() {
                 Some(entry) if self.gone_past.iter().any(|known| known.code == entry.code) => {}
                 Some(entry) => self.gone_past.push(entry),
                 None => return Err(failed(red)),
@@ -349,7 +349,7 @@ impl Examiner for Tests<'_> {
         }
         let standing = Standing { parts, notes, warnings: warnings + &dependencies, ..Standing::default() };
         let passable =
-            failed.as_deref().and_then(|red| passing_over::offer(self.passed_over_in(red.run.job.case.test), red));
+            failed.as_deref().and_then(|red| skipping::offer(self.passed_over_in(red.run.job.case.test), red));
         let show = |report: Option<&Report>| {
             report.into_iter().for_each(latest_failure::record);
             let obstacle = report.map(|report| Obstacle {

@@ -103,7 +103,7 @@ impl SelectedRun {
     pub(super) fn recorded(&self) -> (Report, Option<Record>) {
         let (job, mut pool) = (self.job, Pool::new(&Setting::of(1)));
         let isolated = match &self.saved {
-            _ if crate::run::hand_in::is_graded() => None, // The grader watches this process, which may start no other.
+            _ if crate::run::submission::is_graded() => None, // The grader watches this process, which may start no other.
             Some(saved) => pool.replay(job, saved),
             None => pool.rerun(job),
         };

@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 
 use crate::run::paths::latest_failure_file;
 use crate::run::sources::root;
-use crate::run::{Report, hand_in};
+use crate::run::{Report, submission};
 
 /// The error for a missing or unreadable record.
 pub(crate) const NO_FAILURE: &str = "no run has failed yet; name a test and its --seed";
@@ -39,7 +39,7 @@ fn replace(file: &Path, text: &str) -> io::Result<()> {
 /// Creates the folder of the file that contains the failure's command-line arguments, and returns the file's path.
 /// Returns `None` outside a workspace and during grading.
 pub(crate) fn prepared_file() -> Option<PathBuf> {
-    let file = root().filter(|_| !hand_in::is_graded())?.join(latest_failure_file());
+    let file = root().filter(|_| !submission::is_graded())?.join(latest_failure_file());
     fs::create_dir_all(file.parent()?).ok()?;
     Some(file)
 }

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use grading::suites::course;
 
-use crate::run::{hand_in, sources};
+use crate::run::{submission, sources};
 
 /// Returns a warning for each such dependency, or an empty text.
 pub(crate) fn dependency_warnings() -> String {
-    let Some(root) = sources::root().filter(|_| !hand_in::is_graded()) else { return String::new() };
+    let Some(root) = sources::root().filter(|_| !submission::is_graded()) else { return String::new() };
     let crates = BTreeSet::from_iter(course().parts.iter().map(|part| &part.package));
     let unavailable = crates.iter().flat_map(|folder| course().hand_in.unavailable_dependencies(&root, folder));
     unavailable.map(|(_, message)| format!("\nwarning: {message}\n")).collect()

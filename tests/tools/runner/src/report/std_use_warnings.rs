@@ -12,7 +12,7 @@ use grading::suites::course;
 use std_uses::{ALLOW, Kind, StdUse};
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style};
-use crate::run::{hand_in, scan_cache, sources, variable};
+use crate::run::{submission, scan_cache, sources, variable};
 
 /// True if `labsim::interpose!` intercepts std on this system.
 const IS_INTERCEPTED: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
@@ -23,7 +23,7 @@ const PLACES_MAX: usize = 20;
 static USES: LazyLock<BTreeSet<StdUse>> = LazyLock::new(|| {
     let asked = variable("LAB_STD_USES").map(|value| value != "0");
     // On Linux the grader has no use for warnings that do not affect the score.
-    let is_wanted = asked.unwrap_or(!(IS_INTERCEPTED && hand_in::is_graded()));
+    let is_wanted = asked.unwrap_or(!(IS_INTERCEPTED && submission::is_graded()));
     let Some(root) = is_wanted.then(sources::root).flatten() else { return BTreeSet::new() };
     let crates = BTreeSet::from_iter(course().parts.iter().map(|part| &part.package));
     let only_blocking = IS_INTERCEPTED && asked.is_none();

@@ -9,7 +9,7 @@
 mod captured_output;
 mod continuation;
 mod determinism;
-pub(crate) mod hand_in;
+pub(crate) mod submission;
 mod harm_planner;
 mod harm_search;
 mod interrupt;

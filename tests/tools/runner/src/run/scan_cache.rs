@@ -13,7 +13,7 @@ use grading::student::digest_of;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::{hand_in, paths};
+use super::{submission, paths};
 
 /// The cache's folder in the target folder. The number is the version of the format.
 const FOLDER: &str = "lab-cache-1";
@@ -47,7 +47,7 @@ pub(crate) fn cached<T: Serialize + DeserializeOwned>(
     scan: impl FnOnce(&Inputs) -> T,
 ) -> T {
     // The grader's sandbox would blame the submission for an attempt to write a file.
-    if hand_in::is_graded() {
+    if submission::is_graded() {
         return scan(&Inputs::new(root));
     }
     let folder = root.join(paths::lab_folder()).with_file_name(FOLDER);

@@ -19,7 +19,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use grading::student::{STUDENTS, digest_of};
 use plumbing::build_output::profile_folder;
 
-use super::{hand_in, scan_cache};
+use super::{submission, scan_cache};
 
 /// Returns the packages that were compiled into this program, with their source files, from the build script's list.
 fn compiled_packages() -> &'static [Package<'static>] {
@@ -208,7 +208,7 @@ pub(crate) fn compiled_file(path: &str) -> Option<Vec<u8>> {
     let bytes = fs::read(root()?.join(path)).ok()?;
     let packages = compiled_packages();
     let compiled = packages.iter().flat_map(|package| &package.files).find(|(_, name)| *name == path);
-    (hand_in::is_graded() || compiled.is_none_or(|(digest, _)| *digest == digest_of(&bytes))).then_some(bytes)
+    (submission::is_graded() || compiled.is_none_or(|(digest, _)| *digest == digest_of(&bytes))).then_some(bytes)
 }
 
 /// Returns the name and the number of source files of each package that the build script listed when this program was
@@ -292,7 +292,7 @@ pub(crate) fn build_id() -> u64 {
 /// Compares the sources that this program was built from with the files in the current workspace. Returns `None` if
 /// they are equal, if there is no workspace, or if `lab grade` has started this program for a submission.
 pub fn difference() -> Option<Difference> {
-    compare(&root().filter(|_| !hand_in::is_graded())?, compiled_packages())
+    compare(&root().filter(|_| !submission::is_graded())?, compiled_packages())
 }
 
 /// True if the working folder, or the package that cargo runs, is in a folder that has `raft/src/lib.rs`.

@@ -201,7 +201,7 @@ impl Process {
 
     /// Waits for the next reply, and kills the process if it exceeds a limit meanwhile.
     fn receive(&mut self, is_cancelled: &dyn Fn() -> bool) -> Received {
-        let interval = if crate::run::hand_in::is_graded() { GRADED_POLL_INTERVAL } else { POLL_INTERVAL };
+        let interval = if crate::run::submission::is_graded() { GRADED_POLL_INTERVAL } else { POLL_INTERVAL };
         loop {
             let event = match self.exit_status {
                 None => self.events.recv_timeout(interval.saturating_sub(self.checked.elapsed())),
@@ -277,7 +277,7 @@ impl Drop for Process {
 /// Returns a command that starts `program`, or else this process's executable. `LAB_EMULATOR` names a program such as
 /// `qemu-aarch64` through which it is started, where the system cannot run it by itself.
 fn command_for(program: Option<&Path>) -> std::io::Result<Command> {
-    if let Some(command) = crate::run::hand_in::command() {
+    if let Some(command) = crate::run::submission::command() {
         return command;
     }
     let emulator = crate::run::variable("LAB_EMULATOR");
