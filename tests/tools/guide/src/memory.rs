@@ -37,12 +37,12 @@ pub(crate) struct PartMemory {
     pub(crate) failed: Option<(String, u64)>,
     /// The violations that the student has skipped and that are not known to be fixed.
     #[serde(default)]
-    pub(crate) passed_over: Vec<PassedOver>,
+    pub(crate) passed_over: Vec<SkippedViolation>,
 }
 
 /// A safety violation that the student has chosen to skip in one part, after a search found no harm.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub struct PassedOver {
+pub struct SkippedViolation {
     /// The code of the finding, such as `gap-accepted`.
     pub code: String,
     /// The runs in which the finding is skipped.
@@ -83,12 +83,12 @@ impl Memory {
     }
 
     /// Returns the violations that the student has skipped in a part.
-    pub fn passed_over(&self, part: &str) -> Vec<PassedOver> {
+    pub fn skipped_violations(&self, part: &str) -> Vec<SkippedViolation> {
         self.of(part).passed_over
     }
 
     /// Records that the student has skipped a violation in a part.
-    pub fn pass_over(&mut self, part: &str, entry: PassedOver) {
+    pub fn skip_violation(&mut self, part: &str, entry: SkippedViolation) {
         self.change(part, |part| {
             part.passed_over.retain(|known| known.code != entry.code || known.scope != entry.scope);
             part.passed_over.push(entry);

@@ -32,7 +32,7 @@ pub struct Standing {
 
 impl Standing {
     /// True if a part is finished only because the student has skipped a violation.
-    pub(crate) fn has_passed_over(&self) -> bool {
+    pub(crate) fn has_skipped_violations(&self) -> bool {
         self.parts.iter().any(|(_, state)| *state == PartState::PassedOver)
     }
 }

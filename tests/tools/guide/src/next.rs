@@ -68,10 +68,10 @@ impl Next {
         {
             match standing.obstacle.as_ref().and_then(|obstacle| obstacle.passable.clone()) {
                 Some(run) => {
-                    request.passes_over = Some(run);
+                    request.run_to_skip = Some(run);
                     result = last_standing(&request, &signals);
                 }
-                None => standing.notes.push(text::NOT_PASSABLE.to_owned()),
+                None => standing.notes.push(text::NOT_SKIPPABLE.to_owned()),
             }
         }
         show_activity("");
@@ -90,7 +90,7 @@ impl Next {
 fn exit_code(standing: &Standing) -> u8 {
     match &standing.obstacle {
         Some(obstacle) => obstacle.exit_code,
-        None if standing.has_passed_over() => RULE_BROKEN,
+        None if standing.has_skipped_violations() => RULE_BROKEN,
         None => 0,
     }
 }

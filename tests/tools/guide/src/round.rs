@@ -21,7 +21,7 @@ const ERRORS_SHOWN: usize = 3;
 /// How often a round builds again because cargo has overlooked a change.
 const REBUILDS_MAX: u32 = 3;
 /// The coarsest resolution of a file's time, which FAT has.
-const FILE_TIME_STEP: Duration = Duration::from_secs(2);
+const FILE_TIME_RESOLUTION: Duration = Duration::from_secs(2);
 /// After how many seconds a build says that it may take long.
 const LONG_BUILD_SECONDS: u64 = 10;
 
@@ -46,7 +46,7 @@ pub(crate) struct Request {
     /// True if that part is graded again even if it is done. That holds until a round has had a result.
     pub(crate) reopens: bool,
     /// The failing run that the student wants to skip. The request applies to one round only.
-    pub(crate) passes_over: Option<RunName>,
+    pub(crate) run_to_skip: Option<RunName>,
 }
 
 impl Request {
@@ -62,7 +62,7 @@ impl Request {
                 return Err(format!("this workspace has no part `{part}`; choose one of {}", own.join(", ")));
             }
         }
-        Ok(Self { root, reopens: part.is_some(), part, jobs, passes_over: None })
+        Ok(Self { root, reopens: part.is_some(), part, jobs, run_to_skip: None })
     }
 }
 
@@ -134,7 +134,7 @@ impl Round {
             };
             let event = match output {
                 Output::Line(line) => self.read(line),
-                Output::Exit(status) => self.go_on(status),
+                Output::Exit(status) => self.handle_exit(status),
             };
             if let Some(event) = event.unwrap_or_else(|trouble| Some(Event::End(Err(trouble)))) {
                 return Some(event);
@@ -162,14 +162,14 @@ impl Round {
     }
 
     /// Starts `lab` after cargo has exited, and ends the round after `lab` has.
-    fn go_on(&mut self, status: ExitStatus) -> Result<Option<Event>, Trouble> {
+    fn handle_exit(&mut self, status: ExitStatus) -> Result<Option<Event>, Trouble> {
         let printed = std::mem::take(&mut self.printed).join("\n");
         match self.build.take() {
             Some(Build { program: Some(program), .. }) if status.success() => {
                 let mut lab = Command::new(program);
                 lab.arg(ROUND_VERB).args(&self.request.part).args(self.request.reopens.then_some("--reopen"));
                 lab.envs(self.request.jobs.map(|jobs| (JOBS_VARIABLE, jobs.to_string())));
-                if let Some(RunName { test, seed }) = &self.request.passes_over {
+                if let Some(RunName { test, seed }) = &self.request.run_to_skip {
                     lab.args(["--pass-over", test, "--seed", &seed.to_string()]);
                 }
                 self.child = Child::spawn(lab).map_err(|error| unstarted("lab", &error))?;
@@ -189,7 +189,7 @@ impl Round {
             let file = files.first().map_or(Path::new("a file"), PathBuf::as_path).display();
             return Err(Trouble::Other(format!("cargo did not detect the change to {file}; run `cargo clean`")));
         }
-        let time = SystemTime::now() + FILE_TIME_STEP * self.rebuilds;
+        let time = SystemTime::now() + FILE_TIME_RESOLUTION * self.rebuilds;
         for file in files {
             let _ = File::options().write(true).open(file).and_then(|file| file.set_modified(time));
         }

@@ -13,7 +13,7 @@
 //! A broken rule that the student has passed over does not stop a round. It stays on a list, until all steps or a graded
 //! run of its part are free of it.
 
-use crate::memory::{Grade, Memory, PassedOver, Scope};
+use crate::memory::{Grade, Memory, Scope, SkippedViolation};
 use crate::message::PartState;
 
 /// How many warnings of a finished part are named.
@@ -83,7 +83,7 @@ pub trait Examiner {
 
     /// Returns the skipped violations that have occurred since the last call, each with the first run in which it
     /// occurred.
-    fn take_passed_over(&mut self) -> Vec<PassedOver>;
+    fn take_skipped_violations(&mut self) -> Vec<SkippedViolation>;
 
     /// Says that the current part of `parts` is about to be graded, which may take minutes.
     fn announce_grading(&mut self, parts: Vec<(String, PartState)>);
@@ -138,8 +138,8 @@ impl<E: Examiner> Walk<'_, E> {
             } else if known.graded.is_some() || self.is_before_chosen(at) {
                 if known.sampled.as_ref() != Some(&stage.digest) {
                     // A skipped violation in a step counts as fixed only if the step passes with every seed.
-                    let has_red_step = known.passed_over.iter().any(|entry| entry.scope == Scope::Steps);
-                    self.run_steps(at, if has_red_step { Depth::Graded } else { Depth::Sample })?;
+                    let has_skipped_step = known.passed_over.iter().any(|entry| entry.scope == Scope::Steps);
+                    self.run_steps(at, if has_skipped_step { Depth::Graded } else { Depth::Sample })?;
                 }
                 self.passed.push(at);
             } else {
@@ -200,9 +200,9 @@ impl<E: Examiner> Walk<'_, E> {
 
     /// If every run in a part's `scope` has just been executed, keeps only the skipped violations that occurred in
     /// those runs.
-    fn update_list(&mut self, stage: &Stage, scope: Scope, has_made_all: bool) {
-        let met = self.examiner.take_passed_over();
-        if has_made_all && !self.memory.passed_over(&stage.name).is_empty() {
+    fn update_list(&mut self, stage: &Stage, scope: Scope, has_run_all: bool) {
+        let met = self.examiner.take_skipped_violations();
+        if has_run_all && !self.memory.skipped_violations(&stage.name).is_empty() {
             self.memory.change(&stage.name, |part| {
                 part.passed_over.retain(|entry| entry.scope != scope);
                 part.passed_over.extend(met.into_iter().filter(|entry| entry.scope == scope));
@@ -249,7 +249,7 @@ impl<E: Examiner> Walk<'_, E> {
             _ if at == current => PartState::Current,
             _ if stage.is_bonus && (at > current || self.skipped.contains(&at)) => PartState::Bonus,
             _ if at > current => PartState::Ahead,
-            Some(_) if !self.memory.passed_over(&stage.name).is_empty() => PartState::PassedOver,
+            Some(_) if !self.memory.skipped_violations(&stage.name).is_empty() => PartState::PassedOver,
             Some(_) => PartState::Done,
             None => PartState::Skipped,
         };
@@ -293,10 +293,10 @@ impl<E: Examiner> Walk<'_, E> {
     /// Returns a line for each finding code that the student has skipped, listing the affected parts and the command
     /// that prints its report.
     fn list_notes(&self) -> Vec<String> {
-        let mut codes: Vec<(PassedOver, Vec<String>)> = Vec::new();
+        let mut codes: Vec<(SkippedViolation, Vec<String>)> = Vec::new();
         for stage in self.stages {
             let title = stage.name.to_uppercase();
-            for entry in self.memory.passed_over(&stage.name) {
+            for entry in self.memory.skipped_violations(&stage.name) {
                 match codes.iter_mut().find(|(known, _)| known.code == entry.code) {
                     Some((_, parts)) if parts.contains(&title) => {}
                     Some((_, parts)) => parts.push(title.clone()),
@@ -304,7 +304,7 @@ impl<E: Examiner> Walk<'_, E> {
                 }
             }
         }
-        let line = |(PassedOver { code, run, .. }, parts): (PassedOver, Vec<String>)| {
+        let line = |(SkippedViolation { code, run, .. }, parts): (SkippedViolation, Vec<String>)| {
             let parts = parts.join(", ");
             format!("Still to fix in {parts}: `{code}`. See `cargo lab run {} --seed {}`.", run.test, run.seed)
         };

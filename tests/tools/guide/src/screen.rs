@@ -91,8 +91,8 @@ impl Screen {
 
     /// The report of a new task or of a stub says little more than that the task is still to be done.
     fn is_task_whole(&self) -> bool {
-        let is_unwritten = self.obstacle().is_some_and(|obstacle| obstacle.is_unwritten);
-        self.wants_whole_task.unwrap_or(self.is_task_new || is_unwritten)
+        let reached_stub = self.obstacle().is_some_and(|obstacle| obstacle.is_unwritten);
+        self.wants_whole_task.unwrap_or(self.is_task_new || reached_stub)
     }
 
     /// Scrolls down by a number of lines, or up if it is negative.

@@ -11,9 +11,9 @@ use crate::message::{Obstacle, PartState, Standing};
 use crate::stub::Stub;
 
 /// The message shown when a student tries to skip a failure that cannot be skipped.
-pub(crate) const NOT_PASSABLE: &str = "You can only skip a bug in your view, or a safety violation without harm.";
+pub(crate) const NOT_SKIPPABLE: &str = "You can only skip a bug in your view, or a safety violation without harm.";
 const GRADING: &str = "Grading this part. No failures so far.";
-const ONLY_PASSED_OVER: &str = "Only the violations you skipped remain. Run `cargo lab run` to see the penalty.";
+const ONLY_SKIPPED: &str = "Only the violations you skipped remain. Run `cargo lab run` to see the penalty.";
 const DONE: &str = "Done. Run `cargo lab run` to see your score.";
 
 /// Returns the lines that say where the student is: the parts, the failing test with its situation, and the notes about the route.
@@ -21,8 +21,8 @@ pub(crate) fn header(standing: &Standing, width: usize) -> Vec<String> {
     let mut lines = parts(standing, width);
     lines.extend(match &standing.obstacle {
         Some(obstacle) => styled(&Style::new().bold(), prose(&obstacle.headline, width)),
-        None if standing.has_passed_over() && !standing.is_grading => {
-            styled(&Style::new().yellow().bold(), prose(ONLY_PASSED_OVER, width))
+        None if standing.has_skipped_violations() && !standing.is_grading => {
+            styled(&Style::new().yellow().bold(), prose(ONLY_SKIPPED, width))
         }
         None => styled(&Style::new().green().bold(), prose(if standing.is_grading { GRADING } else { DONE }, width)),
     });

@@ -14,7 +14,7 @@ use crate::running_program;
 use crate::saves::Saves;
 use crate::screen::Screen;
 use crate::terminal::{Terminal, quits};
-use crate::text::NOT_PASSABLE;
+use crate::text::NOT_SKIPPABLE;
 
 /// How long the loop waits for a key, before it looks at the round, the files and the terminal's size again.
 const TICK: Duration = Duration::from_millis(25);
@@ -107,7 +107,7 @@ impl Session {
         if self.is_due && !self.round.as_ref().is_some_and(Round::is_building) {
             (self.round, self.is_due, has_changed) = (None, false, true);
             self.round = Round::begin(&self.request).map_err(|trouble| self.screen.show_trouble(trouble)).ok();
-            self.request.passes_over = None;
+            self.request.run_to_skip = None;
             (self.screen.activity, self.screen.answer) = (self.round.as_ref().map(|_| "Building".to_owned()), None);
             self.screen.scroll(isize::MIN);
         }
@@ -120,7 +120,7 @@ impl Session {
             Key::Char('h' | 'H' | '?') => self.screen.give_hint(),
             Key::Char('t' | 'T') => self.screen.toggle_task(),
             Key::Char('o' | 'O') => self.screen.answer = Some(self.open_page()),
-            Key::Char('p' | 'P') => self.pass_over(),
+            Key::Char('p' | 'P') => self.skip_violation(),
             Key::Char('r' | 'R') => self.is_due = true,
             Key::ArrowDown | Key::Enter | Key::Char('j') => self.screen.scroll(1),
             Key::ArrowUp | Key::Char('k') => self.screen.scroll(-1),
@@ -133,13 +133,13 @@ impl Session {
     }
 
     /// Asks the next round to run a harm search for the displayed failure, and to skip the failure if no harm is found.
-    fn pass_over(&mut self) {
+    fn skip_violation(&mut self) {
         match self.screen.obstacle().and_then(|obstacle| obstacle.passable.clone()) {
             Some(run) => {
-                self.request.passes_over = Some(run);
+                self.request.run_to_skip = Some(run);
                 self.is_due = true;
             }
-            None => self.screen.answer = Some(NOT_PASSABLE.to_owned()),
+            None => self.screen.answer = Some(NOT_SKIPPABLE.to_owned()),
         }
     }
 

@@ -513,8 +513,8 @@ impl From<ShrunkRun> for Smaller {
     }
 }
 
-pub fn smaller(red: &RunResult, pool: &mut Pool<'_>) -> Option<Smaller> {
-    Run::from(red.clone()).shrink(pool).map(Smaller::from)
+pub fn smaller(failing: &RunResult, pool: &mut Pool<'_>) -> Option<Smaller> {
+    Run::from(failing.clone()).shrink(pool).map(Smaller::from)
 }
 
 /// A search for the smallest failing run of one test and seed, in the API of earlier releases.
@@ -571,8 +571,8 @@ pub fn run_line(result: &RunResult) -> String {
     RunLine::of(result).json()
 }
 
-pub fn summary_line(card: &Card, registry: &Registry, made_from: Option<&str>) -> String {
-    report::sweep_summary(card, registry, lenient_scoring(), Lenient, made_from, None)
+pub fn summary_line(card: &Card, registry: &Registry, source_digest: Option<&str>) -> String {
+    report::sweep_summary(card, registry, lenient_scoring(), Lenient, source_digest, None)
 }
 
 /// Returns the workspace's scoring rules, or the default weights if their configuration cannot be read.

@@ -18,10 +18,10 @@ const HANDLERS_SHOWN: usize = 3;
 
 /// Returns sentences about a call of an unknown method, blocked locks, and each other line where handlers wait.
 pub(super) fn describe(trace: &Trace<'_>, finding: &Finding) -> Vec<String> {
-    let unknown = unknown_method(trace, finding).and_then(|refusal| {
-        let reply = refusal.arrived()?;
+    let unknown = unknown_method(trace, finding).and_then(|rejection| {
+        let reply = rejection.arrived()?;
         let [caller, server] = [reply.to, reply.from].map(|node| machine(trace.record, node));
-        let known = refusal.raw.text_of("known_methods").filter(|known| !known.is_empty()).unwrap_or("none");
+        let known = rejection.raw.text_of("known_methods").filter(|known| !known.is_empty()).unwrap_or("none");
         Some(format!("{caller} calls `{}`, but {server} has no such method; its methods are: {known}", reply.method))
     });
     let handlers = if lacks_progress(finding) { blocked_handlers(trace) } else { BTreeMap::new() };
@@ -34,10 +34,10 @@ pub(super) fn describe(trace: &Trace<'_>, finding: &Finding) -> Vec<String> {
 
 /// Returns the last reply that rejected a call to an unknown method, if it can explain `finding`.
 pub(super) fn unknown_method<'a>(trace: &'a Trace<'a>, finding: &Finding) -> Option<Event<'a>> {
-    let refusal = trace.events.iter().rfind(|event| event.raw.field("known_methods").is_some());
+    let rejection = trace.events.iter().rfind(|event| event.raw.field("known_methods").is_some());
     // A program may probe for an optional method, and continue without it.
-    let refusal = refusal.filter(|refusal| finding.waited_since.is_none_or(|since| refusal.at >= since));
-    refusal.filter(|_| lacks_progress(finding) || finding.code == Code::ExpectationMissed)
+    let rejection = rejection.filter(|rejection| finding.waited_since.is_none_or(|since| rejection.at >= since));
+    rejection.filter(|_| lacks_progress(finding) || finding.code == Code::ExpectationMissed)
 }
 
 pub(super) fn lacks_progress(finding: &Finding) -> bool {

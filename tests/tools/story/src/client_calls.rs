@@ -93,7 +93,7 @@ enum Weight {
     PlainAnswer,
     Other,
     Entry,
-    Mistake,
+    Bug,
     Call,
 }
 
@@ -360,9 +360,9 @@ impl<'a> Served<'a> {
             if let Some((event, applied)) = one.answer {
                 let (weight, remark) = if one.entry.is_none() && wrong == Some(Verdict::NotInLog) && failed.has_views()
                 {
-                    (Weight::Mistake, " without appending an entry")
+                    (Weight::Bug, " without appending an entry")
                 } else if one.replaced.is_some_and(|(replaced, _)| replaced.number < event.number) {
-                    (Weight::Mistake, ", although its entry was replaced")
+                    (Weight::Bug, ", although its entry was replaced")
                 } else {
                     (Weight::PlainAnswer, "")
                 };
@@ -378,7 +378,7 @@ impl<'a> Served<'a> {
         {
             let text =
                 format!("{server} appends a late duplicate of client {}'s earlier call as entry {index}", self.client);
-            steps.push((Weight::Mistake, step(event, text)));
+            steps.push((Weight::Bug, step(event, text)));
         }
         steps.sort_by_key(|(_, step)| step.event);
         let left_out = tries.len().saturating_sub(TRIES_SHOWN);

@@ -179,6 +179,6 @@ mod tests {
         written.add(0, "restart", 0, &[("target", 1_u64.into())]);
         written.add(0, "state", 0, &state);
         written.0[3..].iter().for_each(|event| fold.step(event));
-        assert_eq!(fold.servers[1].as_ref().map(|life| life.role.as_str()), Some("leader"));
+        assert_eq!(fold.servers[1].as_ref().map(|state| state.role.as_str()), Some("leader"));
     }
 }

@@ -26,7 +26,7 @@ use grading::check::Finding;
 
 /// The time window within which a leader's appends of new commands are merged into one labelled mark in the HTML page's
 /// diagram.
-const AT_ONCE: Duration = Duration::from_millis(20);
+const MERGE_WINDOW: Duration = Duration::from_millis(20);
 
 /// One labelled point on a server's timeline in the HTML page's diagram. It has all that the server changed in one
 /// critical section, and its role and term afterwards.
@@ -87,7 +87,8 @@ fn labels(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     }
     for mut own in marks.into_values() {
         own.dedup_by(|next, mark| {
-            let joins = mark.is_receipt() && next.is_receipt() && next.changes[0].at < mark.changes[0].at + AT_ONCE;
+            let joins =
+                mark.is_receipt() && next.is_receipt() && next.changes[0].at < mark.changes[0].at + MERGE_WINDOW;
             mark.changes.extend(next.changes.iter().filter(|_| joins));
             joins
         });

@@ -74,13 +74,13 @@ pub(super) fn restarts(failed: &FailedRun<'_>) -> Option<Story> {
         ));
         facts = Some([format!("{server} denies a vote"), "it resets its election timer".to_owned()]);
     } else if let Some(due) = due(last).filter(|due| is_last && failed.finding.is_omission && *due < until.at) {
-        let rings = format!("{server}'s timer should expire at {} s", seconds(due));
-        facts = Some([rings, format!("at {} s it has not started an election", seconds(until.at))]);
+        let expiry = format!("{server}'s timer should expire at {} s", seconds(due));
+        facts = Some([expiry, format!("at {} s it has not started an election", seconds(until.at))]);
     } else if shown.is_empty() {
         // A server that shows no timer: what else has reached it is all that is known.
-        let refused =
+        let rejected =
             events.rev().take_while(|event| event.number > since).filter(|event| is_no_reason_to_wait(failed, event));
-        steps.extend(refused.take(SETTINGS_SHOWN).map(|arrival| Some(step(arrival, arrived(failed, arrival)?))));
+        steps.extend(rejected.take(SETTINGS_SHOWN).map(|arrival| Some(step(arrival, arrived(failed, arrival)?))));
     }
     steps.push(reason_step);
     let mut story = Story { hint, ..failed.story(steps) };
@@ -122,8 +122,8 @@ pub(super) fn due(setting: Event<'_>) -> Option<Duration> {
 /// rejects an outdated leader, the sentence says so.
 fn arrived(failed: &FailedRun<'_>, arrival: Event<'_>) -> Option<String> {
     let message = arrival.arrived()?;
-    let refusal = if message.is_of_leader() { ", and rejects it as stale" } else { ", which is denied" };
-    Some(heard(message) + if is_no_reason_to_wait(failed, arrival) { refusal } else { "" })
+    let rejection = if message.is_of_leader() { ", and rejects it as stale" } else { ", which is denied" };
+    Some(heard(message) + if is_no_reason_to_wait(failed, arrival) { rejection } else { "" })
 }
 
 fn setting(failed: &FailedRun<'_>, server: ServerId, event: Event<'_>) -> Step {

@@ -134,7 +134,7 @@ fn reply(failed: &FailedRun<'_>, event: Event<'_>) -> Option<String> {
     let asked = failed.request_of(reply)?;
     let (request, sent) = (asked.sent()?, seconds(asked.at));
     Some(match request.body {
-        Body::AppendRequest { prev, .. } if reply.is_refusal() => {
+        Body::AppendRequest { prev, .. } if reply.is_rejection() => {
             format!(", after the request sent at {sent} with prev {} is rejected", prev.index)
         }
         Body::AppendRequest { .. } => {

@@ -35,7 +35,7 @@ const LINES_MAX_UNSHRUNK: usize = 2;
 /// The most events that are considered for these lines. A run that could hardly be shrunk has thousands.
 const EVENTS_MAX: usize = 64;
 /// The time within which the crashes or the restarts of several machines share a line.
-const AT_ONCE: Duration = Duration::from_millis(5);
+const MERGE_WINDOW: Duration = Duration::from_millis(5);
 
 /// An event that may become a line of the story.
 struct Fault<'a> {
@@ -315,9 +315,9 @@ impl<'a> Run<'a> {
         let mut faults = Vec::from_iter(faults);
         faults.sort_by_key(|fault| fault.event.number);
         let is_joined = |one: &&Fault<'_>, next: &&Fault<'_>| {
-            let is_at_once = one.event.node != next.event.node && next.event.at < one.event.at + AT_ONCE;
+            let is_simultaneous = one.event.node != next.event.node && next.event.at < one.event.at + MERGE_WINDOW;
             one.words == next.words
-                && (is_at_once || matches!(one.words, Words::Sentence(_)))
+                && (is_simultaneous || matches!(one.words, Words::Sentence(_)))
                 && self.told.range(one.event.number..next.event.number).next().is_none()
         };
         let line = |same: &[&Fault<'_>]| {

@@ -113,8 +113,8 @@ fn row(failed: &FailedRun<'_>, server: ServerId) -> Vec<String> {
         let is_current = failed.reply_to(event).map_or(*term, |reply| reply.term) <= request.term;
         is_current.then(|| format!("{} {}", request.from, seconds(event.at)))
     });
-    let refused = events().find_map(|event| {
-        let reply = event.sent().filter(|reply| reply.is_refusal())?;
+    let rejected = events().find_map(|event| {
+        let reply = event.sent().filter(|reply| reply.is_rejection())?;
         let what = if matches!(reply.body, Body::VoteReply { .. }) { "vote for" } else { "entries from" };
         Some(format!("{what} {} {}", reply.to, seconds(event.at)))
     });
@@ -130,7 +130,7 @@ fn row(failed: &FailedRun<'_>, server: ServerId) -> Vec<String> {
         Some(applied.to_string()),
         timer(failed, server, &settings, *role),
         heard,
-        refused,
+        rejected,
     ];
     cells.into_iter().map(|cell| cell.unwrap_or_else(|| "-".to_owned())).chain(links).collect()
 }

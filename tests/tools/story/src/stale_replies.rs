@@ -11,7 +11,7 @@ pub(super) fn stale(failed: &FailedRun<'_>) -> Option<Story> {
     // A wrong match index may be noticed only after further replies.
     let is_meant = |reply: &Message<'_>| !reply.is_request && failed.peer().is_none_or(|peer| reply.from == peer);
     let (arrival, asked, request) = failed.events_of(server).rev().find_map(|arrival| {
-        let asked = failed.request_of(arrival.arrived().filter(|reply| is_meant(reply) && !reply.is_refusal())?)?;
+        let asked = failed.request_of(arrival.arrived().filter(|reply| is_meant(reply) && !reply.is_rejection())?)?;
         Some((arrival, asked, asked.sent().filter(|request| (1..now).contains(&request.term))?))
     })?;
     let (peer, then) = (request.to, request.term);

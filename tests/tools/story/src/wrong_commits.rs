@@ -27,7 +27,7 @@ pub(super) fn committed_too_early(failed: &FailedRun<'_>) -> Option<Story> {
     let with = if has { format!(" with entry {index} in its log") } else { String::new() };
     steps.push(Some(step(won, format!("{leader} becomes the leader of term {term}{with}"))));
     steps.push(failed.trace.origin(commit).and_then(|arrival| {
-        let peer = arrival.arrived().filter(|reply| !reply.is_request && !reply.is_refusal())?.from;
+        let peer = arrival.arrived().filter(|reply| !reply.is_request && !reply.is_rejection())?.from;
         let has_matched = |server| state.progress.iter().any(|other| other.server == server && other.matched >= index);
         let has_it = |server| server == leader || server == peer || has_matched(server);
         let is_enough = by_majority(&failed.cluster.configuration(leader), has_it);

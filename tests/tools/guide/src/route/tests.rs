@@ -20,8 +20,8 @@ struct Student {
     /// The checks that fail although their part is written, such as `tests 2a Graded`.
     failing: &'static str,
     /// The checks, such as `steps 2a`, whose runs continue after a skipped violation.
-    going_past: &'static str,
-    met: Vec<PassedOver>,
+    with_skips: &'static str,
+    met: Vec<SkippedViolation>,
     /// The crate of each save so far.
     saves: Vec<&'static str>,
     memory: Option<Memory>,
@@ -49,7 +49,7 @@ impl Student {
 
     fn check(&mut self, stage: &Stage, check: String) -> Result<(), Failed<String>> {
         self.log.push(check.clone());
-        if self.going_past.contains(&check[.."steps 2a".len()]) {
+        if self.with_skips.contains(&check[.."steps 2a".len()]) {
             self.met.push(entry(if check.starts_with("steps") { Scope::Steps } else { Scope::Tests }));
         }
         let passes = self.written.contains(&stage.name) && !self.failing.contains(&check);
@@ -80,7 +80,7 @@ impl Examiner for Student {
             .map(|()| Grade { points: "9/10".to_owned(), warnings })
     }
 
-    fn take_passed_over(&mut self) -> Vec<PassedOver> {
+    fn take_skipped_violations(&mut self) -> Vec<SkippedViolation> {
         std::mem::take(&mut self.met)
     }
 
@@ -92,8 +92,8 @@ impl Examiner for Student {
     }
 }
 
-fn entry(scope: Scope) -> PassedOver {
-    PassedOver { code: "gap".to_owned(), scope, run: RunName { test: "red".to_owned(), seed: 3 } }
+fn entry(scope: Scope) -> SkippedViolation {
+    SkippedViolation { code: "gap".to_owned(), scope, run: RunName { test: "red".to_owned(), seed: 3 } }
 }
 
 /// Returns a student who has finished these parts in an earlier round.
@@ -193,23 +193,23 @@ fn a_rare_regression_is_found_when_a_part_is_finished_and_when_all_are() {
 }
 
 #[test]
-fn what_is_passed_over_stays_on_the_list_until_all_its_runs_are_free_of_it() {
+fn a_skipped_violation_stays_listed_until_no_run_has_it() {
     let mut student = after("2a");
     let memory = student.memory.as_mut().unwrap();
-    memory.pass_over("2a", entry(Scope::Steps));
-    memory.pass_over("2b", entry(Scope::Tests));
+    memory.skip_violation("2a", entry(Scope::Steps));
+    memory.skip_violation("2b", entry(Scope::Tests));
     student.written = "2a 2b";
-    student.going_past = "steps 2a, tests 2b";
+    student.with_skips = "steps 2a, tests 2b";
     assert!(student.round("raft", None).ends_with("RED 3a"));
     assert_eq!(student.states[2..4], [PartState::PassedOver; 2]);
     assert!(student.notes.starts_with("2B has skipped violations: at most 9/10 points."), "{}", student.notes);
     assert!(student.notes.ends_with("Still to fix in 2A, 2B: `gap`. See `cargo lab run red --seed 3`."));
 
     // The steps immediately run with all seeds. The tests are only sampled, which does not prove a fix.
-    student.going_past = "";
+    student.with_skips = "";
     assert!(student.round("raft", None).starts_with("steps 2a Graded, steps 2b Sample"));
     assert_eq!(student.states[2..4], [PartState::Done, PartState::PassedOver]);
-    assert_eq!(student.memory.as_ref().unwrap().passed_over("2b"), [entry(Scope::Tests)]);
+    assert_eq!(student.memory.as_ref().unwrap().skipped_violations("2b"), [entry(Scope::Tests)]);
     student.written = "2a 2b 3a";
     assert!(student.round("kvraft", None).ends_with("ALL DONE"));
     assert!(student.states[3] == PartState::Done && !student.notes.contains("mend"), "{}", student.notes);

@@ -236,8 +236,8 @@ fn investigate(run: Run) -> Report {
 /// Returns the name of another test in this process that has already failed in the same way, so that this run's report
 /// can be short. Otherwise it records this run's test as the first with that failure.
 fn reported_by(run: &Run) -> Option<String> {
-    type Mistake = (CodeDefinition, Option<String>);
-    static FIRST: Mutex<BTreeMap<Mistake, String>> = Mutex::new(BTreeMap::new());
+    type Bug = (CodeDefinition, Option<String>);
+    static FIRST: Mutex<BTreeMap<Bug, String>> = Mutex::new(BTreeMap::new());
     let (finding, own) = (run.finding()?, run.job.case.to_string());
     // One rule may be broken at several lines for one reason, but each line panics for a reason of its own.
     let place = finding.place.clone().filter(|_| finding.rule.is_none());

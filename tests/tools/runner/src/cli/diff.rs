@@ -98,7 +98,7 @@ fn with_neighbour(file: &str, strict: StrictFlag, registry: &Registry) -> Result
     let (neighbour, decision) =
         found.ok_or_else(|| format!("there is no single decision whose removal makes {file} pass; {USAGE}"))?;
     let without = format!(" without \"{}\"", decision.text);
-    Ok([Side::made(&own, "")?, Side::made(&SelectedRun { saved: Some(neighbour), ..own }, &without)?])
+    Ok([Side::execute(&own, "")?, Side::execute(&SelectedRun { saved: Some(neighbour), ..own }, &without)?])
 }
 
 impl Side {
@@ -118,7 +118,7 @@ impl Side {
             ));
         }
         if run.seed.is_some() || RunFile::is_at(Path::new(word)) || ScenarioFile::is_named(word) {
-            return Self::made(&run.choose(registry)?, "");
+            return Self::execute(&run.choose(registry)?, "");
         }
         let file = File::open(word)
             .map_err(|error| format!("`{word}` is neither a seed nor a readable file: {error}; {USAGE}"))?;
@@ -135,7 +135,7 @@ impl Side {
         })
     }
 
-    fn made(run: &SelectedRun, remark: &str) -> Result<Self, String> {
+    fn execute(run: &SelectedRun, remark: &str) -> Result<Self, String> {
         let (report, record) = run.recorded();
         let (name, run) = (report.arguments(), report.run);
         let record = record.ok_or_else(|| {

@@ -25,7 +25,7 @@ pub(super) enum NamedRuns {
 pub(super) struct HarmOptions {
     pub(super) setting: Setting,
     /// The budget of the search, in simulator operations.
-    pub(super) steps: u64,
+    pub(super) operations: u64,
     pub(super) shrinks: bool,
     pub(super) json: bool,
     pub(super) style: Style,
@@ -35,14 +35,14 @@ pub(super) struct HarmOptions {
 pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOptions) -> Result<ExitCode, String> {
     let (mut pool, bar) = (worker::pool(&options.setting), progress_bar(100));
     let on_progress = |search: &HarmSearch| {
-        bar.set_position((search.steps / (options.steps / 100).max(1)).min(100));
+        bar.set_position((search.steps / (options.operations / 100).max(1)).min(100));
         let goal = search
             .violation
             .as_ref()
             .map_or("a violation".to_owned(), |it| format!("harm caused by {}", it.definition()));
         bar.set_message(format!("looking for {goal}; {} runs", search.all_runs()));
     };
-    let mut searcher = HarmSearcher::new(&mut pool, registry, options.steps, &on_progress);
+    let mut searcher = HarmSearcher::new(&mut pool, registry, options.operations, &on_progress);
     match named {
         NamedRuns::Tests(cases, seeds) => searcher.find_violation(cases, *seeds)?,
         NamedRuns::File(job, saved) => searcher.replay(*job, saved)?,
@@ -72,7 +72,7 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     };
     let longer = format!(
         "cargo lab run {arguments} --harm --steps {}",
-        options.steps.max(HarmSearch::STEPS / 10).saturating_mul(10)
+        options.operations.max(HarmSearch::STEPS / 10).saturating_mul(10)
     );
     print(&if options.json {
         harm_line(&search)

@@ -94,7 +94,7 @@ impl ReportCommand {
             results.card.long(registry, scoring, results.wall)
         } else {
             results.card.short(registry, scoring, results.wall)
-                + &results.mistakes.render("", None, Style::for_stdout(false))
+                + &results.bugs.render("", None, Style::for_stdout(false))
         });
         are_shards_whole.map(|()| exit_code(results.card.worst()))
     }

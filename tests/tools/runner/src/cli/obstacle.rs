@@ -17,7 +17,7 @@ use crate::run::Report;
 const CLOCKS: &str = " This step changes clock speeds to control which server times out.";
 
 /// True if the run has failed because it has reached a stub of the skeleton.
-pub(super) fn is_unwritten(report: &Report) -> bool {
+pub(super) fn reached_stub(report: &Report) -> bool {
     report.run.finding().is_some_and(|finding| finding.message().contains(STUB_MARKER))
 }
 
@@ -29,7 +29,7 @@ pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, ro
         test: test.name.to_owned(),
         steps: steps.len(),
         report: report::guided_report(report),
-        is_unwritten: is_unwritten(report),
+        is_unwritten: reached_stub(report),
         page: report.page.clone(),
         exit_code: report.run.kind().unwrap_or(Kind::Harness).exit_code(),
         ..Obstacle::default()

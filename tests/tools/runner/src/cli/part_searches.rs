@@ -12,7 +12,7 @@ use crate::run::{HarmSearch, HarmSearcher, PartSearch, Pool, Setting, interrupte
 #[derive(Clone, Copy, Default)]
 pub(super) struct SearchLimits {
     /// The budget of each search in simulator operations, if the command line overrides the course's budget.
-    pub(super) steps: Option<u64>,
+    pub(super) operations: Option<u64>,
     /// The time at which all searches have to end.
     pub(super) deadline: Option<Instant>,
 }
@@ -33,7 +33,7 @@ pub(super) fn search_parts(
     mut store: impl FnMut(&PartSearch),
 ) -> Result<(), String> {
     let Scoring::ByHarm(weights) = scoring else { return Ok(()) };
-    let budget = limits.steps.unwrap_or(weights.harm_search_steps);
+    let budget = limits.operations.unwrap_or(weights.harm_search_steps);
     let is_too_short = budget < weights.harm_search_steps;
     let mut pool = Pool::new(setting);
     for first in card.due_searches(registry) {

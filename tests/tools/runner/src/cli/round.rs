@@ -15,11 +15,11 @@ use course_config::Course;
 use grading::check::{CodeDefinition, Finding};
 use grading::suites::{LabTest, Registry, Scoring, check_course};
 use grading::watch::Strictness;
-use guide::memory::{Grade, Memory, PassedOver};
+use guide::memory::{Grade, Memory, SkippedViolation};
 use guide::message::{Message, Obstacle, PartState, RunName, Standing};
 use guide::route::{self, Depth, Examiner, Failed, Stage};
 
-use super::obstacle::{is_unwritten, obstacle};
+use super::obstacle::{obstacle, reached_stub};
 use super::skipping::{self, Answer};
 use super::{USAGE, print, processors, workspace};
 use crate::debug::latest_failure;
@@ -78,15 +78,16 @@ impl Round {
             saved,
             pool,
             grading: None,
-            passed_over: BTreeMap::new(),
-            gone_past: Vec::new(),
+            skipped_violations: BTreeMap::new(),
+            encountered_skips: Vec::new(),
             answer: None,
             step_warning: None,
         };
         if let Some(test) = self.pass_over.and_then(|name| registry.find(&name)) {
-            tests.pass_over(test, self.seed, &mut memory)?;
+            tests.skip_violation(test, self.seed, &mut memory)?;
         }
-        tests.passed_over = registry.parts.iter().map(|part| (part.name, memory.passed_over(part.name))).collect();
+        tests.skipped_violations =
+            registry.parts.iter().map(|part| (part.name, memory.skipped_violations(part.name))).collect();
         route::follow(&stages, self.part.as_deref(), &mut memory, &mut tests);
         Ok(ExitCode::SUCCESS)
     }
@@ -125,9 +126,9 @@ struct Tests<'a> {
     /// What to show in place of the last failure, if the current graded run takes a while.
     grading: Option<Standing>,
     /// The violations that the student has skipped, keyed by part name.
-    passed_over: BTreeMap<&'static str, Vec<PassedOver>>,
+    skipped_violations: BTreeMap<&'static str, Vec<SkippedViolation>>,
     /// The skipped violations that runs have encountered since the route last asked for them.
-    gone_past: Vec<PassedOver>,
+    encountered_skips: Vec<SkippedViolation>,
     /// The response to show if the student has asked this round to skip a failure.
     answer: Option<String>,
     /// The first warning in a step that has passed.
@@ -163,13 +164,13 @@ impl Tests<'_> {
         self.registry.all().filter(|test| test.part.name == stage.name && test.unbegun_other_part().is_none()).collect()
     }
 
-    fn passed_over_in(&self, test: &LabTest) -> &[PassedOver] {
-        self.passed_over.get(test.part.name).map_or(&[], Vec::as_slice)
+    fn skipped_in(&self, test: &LabTest) -> &[SkippedViolation] {
+        self.skipped_violations.get(test.part.name).map_or(&[], Vec::as_slice)
     }
 
     /// Runs a harm search for a failing run. If no harm is found, records the violation in `memory` as skipped.
-    fn pass_over(&mut self, test: &'static LabTest, seed: u64, memory: &mut Memory) -> Result<(), String> {
-        let Err(red) = self.run("the failed run again", vec![(test, seed)]) else { return Ok(()) };
+    fn skip_violation(&mut self, test: &'static LabTest, seed: u64, memory: &mut Memory) -> Result<(), String> {
+        let Err(failing) = self.run("the failed run again", vec![(test, seed)]) else { return Ok(()) };
         let told = Cell::new(None);
         let on_progress = |percent| {
             if told.replace(Some(percent)) != Some(percent) {
@@ -177,12 +178,12 @@ impl Tests<'_> {
             }
         };
         let budget = self.course.weights.harm_search_steps;
-        let answer = skipping::examine(&red.run.run, &mut self.pool, self.registry, budget, &on_progress)?;
+        let answer = skipping::examine(&failing.run.run, &mut self.pool, self.registry, budget, &on_progress)?;
         self.answer = Some(match answer {
-            Answer::Refused(reason) => reason,
+            Answer::Rejected(reason) => reason,
             Answer::Granted(entry, runs) => {
                 let answer = format!("Skipped `{}`: no harm was found in {runs} runs.", entry.code);
-                memory.pass_over(test.part.name, entry);
+                memory.skip_violation(test.part.name, entry);
                 answer
             }
         });
@@ -190,8 +191,8 @@ impl Tests<'_> {
     }
 
     /// Returns the report of the failure that follows the skipped violation in `failing`.
-    fn later_failure(&mut self, red: Report) -> Report {
-        let job = Job { strictness: Strictness::UntilHarm, ..red.run.job };
+    fn later_failure(&mut self, failing: Report) -> Report {
+        let job = Job { strictness: Strictness::UntilHarm, ..failing.run.job };
         let jobs = Jobs::new([(job.case, SeedRange::only(job.seed))], job.strictness);
         let mut later = None;
         let keep = |report: Report| {
@@ -200,17 +201,17 @@ impl Tests<'_> {
         };
         // Without a worker, the first report is still true.
         let _ = self.pool.sweep(&jobs, &mut FailFast::default(), |_, _| {}, keep);
-        later.unwrap_or(red)
+        later.unwrap_or(failing)
     }
 
     /// Executes the runs in order until one fails with a finding that the student has not skipped. All the runs belong
     /// to one part.
     fn run(&mut self, what: &str, runs: Vec<(&'static LabTest, u64)>) -> Result<Grade, Failed<Box<Report>>> {
-        let list = runs.first().map_or(Vec::new(), |(test, _)| self.passed_over_in(test).to_vec());
+        let list = runs.first().map_or(Vec::new(), |(test, _)| self.skipped_in(test).to_vec());
         let ranges = runs.into_iter().map(|(test, seed)| (TestCase::whole(test), SeedRange::only(seed)));
         let mut jobs = Jobs::new(ranges, self.strictness);
         jobs.is_graded = !list.is_empty();
-        let mut gone_past: Vec<PassedOver> = Vec::new();
+        let mut encountered_skips: Vec<SkippedViolation> = Vec::new();
         let (mut passed, mut last, mut told) = (0, None, Instant::now());
         let (mut card, mut warnings) = (Card::default(), Vec::new());
         send(&Message::Activity(format!("Running {what}")));
@@ -218,9 +219,9 @@ impl Tests<'_> {
         let each = |report: Report| {
             let then_passes = report.run.continuation.as_ref().is_some_and(|continuation| continuation.passed);
             if let Some(entry) = skipping::covering(&list, &report.run).filter(|_| then_passes) {
-                if gone_past.iter().all(|known| known.code != entry.code) {
+                if encountered_skips.iter().all(|known| known.code != entry.code) {
                     let run = RunName { test: report.run.job.case.test.name.to_owned(), seed: report.run.job.seed };
-                    gone_past.push(PassedOver { run, ..entry.clone() });
+                    encountered_skips.push(SkippedViolation { run, ..entry.clone() });
                 }
             } else if report.run.failure().is_some() || report.run.is_unknown() {
                 last = Some(report);
@@ -246,11 +247,13 @@ impl Tests<'_> {
         }
         let points = card.points(self.registry, self.scoring).first().map(report::PartPoints::score);
         let grade = Grade { points: points.unwrap_or_default(), warnings: warnings.iter().map(warning_line).collect() };
-        self.gone_past = gone_past;
+        self.encountered_skips = encountered_skips;
         match last {
             None => Ok(grade),
-            Some(red) if skipping::covering(&list, &red.run).is_some() => Err(failed(self.later_failure(red))),
-            Some(red) => Err(failed(red)),
+            Some(failing) if skipping::covering(&list, &failing.run).is_some() => {
+                Err(failed(self.later_failure(failing)))
+            }
+            Some(failing) => Err(failed(failing)),
         }
     }
 }
@@ -288,7 +291,7 @@ impl Examiner for Tests<'_> {
         let mut run = |test: Option<&&'static LabTest>| test.map(|test| self.run("the tests", vec![(*test, 0)]));
         // A first step may fail without reaching a stub, if it only looks at constants.
         matches!(run(steps.first()), Some(Ok(_)))
-            || !matches!(run(graded.first()), Some(Err(failed)) if is_unwritten(&failed.run))
+            || !matches!(run(graded.first()), Some(Err(failed)) if reached_stub(&failed.run))
     }
 
     fn run_steps(&mut self, stage: &Stage, depth: Depth) -> Result<(), Failed<Box<Report>>> {
@@ -316,18 +319,18 @@ impl Examiner for Tests<'_> {
         for saved in self.saved.iter().filter(|saved| tests.iter().any(|test| saved.is_of(test))) {
             let job = saved.find_job(self.registry, self.strictness).ok();
             let replayed = job.and_then(|job| self.pool.replay(job, saved));
-            let Some(red) = replayed.filter(|report| report.run.failure().is_some()) else { continue };
-            match skipping::covering(self.passed_over_in(red.run.job.case.test), &red.run).cloned() {
-                Some(entry) if self.gone_past.iter().any(|known| known.code == entry.code) => {}
-                Some(entry) => self.gone_past.push(entry),
-                None => return Err(failed(red)),
+            let Some(failing) = replayed.filter(|report| report.run.failure().is_some()) else { continue };
+            match skipping::covering(self.skipped_in(failing.run.job.case.test), &failing.run).cloned() {
+                Some(entry) if self.encountered_skips.iter().any(|known| known.code == entry.code) => {}
+                Some(entry) => self.encountered_skips.push(entry),
+                None => return Err(failed(failing)),
             }
         }
         Ok(grade)
     }
 
-    fn take_passed_over(&mut self) -> Vec<PassedOver> {
-        std::mem::take(&mut self.gone_past)
+    fn take_skipped_violations(&mut self) -> Vec<SkippedViolation> {
+        std::mem::take(&mut self.encountered_skips)
     }
 
     fn announce_grading(&mut self, parts: Vec<(String, PartState)>) {
@@ -349,7 +352,7 @@ impl Examiner for Tests<'_> {
         }
         let standing = Standing { parts, notes, warnings: warnings + &dependencies, ..Standing::default() };
         let passable =
-            failed.as_deref().and_then(|red| skipping::offer(self.passed_over_in(red.run.job.case.test), red));
+            failed.as_deref().and_then(|failing| skipping::offer(self.skipped_in(failing.run.job.case.test), failing));
         let show = |report: Option<&Report>| {
             report.into_iter().for_each(latest_failure::record);
             let obstacle = report.map(|report| Obstacle {

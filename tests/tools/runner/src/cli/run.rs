@@ -17,7 +17,7 @@ use super::sweep::{Sweep, SweepOptions};
 use super::sweep_record::{self, RecordWriter, RunSet, SweepFile, SweepPlan, SweepResults, SweepStore};
 use super::test_selector::select_cases;
 use super::{print, processors, workspace};
-use crate::report::{Mistakes, Style};
+use crate::report::{Bugs, Style};
 use crate::run::{
     HarmSearch, Limits, Mode, ScenarioFile, SeedRange, Setting, TestCase, logger, note_signals, parse_seed, path_in,
     sources,
@@ -139,8 +139,8 @@ impl RunCommand {
         let style = Style::for_stdout(self.verbose);
         if self.strict.harm {
             let workers = if self.debug { 0 } else { self.jobs.map_or_else(processors, usize::from) };
-            let (setting, steps) = (Setting { workers, ..of_files }, self.steps.unwrap_or(HarmSearch::STEPS));
-            let options = HarmOptions { setting, steps, shrinks: !self.no_shrink, json: self.json, style };
+            let (setting, operations) = (Setting { workers, ..of_files }, self.steps.unwrap_or(HarmSearch::STEPS));
+            let options = HarmOptions { setting, operations, shrinks: !self.no_shrink, json: self.json, style };
             return show_harm(&self.named_runs(registry)?, registry, &options);
         }
         if self.has_files()? {
@@ -165,10 +165,10 @@ impl RunCommand {
             if plan.runs.jobs(registry, plan.strictness).is_empty() {
                 if let Some(code) = saved.code() {
                     eprint!("{}", saved.reminder());
-                    let mut mistakes = Mistakes::default();
-                    saved.unreported.into_iter().for_each(|run| mistakes.add(run));
-                    let worst = mistakes.take_worst_run();
-                    print(&mistakes.render("", worst.as_ref(), style));
+                    let mut bugs = Bugs::default();
+                    saved.unreported.into_iter().for_each(|run| bugs.add(run));
+                    let worst = bugs.take_worst_run();
+                    print(&bugs.render("", worst.as_ref(), style));
                     return Ok(ExitCode::from(code));
                 }
                 print("nothing failed in the last run\n");
@@ -197,7 +197,7 @@ impl RunCommand {
             shrinks: !self.no_shrink,
             style,
             scoring,
-            search: SearchLimits { steps: self.search_steps, deadline },
+            search: SearchLimits { operations: self.search_steps, deadline },
         };
         Ok(sweep.carry_out(registry, options, saved))
     }
@@ -288,7 +288,7 @@ impl RunCommand {
         }
         let jobs = plan.runs.without(&results.runs).jobs(registry, plan.strictness);
         let (count, store) = (results.card.total().runs, SweepStore::here()?);
-        let lacks_search = plan.makes_searches() && !results.card.due_searches(registry).is_empty();
+        let lacks_search = plan.runs_searches() && !results.card.due_searches(registry).is_empty();
         if jobs.is_empty() && !lacks_search {
             if !self.json {
                 print("the last run is complete\n");

@@ -7,7 +7,7 @@
 //! A step's expectation that depends only on a view can be skipped too. Its other expectations cannot.
 
 use grading::suites::Registry;
-use guide::memory::{PassedOver, Scope};
+use guide::memory::{Scope, SkippedViolation};
 use guide::message::RunName;
 
 use crate::run::{Continuation, HarmSearch, HarmSearcher, Job, Pool, Report, Run};
@@ -18,9 +18,9 @@ const STEP_BUDGET_DIVISOR: u64 = 10;
 /// The response to a student's request to skip a failing run.
 pub(super) enum Answer {
     /// No harm was found in this many runs.
-    Granted(PassedOver, u64),
+    Granted(SkippedViolation, u64),
     /// The run stays in the way, for the reason in the text.
-    Refused(String),
+    Rejected(String),
 }
 
 fn scope_of(job: Job) -> Scope {
@@ -28,16 +28,16 @@ fn scope_of(job: Job) -> Scope {
 }
 
 /// Returns the entry of `list`, which is that of the run's part, that covers the failure of `run`.
-pub(super) fn covering<'a>(list: &'a [PassedOver], run: &Run) -> Option<&'a PassedOver> {
+pub(super) fn covering<'a>(list: &'a [SkippedViolation], run: &Run) -> Option<&'a SkippedViolation> {
     let finding = run.finding().filter(|finding| Continuation::can_follow(finding))?;
     list.iter().find(|entry| entry.code == finding.definition().name() && entry.scope == scope_of(run.job))
 }
 
 /// Returns the name of the run, if the student may ask to skip its failure.
-pub(super) fn offer(list: &[PassedOver], report: &Report) -> Option<RunName> {
+pub(super) fn offer(list: &[SkippedViolation], report: &Report) -> Option<RunName> {
     let Report { run, saved, .. } = report;
-    let is_passable = run.finding().is_some_and(Continuation::can_follow) && covering(list, run).is_none();
-    (is_passable && saved.is_none()).then(|| RunName { test: run.job.case.test.name.to_owned(), seed: run.job.seed })
+    let is_skippable = run.finding().is_some_and(Continuation::can_follow) && covering(list, run).is_none();
+    (is_skippable && saved.is_none()).then(|| RunName { test: run.job.case.test.name.to_owned(), seed: run.job.seed })
 }
 
 /// Searches for harm caused by the violation in `failing`. `budget` is the search budget for a whole part, and
@@ -47,29 +47,29 @@ pub(super) fn offer(list: &[PassedOver], report: &Report) -> Option<RunName> {
 ///
 /// If no worker process starts.
 pub(super) fn examine(
-    red: &Run,
+    failing: &Run,
     pool: &mut Pool,
     registry: &Registry,
     budget: u64,
     on_progress: &dyn Fn(u64),
 ) -> Result<Answer, String> {
-    let Some(finding) = red.finding().filter(|finding| Continuation::can_follow(finding)) else {
-        return Ok(Answer::Refused("Nothing was skipped: that run no longer violates a safety rule.".to_owned()));
+    let Some(finding) = failing.finding().filter(|finding| Continuation::can_follow(finding)) else {
+        return Ok(Answer::Rejected("Nothing was skipped: that run no longer violates a safety rule.".to_owned()));
     };
-    let scope = scope_of(red.job);
+    let scope = scope_of(failing.job);
     let budget = if scope == Scope::Steps { budget / STEP_BUDGET_DIVISOR } else { budget };
     let on_progress = |search: &HarmSearch| on_progress((search.steps / (budget / 100).max(1)).min(100));
-    let search = HarmSearcher::new(pool, registry, budget, &on_progress).search_part(red.job, None)?;
+    let search = HarmSearcher::new(pool, registry, budget, &on_progress).search_part(failing.job, None)?;
     let code = finding.definition().name().to_owned();
     Ok(match search.harm {
-        Some(harm) => Answer::Refused(format!(
+        Some(harm) => Answer::Rejected(format!(
             "Cannot skip `{code}` because it causes harm: {}. Run `cargo lab run {} --harm` to see how.",
             harm.clause(),
             search.harmful.unwrap_or(search.from)
         )),
         None => {
-            let run = RunName { test: red.job.case.test.name.to_owned(), seed: red.job.seed };
-            Answer::Granted(PassedOver { code, scope, run }, search.runs)
+            let run = RunName { test: failing.job.case.test.name.to_owned(), seed: failing.job.seed };
+            Answer::Granted(SkippedViolation { code, scope, run }, search.runs)
         }
     })
 }
@@ -80,22 +80,22 @@ mod tests {
 
     use super::*;
 
-    fn red(test: &str, code: Code) -> Report {
+    fn failing(test: &str, code: Code) -> Report {
         Run::sample(test, 7, Some(Finding::new(code))).into()
     }
 
     #[test]
     fn only_a_broken_rule_without_harm_is_offered_and_only_once() {
-        let run = offer(&[], &red("backup_2b", Code::GapAccepted)).expect("it is no harm");
+        let run = offer(&[], &failing("backup_2b", Code::GapAccepted)).expect("it is no harm");
         assert_eq!((&*run.test, run.seed), ("backup_2b", 7));
         for code in [Code::CommandsAppliedDiffer, Code::Panic, Code::NoProgress, Code::TwoHolders] {
-            assert_eq!(offer(&[], &red("backup_2b", code)), None, "{code}");
+            assert_eq!(offer(&[], &failing("backup_2b", code)), None, "{code}");
         }
-        let list = [PassedOver { code: Code::GapAccepted.name().to_owned(), scope: Scope::Tests, run }];
-        assert!(covering(&list, &red("rejoin_2b", Code::GapAccepted).run).is_some());
-        assert_eq!(offer(&list, &red("rejoin_2b", Code::GapAccepted)), None);
-        assert!(offer(&list, &red("rejoin_2b", Code::ConflictKept)).is_some());
-        assert!(offer(&list, &red("step_old_term_2b", Code::GapAccepted)).is_some());
+        let list = [SkippedViolation { code: Code::GapAccepted.name().to_owned(), scope: Scope::Tests, run }];
+        assert!(covering(&list, &failing("rejoin_2b", Code::GapAccepted).run).is_some());
+        assert_eq!(offer(&list, &failing("rejoin_2b", Code::GapAccepted)), None);
+        assert!(offer(&list, &failing("rejoin_2b", Code::ConflictKept)).is_some());
+        assert!(offer(&list, &failing("step_old_term_2b", Code::GapAccepted)).is_some());
     }
 
     #[test]
@@ -104,12 +104,12 @@ mod tests {
         let mut finding = Finding::new(Code::ExpectationMissed);
         finding.rests_on_view = true;
         let in_view = Report::from(Run::sample(step, 7, Some(finding)));
-        let in_messages = red(step, Code::ExpectationMissed);
+        let in_messages = failing(step, Code::ExpectationMissed);
         assert_eq!(offer(&[], &in_messages), None);
         assert!(Continuation::job_after(&in_view.run).is_some());
 
         let run = offer(&[], &in_view).expect("the bug may be in the view");
-        let list = [PassedOver { code: Code::ExpectationMissed.name().to_owned(), scope: Scope::Steps, run }];
+        let list = [SkippedViolation { code: Code::ExpectationMissed.name().to_owned(), scope: Scope::Steps, run }];
         assert!(covering(&list, &in_view.run).is_some());
         assert!(covering(&list, &in_messages.run).is_none());
     }

@@ -15,7 +15,7 @@ use super::progress::Progress;
 use super::saved_run_replay::SavedResults;
 use super::sweep_record::{self, RecordWriter, SweepPlan, SweepResults};
 use crate::debug::latest_failure;
-use crate::report::{self, Mistakes, ReportDeduplicator, RunSummary, Style};
+use crate::report::{self, Bugs, ReportDeduplicator, RunSummary, Style};
 use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, ShrinkBudget, interrupted};
 use crate::units::micros;
 use crate::worker;
@@ -76,18 +76,11 @@ impl SweepOptions {
 
     /// Returns the detailed report of the run with the worst failure or warning, which `lab run` prints at its end. The
     /// run is executed again if it has only a warning, or finished before a `--resume`.
-    fn worst_run(
-        self,
-        mistakes: &mut Mistakes,
-        plan: &SweepPlan,
-        registry: &Registry,
-        bar: &ProgressBar,
-    ) -> Option<Report> {
-        if let Some(failed) = mistakes.take_worst_run() {
+    fn worst_run(self, bugs: &mut Bugs, plan: &SweepPlan, registry: &Registry, bar: &ProgressBar) -> Option<Report> {
+        if let Some(failed) = bugs.take_worst_run() {
             return Some(self.investigate(failed, plan.mode, bar));
         }
-        let job =
-            mistakes.worst_job(registry, plan.strictness).filter(|_| plan.mode == Mode::Simulated && !self.debug)?;
+        let job = bugs.worst_job(registry, plan.strictness).filter(|_| plan.mode == Mode::Simulated && !self.debug)?;
         self.rerun_pool().rerun(job)
     }
 }
@@ -113,24 +106,24 @@ impl Sweep {
         let SweepOptions { json, style, scoring, .. } = options;
         let all_runs = self.results.card.total().runs.saturating_add(self.jobs.len());
         let progress = if self.shows_output() { Progress::hidden() } else { Progress::new(all_runs, json) };
-        saved.unreported.drain(..).for_each(|run| self.results.mistakes.add(run));
-        let mut after = self.make_runs(options, &progress);
+        saved.unreported.drain(..).for_each(|run| self.results.bugs.add(run));
+        let mut after = self.execute_runs(options, &progress);
         let is_short = !json && !style.is_verbose;
-        let mistakes = &mut self.results.mistakes;
-        let worst_run = is_short.then(|| options.worst_run(mistakes, &self.plan, registry, &progress.bar)).flatten();
+        let bugs = &mut self.results.bugs;
+        let worst_run = is_short.then(|| options.worst_run(bugs, &self.plan, registry, &progress.bar)).flatten();
         worst_run.iter().for_each(latest_failure::record);
         progress.bar.finish_and_clear();
 
         self.results.card.settled_by = self.settling_command(options);
-        let may_search = self.plan.makes_searches() && !options.debug && after.missing == 0;
+        let may_search = self.plan.runs_searches() && !options.debug && after.missing == 0;
         let searches =
-            may_search && options.search.steps != Some(0) && !self.results.card.due_searches(registry).is_empty();
+            may_search && options.search.operations != Some(0) && !self.results.card.due_searches(registry).is_empty();
         let short_card =
             |results: &SweepResults| after.remarks.clone() + &results.card.short(registry, scoring, results.wall);
         // The report is printed before a search, whose result makes the card longer.
         let reserved = if searches { "\n\n" } else { "" };
         let report = is_short
-            .then(|| self.results.mistakes.render(&(short_card(&self.results) + reserved), worst_run.as_ref(), style));
+            .then(|| self.results.bugs.render(&(short_card(&self.results) + reserved), worst_run.as_ref(), style));
         if searches {
             eprint!("{}", saved.reminder());
             if let Some(report) = &report {
@@ -138,15 +131,15 @@ impl Sweep {
             }
             after.fault = self.search(registry, options).err();
         }
-        let SweepResults { card, mistakes, wall, .. } = &mut self.results;
+        let SweepResults { card, bugs, wall, .. } = &mut self.results;
         if json {
             let SweepPlan { sources, strictness, shard, .. } = &self.plan;
             print(&(report::sweep_summary(card, registry, scoring, *strictness, Some(sources), *shard) + "\n"));
         } else if is_short {
             print(&short_card(&self.results));
         } else {
-            mistakes.keep_warnings();
-            let warnings = mistakes.render("", None, style);
+            bugs.keep_warnings();
+            let warnings = bugs.render("", None, style);
             let warnings = warnings.strip_prefix('\n').map_or(String::new(), |warnings| format!("{warnings}\n"));
             print(&(warnings + &after.dedup.repeat_counts() + &card.long(registry, scoring, *wall)));
         }
@@ -163,11 +156,11 @@ impl Sweep {
     }
 
     /// Executes the remaining runs, and records and counts each result.
-    fn make_runs(&mut self, options: SweepOptions, progress: &Progress) -> Aftermath {
+    fn execute_runs(&mut self, options: SweepOptions, progress: &Progress) -> Aftermath {
         let SweepOptions { workers, limits, json, debug, style, .. } = options;
         let shows_output = self.shows_output();
         let Self { plan, jobs, results, record } = self;
-        let SweepResults { card, mistakes, fail_fast, wall, .. } = results;
+        let SweepResults { card, bugs, fail_fast, wall, .. } = results;
         let begun = Instant::now();
         let all_runs = card.total().runs.saturating_add(jobs.len());
         let bar = &progress.bar;
@@ -221,7 +214,7 @@ impl Sweep {
             if json {
                 latest_failure::record(&result);
             } else {
-                mistakes.add(result);
+                bugs.add(result);
             }
             if begun.elapsed() > BAR_AFTER {
                 bar.set_position(card.total().runs);
@@ -230,7 +223,7 @@ impl Sweep {
             let is_long = begun.elapsed() > BAR_AFTER && card.total().runs < all_runs;
             if is_long
                 && owes_first_error
-                && let Some(error) = mistakes.first_error()
+                && let Some(error) = bugs.first_error()
             {
                 bar.suspend(|| eprintln!("{error}"));
                 owes_first_error = false;
@@ -266,7 +259,7 @@ impl Sweep {
         if self.plan.shard.is_some() {
             return Some("cargo lab report --search-harm, with every shard's results file".to_owned());
         }
-        let record = self.record.as_ref().filter(|_| self.plan.makes_searches() && !options.debug)?;
+        let record = self.record.as_ref().filter(|_| self.plan.runs_searches() && !options.debug)?;
         Some(format!("cargo lab run --resume={}", record.name()))
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use grading::suites::course;
 
-use crate::run::{submission, sources};
+use crate::run::{sources, submission};
 
 /// Returns a warning for each such dependency, or an empty text.
 pub(crate) fn dependency_warnings() -> String {

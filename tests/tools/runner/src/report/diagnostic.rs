@@ -27,13 +27,13 @@ pub(crate) struct Style {
     pub(crate) is_cargo_test: bool,
     /// True if the run's whole output is directly above the report, which therefore does not quote it.
     pub(crate) follows_output: bool,
-    has_colour: bool,
+    has_color: bool,
 }
 
 impl Style {
     /// The style of `--verbose`, without color.
     pub(crate) const VERBOSE: Self =
-        Self { is_verbose: true, is_cargo_test: false, follows_output: false, has_colour: false };
+        Self { is_verbose: true, is_cargo_test: false, follows_output: false, has_color: false };
 
     /// Returns the limit on the length of a list, which is `most` unless the style is verbose.
     pub(super) fn limit(self, most: usize) -> usize {
@@ -54,9 +54,9 @@ impl Style {
     }
 
     fn for_stream(stream: &impl IsTerminal, is_verbose: bool) -> Self {
-        let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
+        let is_disabled = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb");
-        Self { is_verbose, has_colour: stream.is_terminal() && !is_refused, ..Self::default() }
+        Self { is_verbose, has_color: stream.is_terminal() && !is_disabled, ..Self::default() }
     }
 }
 
@@ -206,7 +206,7 @@ impl Diagnostic<'_> {
         let label = Note::of("place", label.filter(|_| !elements.is_empty()), 0);
         let notes = [&label].into_iter().chain(&self.notes).filter(|note| !note.lines.is_empty());
         elements.extend(notes.map(|note| Level::NOTE.with_name(note.name).message(note.lines.join("\n")).into()));
-        let renderer = if style.has_colour { Renderer::styled() } else { Renderer::plain() };
+        let renderer = if style.has_color { Renderer::styled() } else { Renderer::plain() };
         // The lines fit already. With less room, the renderer would cut off their starts.
         let text =
             renderer.term_width(4 * COLUMNS).render(&[level.primary_title(title).id(self.code).elements(elements)]);
@@ -261,7 +261,7 @@ mod tests {
             assert!(text.contains("critical section") && !text.contains("nothing") && !text.contains('\x1b'), "{text}");
             assert!(text.lines().all(|line| line.chars().count() <= COLUMNS) && text.lines().count() < 20, "{text}");
         }
-        assert!(rendered("", "a.rs:1", Style { has_colour: true, ..Style::default() }).contains("\x1b[1m"));
+        assert!(rendered("", "a.rs:1", Style { has_color: true, ..Style::default() }).contains("\x1b[1m"));
     }
 
     #[test]

@@ -22,7 +22,7 @@ fn remark_line(run: &Run, remark: &str) -> String {
 pub struct ReportDeduplicator {
     /// For each bug that has had its full report, the name of the first test that found it. Later reports of that bug
     /// refer to this test.
-    by_mistake: BTreeMap<MistakeKey, String>,
+    by_bug: BTreeMap<BugKey, String>,
     /// For each test and note text, how many runs had that note, so that it is printed only once. Digits are removed
     /// from the text, so notes that differ only in numbers count as one.
     remarks: BTreeMap<(String, String), u32>,
@@ -59,7 +59,7 @@ impl ReportDeduplicator {
 
     /// Formats the full report of a failed run, or a short report if an earlier report was about the same bug.
     pub(crate) fn full_report(&mut self, report: &Report, style: Style) -> String {
-        match mistake(report).map(|mistake| self.by_mistake.entry(mistake)) {
+        match bug_key(report).map(|bug| self.by_bug.entry(bug)) {
             Some(Entry::Occupied(earlier)) => return repeated_report(report, earlier.get(), style),
             Some(Entry::Vacant(new)) => _ = new.insert(report.run.job.case.to_string()),
             None => {}
@@ -79,7 +79,7 @@ fn without_numbers(text: &str) -> String {
 
 /// The key by which two failed runs count as showing the same bug.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum MistakeKey {
+enum BugKey {
     /// Identifies a linearizability failure by the name of what the servers did wrong. What the clients saw is ignored,
     /// because one such bug shows in many ways.
     OfService(String),
@@ -93,16 +93,16 @@ enum MistakeKey {
 
 /// Returns a key that identifies the bug behind a failed run, so that other runs with the same bug can get a short
 /// report. Returns `None` if the bug cannot be identified, as after a wait that timed out.
-fn mistake(Report { run, story, .. }: &Report) -> Option<MistakeKey> {
+fn bug_key(Report { run, story, .. }: &Report) -> Option<BugKey> {
     let finding = run.finding()?;
     match finding.kind {
-        Kind::NotLinearizable => story.as_ref()?.mistake.clone().map(MistakeKey::OfService),
+        Kind::NotLinearizable => story.as_ref()?.mistake.clone().map(BugKey::OfService),
         _ if finding.waited_since.is_some() => None,
-        Kind::Safety | Kind::PromisedBeforePersisted => run.failure_signature().map(MistakeKey::OfThread),
+        Kind::Safety | Kind::PromisedBeforePersisted => run.failure_signature().map(BugKey::OfThread),
         _ => {
             // A message from elsewhere has no code of its own.
             let is_known = finding.place.is_some() || finding.quoted.is_none();
-            is_known.then(|| MistakeKey::Finding(finding.signature()))
+            is_known.then(|| BugKey::Finding(finding.signature()))
         }
     }
 }
@@ -130,7 +130,7 @@ mod tests {
     /// Two failures count as the same bug if they have the same code, measured quantity, source line and thread,
     /// whatever their wording. The second then gets only a short report.
     #[test]
-    fn the_same_mistake_is_the_same_code_figure_line_and_thread() {
+    fn a_bug_is_identified_by_code_figure_line_and_thread() {
         let mut dedup = ReportDeduplicator::default();
         let mut is_short = |code, figure: &str, thread: &str, place: &str| {
             let mut finding = Finding::new(code);
@@ -152,15 +152,15 @@ mod tests {
     /// Two linearizability failures count as the same bug if the servers mishandled a call in the same way in both,
     /// whatever the clients saw.
     #[test]
-    fn a_services_mistakes_are_told_apart_by_what_the_servers_did() {
+    fn service_bugs_are_distinguished_by_what_the_servers_did() {
         let finding = Finding::from(&Violation::new(Kind::NotLinearizable, "Linearizable", "a Get returned something"));
         let mut report = Report::from(Run::sample("reelection_2a", 1, Some(finding)));
         let mut dedup = ReportDeduplicator::default();
-        let mut is_short = |mistake: Option<&str>| {
-            report.story = Some(Story { mistake: mistake.map(str::to_owned), ..Story::default() });
+        let mut is_short = |bug: Option<&str>| {
+            report.story = Some(Story { mistake: bug.map(str::to_owned), ..Story::default() });
             dedup.full_report(&report, Style::VERBOSE).contains("the same bug as in reelection_2a, above")
         };
-        let mistakes = [None, None, Some("Replaced"), Some("NotInLog"), Some("Replaced")];
-        assert_eq!(mistakes.map(&mut is_short), [false, false, false, false, true]);
+        let bugs = [None, None, Some("Replaced"), Some("NotInLog"), Some("Replaced")];
+        assert_eq!(bugs.map(&mut is_short), [false, false, false, false, true]);
     }
 }

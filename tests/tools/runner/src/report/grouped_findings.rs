@@ -36,8 +36,8 @@ const OCCURRENCES_MAX: usize = 64;
 /// The findings of several runs, grouped so that those with the same code and rule count as one bug. The bugs are in
 /// the order in which they were found.
 #[derive(Debug, Default)]
-pub(crate) struct Mistakes {
-    all: Vec<Mistake>,
+pub(crate) struct Bugs {
+    all: Vec<Bug>,
     /// For each run with harm, the code of its finding, and that of a later violation that came closer to the harm.
     harmful: BTreeSet<(String, Option<String>)>,
 }
@@ -52,7 +52,7 @@ enum Danger {
 }
 
 #[derive(Debug)]
-struct Mistake {
+struct Bug {
     /// The finding code that names this bug, such as `two-leaders`. Results from an earlier release have no code, and
     /// use the rule id or the failure kind.
     name: String,
@@ -85,7 +85,7 @@ struct Occurrence {
     figure: Option<String>,
 }
 
-impl Mistakes {
+impl Bugs {
     /// Adds the findings of a run that has just ended.
     pub(crate) fn add(&mut self, report: Report) {
         let (file, run) = (report.saved.as_ref().map(|_| report.arguments()), &report.run);
@@ -109,7 +109,7 @@ impl Mistakes {
         strictness: Strictness,
         is_real: bool,
     ) -> Option<usize> {
-        if self.is_after_red_step(&run.test) {
+        if self.is_after_failing_step(&run.test) {
             return None;
         }
         let case = |finding: &FindingFields, message: &str, flags: String| Occurrence {
@@ -146,10 +146,10 @@ impl Mistakes {
 
     /// Returns true if `test` is a step of a handout, and an earlier step has failed. Runs are added in the order of the
     /// steps.
-    fn is_after_red_step(&self, test: &str) -> bool {
+    fn is_after_failing_step(&self, test: &str) -> bool {
         let position = |name: &str| handout_steps().position(|step| step.test.name == name);
-        let failed = || self.all.iter().filter(|mistake| !mistake.is_warning).flat_map(|mistake| &mistake.tests);
-        position(test).is_some_and(|own| failed().filter_map(|name| position(name)).any(|red| red < own))
+        let failed = || self.all.iter().filter(|bug| !bug.is_warning).flat_map(|bug| &bug.tests);
+        position(test).is_some_and(|own| failed().filter_map(|name| position(name)).any(|failing| failing < own))
     }
 
     fn find_or_add(
@@ -167,7 +167,7 @@ impl Mistakes {
         });
         known.unwrap_or_else(|| {
             let (name, rule) = (name.to_owned(), rule.clone());
-            self.all.push(Mistake {
+            self.all.push(Bug {
                 name,
                 rule,
                 class,
@@ -184,13 +184,13 @@ impl Mistakes {
 
     /// Formats the first error briefly, for a sweep that is still running. Returns `None` if there is no error yet.
     pub(crate) fn first_error(&self) -> Option<String> {
-        let error = self.all.iter().find(|mistake| !mistake.is_warning && mistake.stub.is_none())?;
+        let error = self.all.iter().find(|bug| !bug.is_warning && bug.stub.is_none())?;
         Some(error.brief() + "  = note: the remaining runs continue; press Ctrl-C to stop\n")
     }
 
     /// Drops all bugs that are not warnings, for a caller that has already reported the failures.
     pub(crate) fn keep_warnings(&mut self) {
-        self.all.retain(|mistake| mistake.is_warning);
+        self.all.retain(|bug| bug.is_warning);
     }
 
     /// Returns the indexes of the bugs, the worst first: by class, then by harm, and then by the number of runs. Stubs
@@ -198,15 +198,15 @@ impl Mistakes {
     fn ranked(&self) -> Vec<usize> {
         let mut numbers = Vec::from_iter((0..self.all.len()).filter(|number| self.all[*number].stub.is_none()));
         numbers.sort_by_key(|number| {
-            let mistake = &self.all[*number];
-            (mistake.class, mistake.is_warning, self.danger_of(&mistake.name), Reverse(mistake.runs))
+            let bug = &self.all[*number];
+            (bug.class, bug.is_warning, self.danger_of(&bug.name), Reverse(bug.runs))
         });
         numbers
     }
 
     fn danger_of(&self, code: &str) -> Danger {
         // A later violation is a separate bug if other runs begin with it. Otherwise it is a consequence of the first.
-        let is_separate = |later: &&String| self.all.iter().any(|mistake| mistake.name == **later);
+        let is_separate = |later: &&String| self.all.iter().any(|bug| bug.name == **later);
         let mut causes = self.harmful.iter().map(|(first, later)| later.as_ref().filter(is_separate).unwrap_or(first));
         if causes.any(|cause| cause == code) {
             Danger::Harm
@@ -247,8 +247,7 @@ impl Mistakes {
         let Some((worst, others)) = ranked.split_first() else {
             return notice.map_or(String::new(), |notice| format!("\n{notice}"));
         };
-        let (mut warnings, errors): (Vec<&Mistake>, Vec<&Mistake>) =
-            others.iter().partition(|mistake| mistake.is_warning);
+        let (mut warnings, errors): (Vec<&Bug>, Vec<&Bug>) = others.iter().partition(|bug| bug.is_warning);
         // The full report begins with the warning that explains it.
         let leading = worst_run.filter(|_| !worst.is_warning).and_then(|report| explanation(&report.run));
         warnings.retain(|warning| leading.is_none_or(|leading| leading.definition().name() != warning.name));
@@ -286,14 +285,14 @@ impl Mistakes {
 
     /// Lists the parts that are not implemented yet, if the runs reached any stubs.
     fn stub_notice(&self) -> Option<String> {
-        let stubs = Vec::from_iter(self.all.iter().filter_map(|mistake| mistake.stub.as_ref()));
+        let stubs = Vec::from_iter(self.all.iter().filter_map(|bug| bug.stub.as_ref()));
         let lines = String::from_iter(stubs.iter().map(|stub| format!("{stub}\n")));
         Some(format!("{lines}{}\n", stubs.first()?.next_step()))
     }
 }
 
 /// Formats the warnings of runs that also have errors. They are often effects of those errors, so they get little room.
-fn after_errors(warnings: &[&Mistake]) -> String {
+fn after_errors(warnings: &[&Bug]) -> String {
     if warnings.len() <= WARNINGS_BESIDE_ERROR {
         return warnings.iter().map(|warning| warning.brief()).collect();
     }
@@ -315,7 +314,7 @@ fn title<'a>(finding: &'a FindingFields, message: &'a str) -> &'a str {
     finding.headline.as_deref().filter(|_| !is_kept).unwrap_or(sentence)
 }
 
-impl Mistake {
+impl Bug {
     fn add(&mut self, case: Occurrence, is_new_run: bool) {
         self.runs += u64::from(is_new_run);
         if !self.tests.contains(&case.test) {
@@ -429,17 +428,17 @@ pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(
     if warnings.is_empty() {
         return String::new();
     }
-    let mut mistakes = Mistakes::default();
+    let mut bugs = Bugs::default();
     let run = Run { warnings, outcome: Default::default(), ..report.run.clone() };
-    mistakes.add(Report { saved: report.saved.clone(), ..run.into() });
+    bugs.add(Report { saved: report.saved.clone(), ..run.into() });
     let mut text = String::new();
-    for mistake in &mistakes.all {
-        text += &match CodeDefinition::find(&mistake.name).filter(|_| style.is_cargo_test) {
+    for bug in &bugs.all {
+        text += &match CodeDefinition::find(&bug.name).filter(|_| style.is_cargo_test) {
             Some(code) => {
                 let job = Job { strictness: Strictness::only(code), ..report.run.job };
-                mistake.short_with(test_command(job, runs_of(report), false), SourceLines::Marked, style)
+                bug.short_with(test_command(job, runs_of(report), false), SourceLines::Marked, style)
             }
-            None => mistake.short(SourceLines::Marked, style),
+            None => bug.short(SourceLines::Marked, style),
         };
         text += "\n";
     }
@@ -474,9 +473,9 @@ mod tests {
         Run { warnings, ..Run::sample(test.name, seed, fatal) }.into()
     }
 
-    fn rendered(mut mistakes: Mistakes) -> String {
-        let worst = mistakes.take_worst_run();
-        mistakes.render("", worst.as_ref(), Style::default())
+    fn rendered(mut bugs: Bugs) -> String {
+        let worst = bugs.take_worst_run();
+        bugs.render("", worst.as_ref(), Style::default())
     }
 
     fn titles(text: &str) -> Vec<&str> {
@@ -486,11 +485,11 @@ mod tests {
     #[test]
     fn a_stub_gets_one_line_per_part_and_does_not_hide_a_real_panic() {
         let panics = |messages: &[&str]| {
-            let mut mistakes = Mistakes::default();
+            let mut bugs = Bugs::default();
             for (test, message) in messages.iter().enumerate() {
-                mistakes.add(run(test, 0, Some(Finding::quoting(Code::Panic, *message)), Vec::new()));
+                bugs.add(run(test, 0, Some(Finding::quoting(Code::Panic, *message)), Vec::new()));
             }
-            mistakes
+            bugs
         };
         let stubs = ["2B: not implemented yet", "2C: not implemented yet", "2C: not implemented yet"];
         let notice = "\nPart 2B is not implemented yet.\nPart 2C is not implemented yet.\n";
@@ -503,12 +502,11 @@ mod tests {
     }
 
     #[test]
-    fn one_mistake_in_many_tests_and_lines_has_one_report() {
-        let mut mistakes = Mistakes::default();
-        (0..30).for_each(|test| {
-            mistakes.add(run(test, 0, Some(finding(Code::TermFalls, 1 + test as u32 % 5)), Vec::new()))
-        });
-        let text = rendered(mistakes);
+    fn one_bug_in_many_tests_and_lines_gets_one_report() {
+        let mut bugs = Bugs::default();
+        (0..30)
+            .for_each(|test| bugs.add(run(test, 0, Some(finding(Code::TermFalls, 1 + test as u32 % 5)), Vec::new())));
+        let text = rendered(bugs);
         assert_eq!(titles(&text), ["error[term-falls"]);
         for part in ["in 30 runs of 30 tests", "at raft/src/gone.rs:2:1", "at 2 more lines", "rule: Monotone"] {
             assert!(text.contains(part), "{part}: {text}");
@@ -520,15 +518,15 @@ mod tests {
     fn a_finding_with_harm_outranks_a_more_frequent_one() {
         // Each run is given as its violation, the violations in its continuation, and the end of that continuation.
         let worst = |runs: &[(Code, &[Code], Option<Code>)]| {
-            let mut mistakes = Mistakes::default();
-            (0..5).for_each(|seed| mistakes.add(run(0, seed, Some(finding(Code::TermNotSaved, 1)), Vec::new())));
+            let mut bugs = Bugs::default();
+            (0..5).for_each(|seed| bugs.add(run(0, seed, Some(finding(Code::TermNotSaved, 1)), Vec::new())));
             for (violation, later, end) in runs {
                 let mut report = run(1, 0, Some(finding(*violation, 2)), Vec::new());
                 let later = [*violation].into_iter().chain(later.iter().copied()).map(Finding::new).collect();
                 Continuation::attach(&mut report.run, run(1, 0, end.map(Finding::new), later).run);
-                mistakes.add(report);
+                bugs.add(report);
             }
-            mistakes.take_worst_run().unwrap().run.finding().unwrap().code
+            bugs.take_worst_run().unwrap().run.finding().unwrap().code
         };
         let harm = Some(Code::CommandsAppliedDiffer);
         assert_eq!(worst(&[(Code::GapAccepted, &[], None)]), Code::TermNotSaved);
@@ -541,13 +539,13 @@ mod tests {
     }
 
     #[test]
-    fn the_many_effects_of_one_mistake_fit_the_screen() {
-        let mut mistakes = Mistakes::default();
+    fn the_many_effects_of_one_bug_fit_the_screen() {
+        let mut bugs = Bugs::default();
         let of_class = |class| Code::ALL.iter().filter(move |code| code.class() == class).take(8);
         let warnings = Vec::from_iter(of_class(Class::Warning).map(|code| finding(*code, 7)));
-        mistakes.add(run(1, 0, None, warnings));
-        of_class(Class::Safety).for_each(|code| mistakes.add(run(1, 1, Some(finding(*code, 1)), Vec::new())));
-        let text = rendered(mistakes);
+        bugs.add(run(1, 0, None, warnings));
+        of_class(Class::Safety).for_each(|code| bugs.add(run(1, 1, Some(finding(*code, 1)), Vec::new())));
+        let text = rendered(bugs);
         assert!(text.lines().count() <= 40 && text.starts_with("\nerror["), "{text}");
         assert!(of_class(Class::Safety).all(|code| text.contains(&format!("error[{code}]: words of"))), "{text}");
         assert!(
@@ -558,33 +556,33 @@ mod tests {
 
     #[test]
     fn warnings_at_one_line_have_one_report_and_keep_their_reasons() {
-        let mut mistakes = Mistakes::default();
+        let mut bugs = Bugs::default();
         let codes = [Code::NoElection, Code::NoNewElection, Code::ElectionTooLate];
-        mistakes.add(run(0, 3, None, codes.map(|code| finding(code, 7)).into()));
-        let text = rendered(mistakes);
+        bugs.add(run(0, 3, None, codes.map(|code| finding(code, 7)).into()));
+        let text = rendered(bugs);
         assert_eq!(text.matches("= report: ").count(), 1, "{text}");
         assert!(codes.iter().all(|code| text.contains(code.name()) && text.contains(&code.reason()[..30])), "{text}");
     }
 
     #[test]
     fn the_first_error_is_announced_with_its_command_and_a_warning_is_not() {
-        let mut mistakes = Mistakes::default();
-        mistakes.add(run(0, 3, None, vec![finding(Code::WaitUnderLock, 7)]));
-        assert_eq!(mistakes.first_error(), None);
-        mistakes.add(run(1, 4, Some(finding(Code::TwoLeaders, 1)), Vec::new()));
-        let text = mistakes.first_error().unwrap();
+        let mut bugs = Bugs::default();
+        bugs.add(run(0, 3, None, vec![finding(Code::WaitUnderLock, 7)]));
+        assert_eq!(bugs.first_error(), None);
+        bugs.add(run(1, 4, Some(finding(Code::TwoLeaders, 1)), Vec::new()));
+        let text = bugs.first_error().unwrap();
         assert!(text.starts_with("error[two-leaders]") && text.contains("--seed 4\n"), "{text}");
     }
 
     #[test]
     fn the_worst_error_is_the_last_error_and_each_warning_follows_once() {
-        let mut mistakes = Mistakes::default();
+        let mut bugs = Bugs::default();
         let warnings = || vec![finding(Code::WaitUnderLock, 7), finding(Code::WaitUnderLock, 9)];
-        mistakes.add(run(0, 3, None, warnings()));
-        mistakes.add(run(1, 0, Some(finding(Code::TwoLeaders, 1)), warnings()));
-        (0..9).for_each(|seed| mistakes.add(run(2, seed, Some(finding(Code::Panic, 2)), Vec::new())));
-        mistakes.add(run(2, 9, Some(finding(Code::NotTried, 2)), Vec::new()));
-        let text = rendered(mistakes);
+        bugs.add(run(0, 3, None, warnings()));
+        bugs.add(run(1, 0, Some(finding(Code::TwoLeaders, 1)), warnings()));
+        (0..9).for_each(|seed| bugs.add(run(2, seed, Some(finding(Code::Panic, 2)), Vec::new())));
+        bugs.add(run(2, 9, Some(finding(Code::NotTried, 2)), Vec::new()));
+        let text = rendered(bugs);
         assert_eq!(titles(&text), ["error[panic", "error[two-leaders", "warning[wait-under-lock"]);
         for part in [
             "cargo lab run initial_election_2a --seed 3 --strict=wait-under-lock\n",

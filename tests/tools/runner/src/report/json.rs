@@ -112,13 +112,13 @@ fn points(tenths: u64) -> f64 {
     tenths as f64 / 10.0
 }
 
-/// Formats the JSON summary that ends a sweep's output. `made_from` is a hash of the sources that were tested.
+/// Formats the JSON summary that ends a sweep's output. `source_digest` is a hash of the sources that were tested.
 pub(crate) fn sweep_summary(
     card: &Card,
     registry: &Registry,
     scoring: Scoring,
     strictness: Strictness,
-    made_from: Option<&str>,
+    source_digest: Option<&str>,
     shard: Option<ShardLabel>,
 ) -> String {
     let (total, parts) = (card.total(), card.points(registry, scoring));
@@ -138,7 +138,7 @@ pub(crate) fn sweep_summary(
         cpu_us: micros(total.cpu),
         tests: sources::version(),
         course: points_digest(),
-        sources: made_from,
+        sources: source_digest,
         shard,
     })
 }

@@ -55,7 +55,7 @@ pub(crate) use self::dependency_warnings::dependency_warnings;
 pub(crate) use self::diagnostic::Style;
 pub use self::duplicate_reports::ReportDeduplicator;
 pub(crate) use self::duplicate_reports::remarks;
-pub(crate) use self::grouped_findings::{Mistakes, repeated, warnings};
+pub(crate) use self::grouped_findings::{Bugs, repeated, warnings};
 pub(crate) use self::handout_step::explanation as step_explanation;
 pub(crate) use self::harm::{harm_line, harm_report};
 pub use self::history_page::write_history;

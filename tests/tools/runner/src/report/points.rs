@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_rule_costs_its_share_and_harm_never_costs_less() {
+    fn a_violation_deducts_its_share_and_harm_never_deducts_less() {
         let first_violation = Some(crate::run::Run::sample("reelection_2a", 0, None).job);
         let earned = |tenths, is_limited| {
             let safety = PartSafety { first_violation, is_limited, ..PartSafety::default() };

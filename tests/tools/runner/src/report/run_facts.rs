@@ -15,7 +15,7 @@ const STACK_THREADS_SHOWN: usize = 4;
 
 /// Says that a finding rests on the view, if it does, and what the view has to show for that check.
 pub(super) fn evidence(finding: &Finding) -> Option<String> {
-    finding.demand_on_view().map(|demand| format!("your `View`; also check that {demand}"))
+    finding.demand_on_view().map(|requirement| format!("your `View`; also check that {requirement}"))
 }
 
 /// Lists the stacks of a failed run. Threads with the same stack are listed together, after the others.

@@ -12,7 +12,7 @@ use grading::suites::course;
 use std_uses::{ALLOW, Kind, StdUse};
 
 use super::diagnostic::{Diagnostic, Note, SourceLines, Style};
-use crate::run::{submission, scan_cache, sources, variable};
+use crate::run::{scan_cache, sources, submission, variable};
 
 /// True if `labsim::interpose!` intercepts std on this system.
 const IS_INTERCEPTED: bool = cfg!(all(target_os = "linux", target_env = "gnu"));

@@ -55,25 +55,26 @@ impl Continuation {
     }
 
     /// Evaluates `continued`, the run that continued after the violation that ended `failing`.
-    fn of(red: &Run, continued: &Run) -> Self {
+    fn of(failing: &Run, continued: &Run) -> Self {
         let end = continued.finding();
         // A run whose process has died leaves no findings but its end.
-        let after_red =
-            || Harm::after(red.finding()?, end?).filter(|_| continued.process.has_died() && !continued.is_cut_short());
-        let harm = harm_of(continued).or_else(after_red);
+        let after_violation = || {
+            Harm::after(failing.finding()?, end?).filter(|_| continued.process.has_died() && !continued.is_cut_short())
+        };
+        let harm = harm_of(continued).or_else(after_violation);
         let mut findings = continued.warnings.iter().chain(end);
         let breaks_other_rule = findings.any(|finding| {
             finding.class() == Class::Safety && !Harm::is_needed_for(finding) && Harm::of(finding).is_none()
         });
-        let is_fatal = |code: CodeDefinition| match red.job.strictness {
+        let is_fatal = |code: CodeDefinition| match failing.job.strictness {
             Strictness::Strict => code.class() == Class::Warning,
             other => other.fatal_code() == Some(code),
         };
         let has_fatal_warning = continued.warnings.iter().any(|warning| is_fatal(warning.definition()));
         // That violation is either a consequence of the first one, or a second bug.
-        let mut violations = red.finding().into_iter().chain(&continued.warnings);
+        let mut violations = failing.finding().into_iter().chain(&continued.warnings);
         let cause = violations.find(|violation| Harm::is_near(violation)).map(Finding::definition);
-        let cause = cause.filter(|cause| harm.is_some() && Some(*cause) != red.finding().map(Finding::definition));
+        let cause = cause.filter(|cause| harm.is_some() && Some(*cause) != failing.finding().map(Finding::definition));
         Self {
             passed: end.is_none() && !breaks_other_rule && !has_fatal_warning,
             code: end.map(|end| end.definition().name().to_owned()),
@@ -92,11 +93,11 @@ mod tests {
 
     /// Judges a run that breaks the rules of `violations` one after the other, and then ends with `end`.
     fn judged(violations: &[Code], end: Option<Code>) -> (bool, Option<Harm>, bool) {
-        let red = Run::sample("adversary_2b", 0, Some(Finding::new(violations[0])));
-        assert!(Continuation::job_after(&red).is_some());
+        let failing = Run::sample("adversary_2b", 0, Some(Finding::new(violations[0])));
+        assert!(Continuation::job_after(&failing).is_some());
         let warnings = violations.iter().copied().map(Finding::new).collect();
         let continued = Run { warnings, ..Run::sample("adversary_2b", 0, end.map(Finding::new)) };
-        let Continuation { passed, harm, limits_part, .. } = Continuation::of(&red, &continued);
+        let Continuation { passed, harm, limits_part, .. } = Continuation::of(&failing, &continued);
         (passed, harm, limits_part)
     }
 
@@ -132,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_violation_of_raft_goes_on() {
+    fn only_a_raft_violation_is_continued() {
         for code in [Code::NoProgress, Code::NotLinearizable, Code::TwoHolders, Code::TwoConfigurations] {
             assert!(Continuation::job_after(&Run::sample("count_2b", 0, Some(Finding::new(code)))).is_none(), "{code}");
         }

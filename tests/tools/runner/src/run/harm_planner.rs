@@ -23,7 +23,7 @@ use super::scenario::ScenarioFile;
 /// How many runs are chosen at a time, before their results change the choice.
 const BATCH_RUNS: usize = 16;
 /// The assumed cost, in operations, of a run whose cost is not known yet.
-const UNTRIED_STEPS: u64 = 30_000;
+const UNTRIED_OPERATIONS: u64 = 30_000;
 /// How many times as valuable as another violation a violation is that comes near to harm.
 const NEAR_WEIGHT: u64 = 4;
 /// The ending of the name of a scenario file with aimed faults.
@@ -45,17 +45,17 @@ struct Cost {
     /// The number of runs that were chosen, including the runs of the current batch.
     chosen: u64,
     finished: u64,
-    steps: u64,
+    operations: u64,
 }
 
 impl Cost {
     /// Estimates the total cost, in operations, of all chosen runs and of `more` further runs.
     fn estimate(&self, more: u64) -> u64 {
-        (self.chosen + more) * self.steps.checked_div(self.finished).unwrap_or(UNTRIED_STEPS)
+        (self.chosen + more) * self.operations.checked_div(self.finished).unwrap_or(UNTRIED_OPERATIONS)
     }
 
-    fn add(&mut self, steps: u64) {
-        (self.finished, self.steps) = (self.finished + 1, self.steps + steps);
+    fn add(&mut self, operations: u64) {
+        (self.finished, self.operations) = (self.finished + 1, self.operations + operations);
     }
 }
 
@@ -80,14 +80,14 @@ struct Target {
     job: Job,
     violation: Finding,
     /// The cost of the run, in operations.
-    steps: u64,
+    operations: u64,
     attempts: u64,
 }
 
 impl Target {
     /// Returns the target's cost divided by its share. The target with the lowest load is attacked next.
     fn load(&self) -> u64 {
-        (self.attempts + 1) * self.steps / weight(&self.violation)
+        (self.attempts + 1) * self.operations / weight(&self.violation)
     }
 }
 
@@ -130,7 +130,8 @@ impl<'a> HarmPlanner<'a> {
             cases.extend(all.filter(|case| !is_same(*case, violating.case)));
         }
         let sources = cases.into_iter().map(|case| Source { case, cost: Cost::default(), score: 0 }).collect();
-        let targets = vec![Target { job: violating, violation: violation.clone(), steps: UNTRIED_STEPS, attempts: 0 }];
+        let targets =
+            vec![Target { job: violating, violation: violation.clone(), operations: UNTRIED_OPERATIONS, attempts: 0 }];
         // Scenarios run the program under test in the same way as the swarm tests.
         let has_swarm = registry.all().filter(is_drawn).any(|test| test.generated_script(0).is_some());
         let scenarios = has_swarm.then(Cost::default);
@@ -190,14 +191,15 @@ impl<'a> HarmPlanner<'a> {
     }
 
     /// Records the result of a chosen run, whose cost was `operations`.
-    pub(super) fn learn(&mut self, run: &Run, steps: u64) {
+    pub(super) fn learn(&mut self, run: &Run, operations: u64) {
         let Some(source) = self.sources.iter_mut().find(|source| is_same(source.case, run.job.case)) else {
             let is_scenario = run.job.case.file.is_some_and(|file| file.script.test.is_none());
-            return self.scenarios.as_mut().filter(|_| is_scenario).unwrap_or(&mut self.aimed).add(steps);
+            return self.scenarios.as_mut().filter(|_| is_scenario).unwrap_or(&mut self.aimed).add(operations);
         };
-        source.cost.add(steps);
+        source.cost.add(operations);
         source.score += violations(run).map(weight).max().unwrap_or(0);
-        let target = |violation: &Finding| Target { job: run.job, violation: violation.clone(), steps, attempts: 0 };
+        let target =
+            |violation: &Finding| Target { job: run.job, violation: violation.clone(), operations, attempts: 0 };
         self.targets.extend(violations(run).map(target));
     }
 }

@@ -26,10 +26,10 @@ use super::result::{Outcome, Report, Run};
 use super::saved::Saved;
 use super::scenario;
 use super::seeds::SeedRange;
-use super::shrink::{CALL_STEPS, overhead};
+use super::shrink::{CALL_OPERATIONS, overhead};
 
 /// The cost, in operations, charged for a run that had to be aborted. Such a run takes seconds.
-const STOPPED_STEPS: u64 = 8_000_000;
+const STOPPED_OPERATIONS: u64 = 8_000_000;
 /// After this many runs of a test had to be ended by force, the search for a first violation leaves the test out.
 const STOPPED_MAX: u32 = 3;
 /// How far from its first violation's seed a part's search draws new seeds. The graded runs have tried the nearer seeds.
@@ -112,7 +112,7 @@ fn seed_by_seed(cases: &[TestCase], seeds: Option<SeedRange>) -> impl Iterator<I
 }
 
 fn cost_of(run: &Run) -> u64 {
-    if run.has_ended_cleanly() { run.stats.steps + overhead(run, CALL_STEPS) } else { STOPPED_STEPS }
+    if run.has_ended_cleanly() { run.stats.steps + overhead(run, CALL_OPERATIONS) } else { STOPPED_OPERATIONS }
 }
 
 /// The state of a search for harm.
@@ -356,7 +356,7 @@ mod tests {
             let run = Run { outcome, process, ..Run::sample("adversary_2b", 0, None) };
             let mut search = HarmSearch { steps: cost_of(&run), ..HarmSearch::default() };
             search.count(&run);
-            search.is_complete(STOPPED_STEPS)
+            search.is_complete(STOPPED_OPERATIONS)
         };
         assert!(is_complete(Finding::new(Code::Panic).into()));
         assert!(!is_complete(Finding::new(Code::MachineLimit).into()));

@@ -9,7 +9,6 @@
 mod captured_output;
 mod continuation;
 mod determinism;
-pub(crate) mod submission;
 mod harm_planner;
 mod harm_search;
 mod interrupt;
@@ -32,6 +31,7 @@ mod seeds;
 mod shrink;
 pub mod sources;
 pub(crate) mod strictness;
+pub(crate) mod submission;
 mod swarm_scenario;
 pub(crate) mod trace_diff;
 mod transcript;

@@ -13,7 +13,7 @@ use grading::student::digest_of;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::{submission, paths};
+use super::{paths, submission};
 
 /// The cache's folder in the target folder. The number is the version of the format.
 const FOLDER: &str = "lab-cache-1";

@@ -19,19 +19,19 @@ use super::strictness;
 
 /// The fixed cost of each trial, in simulator operations, that is charged to the shrinking budget. It covers the
 /// worker's messages and the cluster's setup.
-pub(super) const RUN_STEPS: u64 = 1000;
+pub(super) const RUN_OPERATIONS: u64 = 1000;
 /// The cost of one RPC, in simulator operations, that is charged to the shrinking budget.
-pub(super) const CALL_STEPS: u64 = 5;
+pub(super) const CALL_OPERATIONS: u64 = 5;
 /// The cost of one RPC, in simulator operations, when disks are checked for unsaved state. It is high because that
 /// check starts a server from a copy of the disk.
-const CHECKED_CALL_STEPS: u64 = 70;
+const CHECKED_CALL_OPERATIONS: u64 = 70;
 /// The number of message bytes that count as one simulator operation in the shrinking budget.
-const BYTES_PER_STEP: u64 = 50;
+const BYTES_PER_OPERATION: u64 = 50;
 
 /// Returns the cost of a run's other work, expressed as an equivalent number of operations. `call_operations` is the
 /// cost of one RPC.
-pub(super) fn overhead(run: &Run, call_steps: u64) -> u64 {
-    RUN_STEPS + run.stats.bytes / BYTES_PER_STEP + run.stats.rpcs * call_steps
+pub(super) fn overhead(run: &Run, call_operations: u64) -> u64 {
+    RUN_OPERATIONS + run.stats.bytes / BYTES_PER_OPERATION + run.stats.rpcs * call_operations
 }
 
 /// How much shrinking may cost.
@@ -130,13 +130,13 @@ impl<'a> Search<'a> {
             }
             _ => Verdict::Passed,
         };
-        let call_steps = if fails_disk_check(&self.original) { CHECKED_CALL_STEPS } else { CALL_STEPS };
+        let call_operations = if fails_disk_check(&self.original) { CHECKED_CALL_OPERATIONS } else { CALL_OPERATIONS };
         TrialResult {
             verdict,
             taken: run.decisions.clone(),
             elapsed: run.stats.elapsed,
             steps: run.stats.steps,
-            overhead: overhead(run, call_steps),
+            overhead: overhead(run, call_operations),
         }
     }
 }

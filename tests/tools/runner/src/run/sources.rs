@@ -19,7 +19,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use grading::student::{STUDENTS, digest_of};
 use plumbing::build_output::profile_folder;
 
-use super::{submission, scan_cache};
+use super::{scan_cache, submission};
 
 /// Returns the packages that were compiled into this program, with their source files, from the build script's list.
 fn compiled_packages() -> &'static [Package<'static>] {
@@ -409,7 +409,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_compiled_is_told_from_what_lies_there() {
+    fn compiled_sources_are_compared_with_the_files_on_disk() {
         let (root, list) = built("told");
         assert_eq!(compare(&root, &packages(&list)), None);
 

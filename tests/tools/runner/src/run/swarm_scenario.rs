@@ -18,7 +18,7 @@ use super::pool::Pool;
 use super::pool::protocol::Task;
 use super::result::{FailureSignature, Report, Run};
 use super::scenario::{ScenarioFile, write};
-use super::shrink::{RUN_STEPS, ShrinkBudget};
+use super::shrink::{RUN_OPERATIONS, ShrinkBudget};
 
 /// How many further seeds are tried for the steps that the shrunk run keeps.
 const SEEDS_OF_KEPT: u64 = 16;
@@ -44,7 +44,7 @@ impl Pool {
         let (job, Some(whole)) = (failed.job, failed.job.generated_script()) else { return };
         let wanted = [failed, &report.run].into_iter().filter_map(Run::failure_signature).collect();
         let mut search =
-            Reduction { pool: self, job, wanted, steps_left: budget.steps, best: whole, fails_in_recovery: false };
+            Reduction { pool: self, job, wanted, operations_left: budget.steps, best: whole, fails_in_recovery: false };
         report.saved.iter().for_each(|saved| search.shorten(&saved.file.kept));
         let (path, script) = (scenario_of(&format!("{}-{}", job.case, job.seed)), search.best);
         let text = format!("# This fails in the same way as {job}. Copy the file to keep it.\n{script}");
@@ -68,7 +68,7 @@ struct Reduction<'a> {
     job: Job,
     /// The failures of the whole run and of the shrunk run. They differ if a check of the disk has found the cause.
     wanted: Vec<FailureSignature>,
-    steps_left: u64,
+    operations_left: u64,
     /// The shortest script so far, with the seed under which it fails.
     best: Script,
     fails_in_recovery: bool,
@@ -129,14 +129,14 @@ impl Reduction<'_> {
         let Ok(file) = ScenarioFile::new(&Registry::labs(), "trial.scenario", &text) else { return false };
         for seed in own.into_iter().chain((0..seeds).filter(|seed| Some(*seed) != own)) {
             let job = Job { case: TestCase::of_file(file), seed, ..self.job };
-            let reports = (self.steps_left > 0).then(|| self.pool.run_batch(job, vec![Task::Seed])).flatten();
+            let reports = (self.operations_left > 0).then(|| self.pool.run_batch(job, vec![Task::Seed])).flatten();
             // A run that had to be ended by force has taken seconds.
             let Some(Report { run, .. }) = reports.into_iter().flatten().find(|report| report.run.has_ended_cleanly())
             else {
-                self.steps_left = 0;
+                self.operations_left = 0;
                 return false;
             };
-            self.steps_left = self.steps_left.saturating_sub(run.stats.steps + RUN_STEPS);
+            self.operations_left = self.operations_left.saturating_sub(run.stats.steps + RUN_OPERATIONS);
             if run.failure_signature().is_some_and(|signature| self.wanted.contains(&signature)) {
                 script.seed = Some(seed);
                 self.best = script;
@@ -173,11 +173,11 @@ mod tests {
         Run::new(job, if fails { Finding::new(code).into() } else { Outcome::Passed }).into()
     }
 
-    fn shortened(kept: &Kept, steps_left: u64) -> String {
+    fn shortened(kept: &Kept, operations_left: u64) -> String {
         let failed = Run::sample("swarm_2b", 9, Some(Finding::new(Code::TwoLeaders)));
         let (pool, best) = (&mut Pool::in_process(&Setting::of(1), execute), SCRIPT.parse().expect("it is a script"));
         let wanted = Vec::from_iter(failed.failure_signature());
-        let mut search = Reduction { pool, job: failed.job, wanted, steps_left, best, fails_in_recovery: false };
+        let mut search = Reduction { pool, job: failed.job, wanted, operations_left, best, fails_in_recovery: false };
         search.shorten(kept);
         search.best.to_string()
     }

@@ -25,7 +25,7 @@ pub(super) enum Processes {
 /// One entry of a run's trace: the scheduler switches to a thread. It is stored in this form so that two runs can be
 /// compared.
 #[derive(PartialEq, Serialize, Deserialize)]
-struct Step {
+struct ThreadSwitch {
     hash: u64,
     nanos: u64,
     thread: u32,
@@ -43,7 +43,7 @@ pub(crate) fn write(trace: &Trace, to: impl Write) -> io::Result<()> {
     let mut to = BufWriter::new(to);
     for step in &trace.steps {
         let who = format!("`{}` at {}", trace.name(step.thread), step.place);
-        serde_json::to_writer(&mut to, &Step { hash: step.hash, nanos: step.nanos, thread: step.thread, who })?;
+        serde_json::to_writer(&mut to, &ThreadSwitch { hash: step.hash, nanos: step.nanos, thread: step.thread, who })?;
     }
     to.write_all(b"null")?;
     to.flush()
@@ -51,7 +51,7 @@ pub(crate) fn write(trace: &Trace, to: impl Write) -> io::Result<()> {
 
 /// Reads a trace from JSON, one thread switch at a time. `Ok(None)` marks its proper end, and a trace that was cut off
 /// ends with an error.
-fn steps(from: impl Read) -> impl Iterator<Item = io::Result<Option<Step>>> {
+fn steps(from: impl Read) -> impl Iterator<Item = io::Result<Option<ThreadSwitch>>> {
     let steps = serde_json::Deserializer::from_reader(BufReader::new(from)).into_iter();
     steps.map(|step| step.map_err(io::Error::from)).chain([Err(io::ErrorKind::UnexpectedEof.into())])
 }
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_step_that_differs_is_named() {
+    fn the_first_thread_switch_that_differs_is_named() {
         let (here, there) = (Location::caller(), Location::caller());
         let start = (1, here, 1_000_000, 7);
         let rows = [

@@ -157,10 +157,10 @@ mod tests {
     fn a_timer_names_its_first_effect() {
         let mut written = Written::default();
         let idle = written.add(0, "timer", 0, &[]);
-        let rung = written.add(0, "timer", idle, &[]);
-        let term = written.add(0, "term", rung, &[]);
+        let expired = written.add(0, "timer", idle, &[]);
+        let term = written.add(0, "term", expired, &[]);
         written.add(0, "role", term, &[]);
-        assert_eq!(completed(written.record(), "led_to"), [(idle, Value::Nothing), (rung, term.into())]);
+        assert_eq!(completed(written.record(), "led_to"), [(idle, Value::Nothing), (expired, term.into())]);
     }
 
     #[test]

@@ -282,7 +282,7 @@ impl<'a> Message<'a> {
     }
 
     /// True for a reply that denies a vote or rejects an AppendEntries.
-    pub(crate) fn is_refusal(&self) -> bool {
+    pub(crate) fn is_rejection(&self) -> bool {
         matches!(self.body, Body::VoteReply { granted: false } | Body::AppendReply { success: false })
     }
 

@@ -207,7 +207,7 @@ fn a_call_is_said_to_be_executed_twice_only_if_a_client_saw_that_3a() {
 }
 
 #[test]
-fn a_value_of_a_refused_call_is_shown_with_its_readers_3b() {
+fn the_value_of_a_rejected_call_is_shown_with_its_readers_3b() {
     let mut run = Run::new();
     run.invokes("Put");
     let request = run.asks(0, Some(3));

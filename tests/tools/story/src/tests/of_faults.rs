@@ -17,7 +17,7 @@ fn restarts(written: &mut Written, server: u32, term: u64, terms: &[u64], cause:
 }
 
 /// Ends the events with `finding`, which is raised in the critical section of the last event.
-fn end_at_once(mut written: Written, node: u32, finding: &Finding) -> Story {
+fn end_in_same_section(mut written: Written, node: u32, finding: &Finding) -> Story {
     let last = written.0.len();
     written.add(node, "violation", last as u64, &[]);
     written.0[last].at = written.0[last - 1].at;
@@ -89,7 +89,7 @@ fn a_value_from_the_disk_is_traced_to_the_restart() {
     restarts(&mut written, 1, 2, &[2], request);
     let because = events::why(&Written(written.0.clone()).record(), 3, 1, "log").unwrap().pop().unwrap();
     assert!(because.contains("because") && because.ends_with("restarts"), "{because}");
-    let story = end_at_once(written, 1, &finding(Code::CommitWithoutMajority, 1).index(1));
+    let story = end_in_same_section(written, 1, &finding(Code::CommitWithoutMajority, 1).index(1));
     assert!(texts(&story).contains(&"S1 restarts and loads entry 1 of term 2 from disk"), "{story:?}");
     assert!(texts(&story).iter().all(|text| !text.contains("S0 sends") && !text.contains("adds")), "{story:?}");
     assert!(story.hint.is_some_and(|hint| hint.contains("first view after a restart")));
@@ -109,7 +109,7 @@ fn a_vote_that_does_not_fit_its_term_has_the_syncs_before_the_crash() {
     written.add(1, "crash", 0, &[]);
     written.add(1, "restart", 0, &[]);
     written.add(1, "boot", 0, &numbers([("term", 1), ("vote", 2)]));
-    let story = end_at_once(written, 1, &finding(Code::VoteForgotten, 1).peer(S1).term(1));
+    let story = end_in_same_section(written, 1, &finding(Code::VoteForgotten, 1).peer(S1).term(1));
     assert_eq!(
         texts(&story),
         [
@@ -138,7 +138,7 @@ fn a_log_that_the_server_never_had_has_the_save_that_should_have_cut_it() {
     written.add(1, "crash", 0, &[]);
     restarts(&mut written, 1, 2, &[2, 1], 0);
     assert_eq!(
-        texts(&end_at_once(written, 1, &finding(Code::RestartWithOtherLog, 1).index(2).term(1))),
+        texts(&end_in_same_section(written, 1, &finding(Code::RestartWithOtherLog, 1).index(2).term(1))),
         [
             "S1 adds entry 2 of term 1 to its log",
             "S0 sends S1 entry 1; S1 removes entries 1 to 2, leaving a log that ends with entry 1 of term 2",
@@ -206,7 +206,7 @@ fn the_heartbeat_that_ends_a_silence_is_not_its_begin() {
     let mut written = begun();
     becomes(&mut written, 0, "leader", 2);
     written.message("send", (0, 2), ("AppendEntries", "request", 1), 0, &[]);
-    let story = end_at_once(written, 0, &finding(Code::FirstHeartbeatLate, 0).peer(S2).by_omission());
+    let story = end_in_same_section(written, 0, &finding(Code::FirstHeartbeatLate, 0).peer(S2).by_omission());
     assert_eq!(texts(&story), ["S0 becomes the leader of term 2", "S0 has sent S2 nothing for 1 ms"]);
 }
 

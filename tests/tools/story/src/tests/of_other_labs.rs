@@ -23,7 +23,7 @@ fn a_machine_that_is_no_server_restarts_under_its_own_name() {
 }
 
 #[test]
-fn a_green_story_calls_no_other_machine_a_server() {
+fn the_story_of_a_passing_run_does_not_call_other_machines_servers() {
     let mut written = Written::default();
     written.add(1, "crash", 0, &[]);
     written.add(2, "crash", 0, &[]);

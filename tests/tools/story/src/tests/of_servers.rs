@@ -170,7 +170,7 @@ fn a_disk_that_does_not_fit_has_the_writes_of_its_last_sync() {
 }
 
 #[test]
-fn a_refusal_that_nothing_follows_has_its_request() {
+fn a_rejection_without_a_retry_is_shown_with_its_request() {
     let mut written = cluster();
     heartbeat(&mut written, "send", (2, 2));
     answer(&mut written, 2, false);

@@ -41,7 +41,7 @@ fn an_early_election_has_the_request_that_did_not_restart_the_timer() {
 }
 
 #[test]
-fn a_timer_is_said_to_be_restarted_by_a_refused_vote_only_if_it_was() {
+fn a_timer_reset_is_blamed_on_a_denied_vote_only_if_that_caused_it() {
     let story = |is_granted: bool, is_restarted: bool| {
         let mut written = follower(is_restarted);
         let arrival = asked(&mut written, "RequestVote", is_granted);
@@ -51,12 +51,12 @@ fn a_timer_is_said_to_be_restarted_by_a_refused_vote_only_if_it_was() {
         end(written, 2, 0, &finding(Code::NoNewElection, 0).by_omission())
     };
     let restarted = story(false, true);
-    let refused = "S1 asks S0 for its vote in term 3, which is denied";
-    assert_eq!(lead_up(&restarted)[1], format!("{refused}; its election timer expires at 0.450 s"));
+    let rejected = "S1 asks S0 for its vote in term 3, which is denied";
+    assert_eq!(lead_up(&restarted)[1], format!("{rejected}; its election timer expires at 0.450 s"));
     assert!(restarted.hint.is_some_and(|hint| hint.starts_with("S0 resets its election timer when it denies a vote")));
     assert_eq!(story(true, true).hint, None);
     let unseen = story(false, false);
-    assert_eq!((lead_up(&unseen), &unseen.hint), (vec![refused], &None));
+    assert_eq!((lead_up(&unseen), &unseen.hint), (vec![rejected], &None));
 }
 
 /// The server table shows when an election timer fires only if the timer's last reset is certain to be in the record.

@@ -28,7 +28,7 @@ impl<'a> Walk<'a> {
             };
             let replies = earlier.take_while(|event| event.number > candidacy.number);
             let replies = replies.filter(is!(Deliver(Message { body: Body::VoteReply { .. }, .. })));
-            let votes = replies.clone().filter_map(|reply| reply.arrived()).filter(|reply| !reply.is_refusal());
+            let votes = replies.clone().filter_map(|reply| reply.arrived()).filter(|reply| !reply.is_rejection());
             let voters = BTreeSet::from_iter(votes.filter(|vote| vote.term == term).map(|vote| vote.from));
             if 2 * (voters.len() + 1) > self.group_of(candidacy)?.servers as usize {
                 return None;

@@ -122,7 +122,7 @@ impl<'a> Walk<'a> {
             let is_rejected = self
                 .trace
                 .after(arrival)
-                .any(is!(Send(reply) if reply.delivery == Some(arrival.number) && reply.is_refusal()));
+                .any(is!(Send(reply) if reply.delivery == Some(arrival.number) && reply.is_rejection()));
             if is_rejected && commit_in(arrival) >= index {
                 return self
                     .blame_handler(arrival, format!("this request is rejected, but entry {index} is then applied"));
@@ -219,7 +219,7 @@ impl<'a> Walk<'a> {
         event: Event<'a>,
     ) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
         let replies = self.trace.events.iter().filter_map(|event| event.sent());
-        let rejected = BTreeSet::from_iter(replies.filter(Message::is_refusal).filter_map(|reply| reply.delivery));
+        let rejected = BTreeSet::from_iter(replies.filter(Message::is_rejection).filter_map(|reply| reply.delivery));
         let trace = self.trace;
         let requests =
             trace.on_node_before(event).filter(is!(Deliver(Message { body: Body::AppendRequest { .. }, .. })));

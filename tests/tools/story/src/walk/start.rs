@@ -16,8 +16,9 @@ use crate::{Origin, blocked_calls, blocked_locks, mistyped_calls};
 impl<'a> Walk<'a> {
     pub(super) fn start(&mut self) -> Option<Hop<'a>> {
         let finding = self.finding;
-        if let Some(refusal) = blocked_calls::unknown_method(self.trace, finding).filter(|_| finding.thread.is_none()) {
-            return self.blame(refusal, "the server has no method with this name");
+        if let Some(rejection) = blocked_calls::unknown_method(self.trace, finding).filter(|_| finding.thread.is_none())
+        {
+            return self.blame(rejection, "the server has no method with this name");
         }
         if let Some(mismatch) = self.view_mismatch() {
             return back(Fact::View(mismatch));

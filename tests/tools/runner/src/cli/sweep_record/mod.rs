@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 pub(super) use self::results_folder::SweepStore;
 pub(super) use self::run_set::RunSet;
 pub(super) use self::writer::RecordWriter;
-use crate::report::{Card, Mistakes, RunLine, RunSummary, ShardLabel, Verdict};
+use crate::report::{Bugs, Card, RunLine, RunSummary, ShardLabel, Verdict};
 use crate::run::{FailFast, Mode, PartSearch, SeedRange, strictness};
 use grading::check::{Class, Kind};
 use grading::suites::{Registry, points_digest};
@@ -84,7 +84,7 @@ impl SweepPlan {
 
     /// Returns true if this sweep runs the harm searches that its points depend on. A shard lacks the first violation
     /// of the whole sweep, `--failed` lacks the runs that passed, and no seed repeats a run on OS threads.
-    pub(super) fn makes_searches(&self) -> bool {
+    pub(super) fn runs_searches(&self) -> bool {
         self.shard.is_none() && !self.have_failed && self.mode != Mode::Real
     }
 
@@ -158,7 +158,7 @@ pub(super) fn search_line(search: &PartSearch) -> String {
 #[derive(Debug, Default)]
 pub(super) struct SweepResults {
     pub(super) card: Card,
-    pub(super) mistakes: Mistakes,
+    pub(super) bugs: Bugs,
     pub(super) runs: RunSet,
     pub(super) failed: RunSet,
     /// The wall time that the runs took together, without the pauses before `--resume`.
@@ -185,7 +185,7 @@ impl SweepResults {
         if self.runs.contains(&run.test, run.seed) && !is_real {
             self.repeated += 1;
             if self.compare(run) {
-                self.mistakes.add_line(run, strictness, is_real);
+                self.bugs.add_line(run, strictness, is_real);
             }
             return;
         }
@@ -198,7 +198,7 @@ impl SweepResults {
         }
         self.fail_fast.learn_of(&run.test, run.kind.filter(|_| run.stopped));
         self.card.count(run);
-        self.mistakes.add_line(run, strictness, is_real);
+        self.bugs.add_line(run, strictness, is_real);
     }
 
     /// Handles a second result for a test and seed that is already counted, and returns true if it replaces the first.
@@ -451,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_lines_are_runs_that_were_not_made() {
+    fn runs_with_damaged_lines_count_as_not_executed() {
         let [one, two] = [run(0, "pass") + "\n", run(1, "pass") + "\n"];
         let first = first_line("5", "0..4") + "\n";
         let lines = [&first, &one, "{\"test\":\"ree\n", "\0\0\n", "\n", &two];
@@ -492,7 +492,7 @@ mod tests {
     /// The report card names the seed of a test's shortest failed run. It never names a seed that was skipped because
     /// the test kept hanging.
     #[test]
-    fn a_run_that_was_not_made_is_not_the_shortest() {
+    fn a_run_that_was_not_executed_is_not_the_shortest() {
         let failed = run(0, "fail") + "\n";
         let untried = run(1, "fail").replace("\"steps\":1", "\"steps\":0").replace("1000000", "0") + "\n";
         let card =
@@ -504,7 +504,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_record_is_refused() {
+    fn a_file_that_is_not_a_record_is_rejected() {
         let first = first_line("5", "0..4") + "\n";
         let rows = [
             (vec![""], "is empty"),

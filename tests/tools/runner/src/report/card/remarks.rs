@@ -11,14 +11,14 @@ use crate::run::TestCase;
 impl Card {
     /// Returns the report card's lines that explain deductions other than those for failed runs: for warnings, wasted
     /// resources, and the cap after a safety violation. Lab parts with the same reason share a line.
-    pub(super) fn costs(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
+    pub(super) fn penalties(&self, registry: &Registry, scoring: Scoring) -> Vec<String> {
         let Scoring::ByHarm(weights) = scoring else {
             let rows =
                 self.rows(registry).into_iter().filter(|(_, row)| scoring == Scoring::Thrift && row.wasted() > 0);
             let tests = Vec::from_iter(rows.map(|(case, _)| case.to_string())).join(", ");
-            let cost =
+            let penalty =
                 format!("{tests}: a test loses 10% of its points for each measurement with an efficiency warning");
-            return Vec::from_iter((!tests.is_empty()).then_some(cost));
+            return Vec::from_iter((!tests.is_empty()).then_some(penalty));
         };
         let mut reasons: Vec<(String, Vec<&str>, u64)> = Vec::new();
         for part in self.points(registry, scoring) {

@@ -87,7 +87,7 @@ impl Card {
             text +=
                 &columns(&row.name, &row.points.to_string(), &row.seeds(), row.remark.as_deref().unwrap_or_default());
         }
-        let mut remarks = self.costs(registry, scoring);
+        let mut remarks = self.penalties(registry, scoring);
         remarks.extend(self.unknown_runs(registry).into_iter().chain(self.lack_of_views(registry)));
         let runs = if self.total.runs == 1 { "1 run".to_owned() } else { format!("{} runs", self.total.runs) };
         remarks.push(format!("{runs} in {}; tests {}", seconds(wall), sources::version()));
@@ -107,7 +107,7 @@ impl Card {
             let [rpcs, bytes] = [tally.rpcs, tally.bytes].map(|count| count.to_string());
             lines.push(columns([name, &points.to_string(), &row.seeds(), &elapsed, &wall, &rpcs, &bytes]));
         }
-        lines.extend(self.costs(registry, scoring));
+        lines.extend(self.penalties(registry, scoring));
         let (limits, waste) = self.figures(registry);
         lines.extend(limits.into_iter().chain(self.unknown_runs(registry)));
         for (name, Row { tally: Tally { failed, runs, .. }, shortest, .. }) in &rows {

@@ -135,14 +135,14 @@ fn only_harm_limits_a_part_and_the_card_is_provisional_until_its_search() {
 }
 
 #[test]
-fn a_run_that_fails_when_it_goes_on_loses_its_share_and_an_older_line_keeps_its_price() {
+fn a_failing_continuation_loses_its_share_and_older_results_keep_their_penalty() {
     assert_eq!(graded(&card_with(Some(Continuation::default()))).0, [150, 300]);
     let older = card_with(None);
     assert!(graded(&older).0 == [100, 300] && older.due_searches(&Registry::labs()).is_empty());
 }
 
 #[test]
-fn waste_costs_what_the_handout_says_and_names_each_test() {
+fn the_waste_penalty_matches_the_handout_and_names_each_test() {
     let (registry, mut card) = (Registry::labs(), Card::default());
     for (test, most) in [("count_2b", 8), ("backup_2b", 9), ("basic_agree_2b", 7)] {
         let mut run = run(test, None, &[]);

@@ -99,13 +99,13 @@ pub(crate) enum WorkerReply {
 pub(crate) fn send(to: &mut impl Write, token: &str, reply: &WorkerReply) -> std::io::Result<()> {
     let message = serde_json::to_vec(reply).expect("plain data is valid JSON");
     let around = token.len() + 3; // A line end on either side, and the mark.
-    let mut pieces = message.chunks(FRAME_BYTES_MAX - around).peekable();
-    while let Some(piece) = pieces.next() {
+    let mut chunks = message.chunks(FRAME_BYTES_MAX - around).peekable();
+    while let Some(chunk) = chunks.next() {
         let mut frame = Vec::with_capacity(FRAME_BYTES_MAX);
         frame.push(b'\n');
         frame.extend_from_slice(token.as_bytes());
-        frame.push(if pieces.peek().is_some() { MORE } else { LAST });
-        frame.extend_from_slice(piece);
+        frame.push(if chunks.peek().is_some() { MORE } else { LAST });
+        frame.extend_from_slice(chunk);
         frame.push(b'\n');
         to.write_all(&frame)?; // One write each: that is what keeps it whole.
     }
@@ -148,10 +148,10 @@ impl Decoder {
         let mut rest = bytes;
         while !rest.is_empty() {
             // A program may print gigabytes.
-            let (piece, later) = rest.split_at(memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1));
+            let (chunk, later) = rest.split_at(memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1));
             rest = later;
-            let ended = piece.last() == Some(&b'\n');
-            self.line.extend_from_slice(&piece[..piece.len() - usize::from(ended)]);
+            let ended = chunk.last() == Some(&b'\n');
+            self.line.extend_from_slice(&chunk[..chunk.len() - usize::from(ended)]);
             if !ended && self.line.len() < LINE_BYTES_MAX {
                 continue;
             }
@@ -209,8 +209,8 @@ mod tests {
     fn decoded(token: &str, stream: &[u8], size: usize) -> (Vec<Report<()>>, Vec<String>) {
         let (mut runs, mut lines) = (Vec::new(), Vec::new());
         let mut decoder = Decoder::new(token.to_owned());
-        for piece in stream.chunks(size) {
-            decoder.feed(piece, |decoded| match decoded {
+        for chunk in stream.chunks(size) {
+            decoder.feed(chunk, |decoded| match decoded {
                 Decoded::Reply(WorkerReply::Done { report, .. }) => runs.push(*report),
                 Decoded::Reply(reply) => lines.push(format!("<{reply:?}>")),
                 Decoded::Printed(printed) => {

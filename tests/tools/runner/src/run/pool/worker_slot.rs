@@ -72,17 +72,22 @@ impl WorkerSlot {
     ) -> Result<Report, String> {
         let mut report = once::until_known(|| self.attempt(launcher, job, task, is_cancelled))?;
         if matches!(task, Task::Graded) {
-            self.go_on(launcher, &mut report.run, is_cancelled)?;
+            self.add_continuation(launcher, &mut report.run, is_cancelled)?;
         }
         Ok(report)
     }
 
     /// Adds its continuation to a run that has broken a safety rule of Raft.
-    fn go_on(&mut self, launcher: &Launcher, red: &mut Run, is_cancelled: &dyn Fn() -> bool) -> Result<(), String> {
-        let Some(job) = Continuation::job_after(red) else { return Ok(()) };
+    fn add_continuation(
+        &mut self,
+        launcher: &Launcher,
+        failing: &mut Run,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<(), String> {
+        let Some(job) = Continuation::job_after(failing) else { return Ok(()) };
         // No seed repeats a run on OS threads, and a debugger would stop at each breakpoint a second time.
         if launcher.setting.mode == Mode::Real || matches!(launcher.kind, WorkerKind::InProcess(_)) {
-            red.continuation = Some(Continuation::default());
+            failing.continuation = Some(Continuation::default());
             return Ok(());
         }
         let continued = if launcher.setting.shows_output {
@@ -94,7 +99,7 @@ impl WorkerSlot {
         } else {
             once::until_known(|| self.attempt(launcher, job, &Task::Seed, is_cancelled))?
         };
-        Continuation::attach(red, continued.run);
+        Continuation::attach(failing, continued.run);
         Ok(())
     }
 
