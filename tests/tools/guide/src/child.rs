@@ -1,4 +1,4 @@
-//! Runs a child process whose output is read without waiting, and which never outlives its owner.
+//! Runs a child process and reads its output without blocking. Dropping the handle kills the process.
 
 use std::io::{self, BufRead, BufReader};
 use std::process::{self, Command, ExitStatus, Stdio};

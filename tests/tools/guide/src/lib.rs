@@ -1,21 +1,22 @@
-//! Leads a student through the course: `lab watch` and `lab next`.
+//! Guides a student through the course with the `lab watch` and `lab next` commands.
 //!
-//! A *round* builds the workspace, and finds the first test that the student's program fails. `lab` contains the
-//! program that it was built with, so each round starts a new `lab`. That process follows the [`route`], and writes
-//! [`message`]s. The process of `watch` or `next` only shows them, so no mistake in a student's code can stop it.
+//! Both commands work in *rounds*. A round builds the workspace and finds the first test that the student's code fails.
+//! Because that code is compiled into the `lab` executable, each round starts the newly built `lab` as a child process.
+//! The child runs the tests that [`route`] selects and reports back with [`message`]s. The `watch` or `next` process
+//! only displays those messages, so a bug in the student's code cannot crash or hang it.
 //!
-//! | module | job |
+//! | Module | Purpose |
 //! |---|---|
-//! | [`message`] | defines what a round reports |
-//! | [`route`], [`memory`] | decide which tests a round runs, by what earlier rounds have found |
-//! | `child`, `round` | run cargo and the new `lab` |
-//! | `running_program` | lets cargo replace a running `lab` on Windows |
-//! | `saves` | notices that a source file has changed |
-//! | [`stub`] | recognizes a failure that only means that a part is not implemented |
-//! | `markdown`, `text`, `screen`, `terminal` | turn a result into lines, and show them |
-//! | `watch`, `next` | are the commands; `lab hint` is a form of `lab next` |
+//! | [`message`] | Defines the messages in which a round reports its progress and results |
+//! | [`route`], [`memory`] | Choose which tests a round runs, based on the results of earlier rounds |
+//! | `child`, `round` | Run cargo and the newly built `lab` |
+//! | `running_program` | Lets cargo replace a running `lab` executable on Windows |
+//! | `saves` | Detects changes to source files |
+//! | [`stub`] | Recognizes failures caused by code that is not implemented yet |
+//! | `markdown`, `text`, `screen`, `terminal` | Format and display results |
+//! | `watch`, `next` | Implement the commands, including `lab hint`, which is a variant of `lab next` |
 //!
-//! Boundary: depends on no student's crate and on no test, so it builds even if they do not.
+//! Boundary: This crate does not depend on the student's crates or on the tests, so it builds even when they do not.
 
 mod child;
 mod markdown;

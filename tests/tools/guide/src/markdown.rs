@@ -1,7 +1,8 @@
-//! Renders the Markdown of tasks and hints for a terminal.
+//! Renders tasks and hints, which are written in Markdown, for display in a terminal.
 //!
-//! Paragraphs and list items are rewrapped, tables and code blocks keep their lines, and a link is followed by its page.
-//! Inline code is colored. Without colors it keeps its backticks, as in the compiler's messages.
+//! Paragraphs and list items are rewrapped, while tables and code blocks keep their line breaks. A link is shown as its
+//! text followed by the page that it points to. Inline code is colored, or keeps its backticks if colors are disabled,
+//! as in compiler messages.
 
 use console::Style;
 

@@ -1,7 +1,7 @@
-//! Stores what earlier rounds have found, so that a round late in the course need not grade all parts again.
+//! Stores the results of earlier test rounds in a file, so that finished parts need not be regraded in every round.
 //!
-//! If the file is missing, damaged or of another version, the parts are graded again, and what the student has passed
-//! over is in the way again.
+//! If the file is missing, is corrupt or uses a different format version, the parts are graded again, and any
+//! violations that the student had skipped are reported as failures again.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -1,4 +1,5 @@
-//! Defines the messages that the `lab` of a round writes to its standard output, as one line of JSON each.
+//! Defines the messages that the `lab` child process sends to the guide while it runs a round of tests. Each message is
+//! one line of JSON on the child's standard output.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,5 @@
-//! Implements `lab next` and `lab hint`, which make one round and print its result. They need no terminal.
+//! Implements `lab next` and `lab hint`, which run one round of tests and print the result. Neither requires a
+//! terminal.
 
 use std::io::{IsTerminal, Write};
 use std::process::ExitCode;

@@ -1,4 +1,5 @@
-//! Runs one round: has cargo build `lab`, starts that program, and passes on what both report.
+//! Runs one round of tests. A round builds `lab` with cargo, starts the new executable, and relays the progress and
+//! results of both processes.
 
 use std::fs::File;
 use std::io;

@@ -1,17 +1,18 @@
-//! Decides which tests a round runs, and in which order, to find the place where a student is.
+//! Decides which tests each round runs, and in what order, to find out what the student should work on next.
 //!
-//! That place is the first part that is not done. A part is done once it has passed its steps and a graded run. Grading
-//! all earlier parts after each save would take minutes, so a round does less:
+//! The *current part* is the first unfinished one. A part is finished once it has passed its handout steps and a graded
+//! run. Regrading every finished part after each save would take minutes, so a round does the following instead:
 //!
-//! 1. It runs a sample of the steps of the parts that are done.
-//! 2. It runs the steps and then the tests of the current part, and reports the first failure.
-//! 3. It runs a sample of the tests of the parts that are done. A failure there replaces the report.
+//! 1. It runs the steps of the finished parts with a small sample of seeds.
+//! 2. It runs the current part's steps, followed by its tests, and reports the first failure.
+//! 3. It runs the tests of the finished parts with a small sample of seeds. If one fails, that failure is shown
+//!    instead.
 //!
-//! Whenever a part is finished, and before the screen says that the course is done, the earlier parts are graded again. No
-//! part is run again while the crates that it uses are unchanged.
+//! Earlier parts are fully regraded whenever the student finishes a part, and before the course is reported as
+//! complete. A finished part is rerun only if one of the crates that it uses has changed.
 //!
-//! A broken rule that the student has passed over does not stop a round. It stays on a list, until all steps or a graded
-//! run of its part are free of it.
+//! A violation that the student has chosen to skip does not stop a round. It remains listed as unfixed until it no
+//! longer occurs in a full run of the part's steps or graded tests, whichever it was skipped in.
 
 use crate::memory::{Grade, Memory, Scope, SkippedViolation};
 use crate::message::PartState;

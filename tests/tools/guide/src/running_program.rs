@@ -1,6 +1,7 @@
 //! Lets cargo rebuild `lab` on Windows while `lab watch` is running.
 //!
-//! Windows cannot replace the file of a running program, but it can rename that file.
+//! Windows does not allow a running executable to be replaced, but it does allow it to be renamed, so this module moves
+//! the file out of cargo's way.
 
 use std::fs;
 use std::path::Path;

@@ -1,7 +1,8 @@
-//! Notices that a student has saved a file, by reading the sources again and again.
+//! Polls the student's source files to detect when one has been saved.
 //!
-//! File events do not arrive from a Windows folder in WSL or from NFS, and a file's time may be coarse or come from
-//! another clock. So only the contents count. A student's crates have a few dozen files.
+//! File system notifications do not work on NFS or for Windows folders under WSL, and modification times may be coarse
+//! or come from another machine's clock. This module therefore compares file contents, which is cheap because a
+//! student's crates contain only a few dozen files.
 
 use std::collections::BTreeMap;
 use std::fs;

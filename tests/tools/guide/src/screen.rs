@@ -1,7 +1,7 @@
-//! Holds what `watch` shows, and lays it out for a terminal of any size.
+//! Stores the contents of the `lab watch` screen and lays them out for a terminal of any size.
 //!
-//! The header says where the student is, and the footer what the round is doing and which keys there are. The lines
-//! between them scroll: the hints that were asked for, the task, and the report.
+//! The header shows the student's progress, and the footer shows the current activity and the available keys. The
+//! scrollable area between them contains any requested hints, the task and the failure report.
 
 use console::Style;
 use course_config::handout::FirstTask;

@@ -1,6 +1,7 @@
-//! Recognizes a failure that only means that the student has not implemented a part yet.
+//! Recognizes failures that occur only because the student has not implemented a part yet.
 //!
-//! A skeleton's stubs panic, but there is nothing to debug. So one sentence replaces the report.
+//! The stubs in the skeleton code panic when they are called. There is nothing to debug in that case, so a single
+//! sentence is shown instead of a full report.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Takes over the terminal for `watch`, and gives it back as it was, also after a panic.
+//! Takes control of the terminal for `lab watch` and restores its original state on exit, even after a panic.
 
 use std::io::{self, IsTerminal, Write};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};

@@ -1,7 +1,7 @@
-//! Turns the pieces of a result into lines of a given width, for `watch` and for `next`.
+//! Formats test results as lines of a given width for `lab watch` and `lab next`.
 //!
-//! A report quotes a student's messages and sources. So every text loses its control characters here, before it gets
-//! a colour.
+//! Reports quote the student's messages and source code, which may contain control characters. This module removes
+//! those characters from all text before applying colors.
 
 use console::{Style, measure_text_width};
 use course_config::handout::FirstTask;

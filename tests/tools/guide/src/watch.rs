@@ -1,4 +1,5 @@
-//! Implements `lab watch`, which makes a round after each save, and shows its result on one screen.
+//! Implements `lab watch`, which reruns the tests whenever a file is saved and shows the result in a full-screen
+//! display.
 
 use std::process::ExitCode;
 use std::time::Duration;

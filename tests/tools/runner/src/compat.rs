@@ -1,7 +1,8 @@
-//! Keeps the API of earlier releases, as thin wrappers of [`run`] and [`report`]. Programs reach it through the crate
-//! `tests`. Nothing else in this crate uses it.
+//! Preserves the API of earlier releases as thin wrappers around [`run`] and [`report`]. The `tests` crate re-exports
+//! these items, and nothing else in this crate uses them.
 //!
-//! In a function that takes no strictness, no warning ends a run: the warnings are sentences in [`RunResult::warnings`].
+//! Functions without a strictness parameter never treat warnings as failures. They return the warnings as strings in
+//! [`RunResult::warnings`].
 
 #![allow(missing_docs, reason = "each item is a view of a documented item")]
 

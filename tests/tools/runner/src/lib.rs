@@ -1,21 +1,21 @@
-//! Runs the tests of the labs, and reports the results.
+//! Runs the lab tests and reports their results.
 //!
 //! Each module depends only on the modules above it in this table.
 //!
-//! | module | job |
+//! | Module | Purpose |
 //! |---|---|
-//! | `units` | formats times and sizes |
-//! | [`run`] | runs a test under a seed, and many tests in a pool of worker processes |
-//! | [`report`] | turns results into text, JSON and pages |
-//! | [`worker`] | carries out the requests of a pool |
-//! | [`cargo_test`] | runs a lab test as a `#[test]` |
-//! | [`cli`] | is the `lab` command |
-//! | `compat` | keeps the types and functions of earlier releases, as views of the modules above |
+//! | `units` | Formats times and sizes |
+//! | [`run`] | Runs one test with a given seed, or many tests in a pool of worker processes |
+//! | [`report`] | Formats results as text, JSON and HTML |
+//! | [`worker`] | Handles the requests that a pool sends to a worker process |
+//! | [`cargo_test`] | Runs a lab test as a `#[test]` |
+//! | [`cli`] | Implements the `lab` command |
+//! | `compat` | Preserves the API of earlier releases by wrapping the modules above |
 //!
-//! `cargo test 2a` and `cargo lab run 2a` run the same tests from the same registry. The first command runs few seeds,
-//! one by one, for editors and debuggers. The second runs many seeds at a time.
+//! `cargo test 2a` and `cargo lab run 2a` run the same tests from the same registry. `cargo test` runs a few seeds
+//! sequentially, which suits editors and debuggers. `cargo lab run` runs many seeds in parallel.
 //!
-//! Boundary: knows tests by their registry, and no rule of Raft.
+//! Boundary: This crate accesses tests only through the registry, and does not check any Raft rules itself.
 
 pub mod cargo_test;
 pub mod cli;

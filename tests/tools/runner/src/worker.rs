@@ -1,11 +1,13 @@
-//! Implements the worker side of a pool: it receives requests, runs the tests, and replies with the results.
+//! Implements the worker side of a pool, which receives requests, runs the tests and sends back the results.
 //!
-//! A worker process shares its process with code that may do anything, so it depends on as little as it can. It sends
-//! replies through a duplicate of its standard output, because the code under test may close the original or hold std's
-//! lock on it. It keeps the lock on standard input, so that code which reads there waits for ever and is found out, and
-//! does not consume requests. A worker that is not fit for another run says so, and exits.
+//! A worker shares its process with the code under test, which may misbehave in any way, so it relies on as little
+//! shared state as possible. It sends replies through a duplicate of standard output, because the code under test may
+//! close the original or hold its lock. It also keeps standard input locked, so that code that tries to read from it
+//! blocks and is reported instead of consuming requests. If a run leaves the process unusable, the worker notifies the
+//! pool and exits.
 //!
-//! Boundary: joins `run`, which makes a run, and `report`, which writes its page while the record is at hand.
+//! Boundary: This module connects `run`, which executes a test, with `report`, which writes the run's HTML page while
+//! the recorded events are still in memory.
 
 use std::fs::File;
 use std::io::BufRead;

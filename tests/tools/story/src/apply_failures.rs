@@ -1,4 +1,5 @@
-//! Explains failures in which Raft delivered commands to a service out of order, or different commands on two servers.
+//! Explains failures in which Raft delivered commands to a service out of order, or two servers applied different
+//! commands at the same index.
 
 use super::failed_run::{Event, entry_fact};
 use super::{FailedRun, STEPS_MAX, Story};

@@ -1,4 +1,5 @@
-//! Says which calls cannot succeed when a run makes no progress, in any lab.
+//! Identifies the RPCs that cannot succeed in a run that has stopped making progress. This analysis applies to all
+//! labs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

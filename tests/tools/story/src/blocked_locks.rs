@@ -1,6 +1,7 @@
-//! Finds threads that stop a run's progress by waiting while they hold a lock.
+//! Finds threads that prevent progress by waiting while they hold a lock.
 //!
-//! The thread that a check reports as stuck is usually a victim. The bug is in the thread that holds its lock.
+//! A thread that is reported as stuck is usually not at fault. The bug is more often in the thread holding the lock
+//! that the stuck thread needs.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Explains a failure of a service without Raft by the client calls that the finding cites, and by their lost and
-//! duplicated messages.
+//! Explains a failure in a service that does not use Raft. The explanation shows the client calls that the finding
+//! refers to, along with their lost and duplicated messages.
 
 use std::collections::BTreeSet;
 

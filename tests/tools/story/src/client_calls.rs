@@ -1,7 +1,8 @@
-//! Explains how the servers handled a client's call: who appended it, what became of its log entry, and the reply.
+//! Explains how the servers handled a client call: which server appended it, what happened to its log entry, and what
+//! reply was sent.
 //!
-//! It uses the service's messages and its log, and leaves the service's state to `walk`. An entry belongs to
-//! a request if that request has caused it.
+//! This module examines the service's messages and the Raft log, while `walk` traces the service's state. Each log
+//! entry is attributed to the request that caused it to be appended.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

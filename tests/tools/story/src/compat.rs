@@ -1,5 +1,5 @@
-//! Keeps the API that only programs of earlier releases use. It explains a run from a [`Violation`], and gives the
-//! server states of `events/state_replay.rs` as plain numbers.
+//! Preserves the API of earlier releases for programs that still use it. This API explains a run given a [`Violation`],
+//! and exposes the server states from `events/state_replay.rs` as plain numbers.
 
 use labsim::record::{Event, Record};
 use raft_interface::{EntryId, PeerProgress, ServerId};

@@ -1,4 +1,4 @@
-//! Explains failures that involve state outside Raft, which a test's custom watcher has recorded as names and values.
+//! Explains failures that involve non-Raft state, which a test's custom watcher records as name-value pairs.
 
 use raft_interface::ServerId;
 

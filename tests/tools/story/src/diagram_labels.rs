@@ -1,13 +1,14 @@
-//! Annotates recorded events for the diagram of an HTML page, with text labels and with the isolated servers.
+//! Annotates recorded events with the labels and connectivity information needed to draw the diagram on a run's HTML
+//! page.
 //!
-//! | to | field | says |
+//! In the diagram, a *mark* represents all the changes that a server made in one critical section.
+//!
+//! | Event | Added field | Value |
 //! |---|---|---|
-//! | the first change of a mark; a `warning` | `labels` | the mark's words, from the longest form to the shortest |
-//! | a further change of that mark | `joins` | true |
-//! | `send` | `label` | what one of Raft's messages says |
-//! | an event that changes who reaches a majority | `isolated` | the servers of that event's group that are up, and reach none |
-//!
-//! A mark stands for all that one critical section has changed.
+//! | A mark's first change, or a `warning` | `labels` | Alternative labels for the mark, from longest to shortest |
+//! | Any later change in the same mark | `joins` | Always `true` |
+//! | `send` | `label` | A summary of the Raft message |
+//! | A change in which servers can reach a majority | `isolated` | The group's live servers that cannot reach one |
 
 use std::collections::BTreeMap;
 use std::ops::Range;

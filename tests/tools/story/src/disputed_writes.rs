@@ -1,4 +1,5 @@
-//! Explains a wrong answer by the write whose value it has: a write that was refused, or that another answer lacks.
+//! Explains an incorrect read by showing the write that produced its value. Either that write was rejected, or its
+//! value is missing from another read's result.
 
 use super::client_calls::{Served, says};
 use super::{FailedRun, Step, Story, step};

@@ -1,6 +1,6 @@
-//! Maps each finding code to the functions that explain such a failure from the recorded events.
+//! Maps each finding code to the functions that can explain that kind of failure from the recorded events.
 //!
-//! Each function knows one course of events, and returns None unless the record shows it.
+//! Each function recognizes one pattern of events, and returns `None` if the run does not match it.
 
 use super::{
     FailedRun, Story, apply_failures, cited_calls, client_calls, custom_state_failures, election_timer_failures,

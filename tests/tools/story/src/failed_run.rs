@@ -1,4 +1,4 @@
-//! Provides helpers for explaining failures: they search a failed run's events, and turn events into explanation steps.
+//! Provides helpers that search a failed run's events and turn them into the steps of an explanation.
 
 use raft_interface::{EntryId, Index, RoleName, ServerId};
 

@@ -1,7 +1,7 @@
-//! Summarizes the crashes, partitions and repairs of a run in a few lines of text.
+//! Summarizes a run's crashes, partitions and recoveries in a few lines of text.
 //!
-//! A cut changes many links at once. The important result is which servers can still reach each
-//! other.
+//! A partition changes many links at the same time, so the summary shows which servers can still reach each other
+//! instead of listing every link.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

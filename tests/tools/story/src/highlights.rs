@@ -1,5 +1,5 @@
-//! Lists the highlights (chapters) of a run that passed: leaders, split votes, repaired logs, crashes, partitions,
-//! and the messages that a scenario drops, delays or duplicates.
+//! Lists the highlights, or *chapters*, of a passing run: new leaders, split votes, log repairs, crashes, partitions,
+//! and any messages that a scenario drops, delays or duplicates.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Explains failures in which a server ignores a message with a higher term, or one from the leader of its own term.
+//! Explains failures in which a server ignores a message that has a higher term or comes from the current leader.
 
 use super::sentences::heard;
 use super::{FailedRun, Story, step};

@@ -1,4 +1,5 @@
-//! Explains failures that involve a wrong term or index, and panics of a server whose indexes are inconsistent.
+//! Explains failures that involve an incorrect term or index, including panics in a server whose indexes are
+//! inconsistent.
 
 use raft_interface::{Index, PeerProgress, ServerId};
 

@@ -1,49 +1,51 @@
-//! Explains a recorded run for reports and HTML pages. The explanation, a `Story`, has the steps to the failure, two
-//! facts that contradict each other, and the servers' states.
+//! Explains a recorded run for reports and HTML pages. The explanation is a `Story`, which contains the steps that led
+//! to the failure, two facts that contradict each other, and the state of each server.
 //!
-//! | file | has |
+//! A [`Finding`] identifies what went wrong and which server, peer, term and index were involved. The finding's code
+//! selects an *explainer*, a function that picks out the events that led to the failure. A story includes a hint about
+//! the likely bug only if the recorded events support it.
+//!
+//! | File | Topic |
 //! |---|---|
-//! | [`events`] | the events of a record as types, as states and as lines; the record as a file |
-//! | `explainers.rs` | for each code, the functions that find its steps |
-//! | `failed_run.rs`, `sentences.rs` | what those functions have in common: searches in the record, and events in words |
-//! | `wrong_commits.rs` | an entry that is committed without the right to |
-//! | `log_failures.rs` | a log that changes wrongly, or differs from another log |
-//! | `role_failures.rs` | a wrong change of role, and a request that does not fit its sender |
-//! | `persistence_failures.rs` | a promise that is not on disk, or is forgotten |
-//! | `thread_failures.rs` | locks, and threads that wait in vain or never |
-//! | `stale_replies.rs` | a reply that comes too late |
-//! | `voting_failures.rs` | a second vote, a leader with too few votes, two leaders of one term |
-//! | `wrong_replies.rs` | a request that was answered wrongly |
-//! | `timed_out_waits.rs` | a test that has waited in vain |
-//! | `blocked_calls.rs` | calls of unknown methods, and handlers that never answer |
-//! | `walk/`, `origin.rs` | the path of a wrong value, back to the source line that produced it |
-//! | `client_calls.rs` | how the servers handled a client's call |
-//! | `disputed_writes.rs` | the write whose value a wrong answer has |
-//! | `stuck_clerks.rs` | a clerk that does not ask the leader |
-//! | `narrated_events.rs` | a failure that spans several groups |
-//! | `cited_calls.rs` | the calls of a service without Raft, and their lost messages |
-//! | `snapshot_failures.rs` | what a server did with its snapshots |
-//! | `index_failures.rs` | how a term or an index changed, and impossible states |
-//! | `ignored_terms.rs` | a message that a server should have followed |
-//! | `membership_failures.rs` | the configurations that a server had |
-//! | `apply_failures.rs` | what a service has received from Raft |
-//! | `election_timer_failures.rs` | how an election timer was set |
-//! | `traffic_failures.rs` | messages that were sent too often, too late or never |
-//! | `custom_state_failures.rs` | a state that is not Raft's, as names and values |
-//! | `fallback_explainer.rs` | the steps to any other failure: its evidence, and back along the causes |
-//! | `needed_faults.rs` | for every story, the crashes, restarts, snapshots and lost replies that its run needs |
-//! | `service_findings.rs` | which findings are not about Raft |
-//! | `no_ops.rs` | an entry that a new leader adds by itself |
-//! | `highlights.rs` | what there is to see in a run that passed |
-//! | `run_divergence.rs` | where two runs part |
-//! | `server_table.rs` | the state of each server |
-//! | `fault_summary.rs` | faults of machines and links |
-//! | `diagram_labels.rs` | the words in a page's picture |
+//! | [`events`] | Decoding, replaying and formatting events, and reading and writing event files |
+//! | `explainers.rs` | The mapping from finding codes to explainers |
+//! | `failed_run.rs`, `sentences.rs` | Shared helpers for finding and describing events |
+//! | `wrong_commits.rs` | Entries that were committed prematurely |
+//! | `log_failures.rs` | Logs that change incorrectly or conflict with each other |
+//! | `role_failures.rs` | Invalid role changes, and requests that contradict their sender's state |
+//! | `persistence_failures.rs` | State that was not saved in time or was lost in a restart |
+//! | `thread_failures.rs` | Deadlocks, stuck threads and busy loops |
+//! | `stale_replies.rs` | Replies to requests from an earlier term |
+//! | `voting_failures.rs` | Double votes, leaders with too few votes, and two leaders in one term |
+//! | `wrong_replies.rs` | Incorrect replies to another server's requests |
+//! | `timed_out_waits.rs` | Tests that timed out while waiting |
+//! | `blocked_calls.rs` | Calls to unknown methods, and handlers that never reply |
+//! | `walk/`, `origin.rs` | Tracing an incorrect value back to the source line that produced it |
+//! | `client_calls.rs` | How the servers handled a client call |
+//! | `disputed_writes.rs` | The write whose value was returned by an incorrect read |
+//! | `stuck_clerks.rs` | Clerks that fail to contact the leader |
+//! | `narrated_events.rs` | Failures that span several server groups |
+//! | `cited_calls.rs` | Calls and lost messages in services that do not use Raft |
+//! | `snapshot_failures.rs` | Incorrect, undelivered or missing snapshots |
+//! | `index_failures.rs` | Incorrect terms and indexes, and inconsistent server state |
+//! | `ignored_terms.rs` | Messages that a server should not have ignored |
+//! | `membership_failures.rs` | Violations of the rules for membership changes |
+//! | `apply_failures.rs` | Commands that Raft delivered to a service incorrectly |
+//! | `election_timer_failures.rs` | Election timers that expire too early, too late or never |
+//! | `traffic_failures.rs` | Messages that were sent too often, too late or never |
+//! | `custom_state_failures.rs` | Non-Raft state that is recorded as name-value pairs |
+//! | `fallback_explainer.rs` | Any other failure, explained by its evidence and chain of causes |
+//! | `needed_faults.rs` | The crashes, restarts, snapshots and lost replies that a failure depends on |
+//! | `service_findings.rs` | Distinguishing service findings from Raft findings |
+//! | `no_ops.rs` | No-op entries appended by a new leader |
+//! | `highlights.rs` | Notable events in a passing run |
+//! | `run_divergence.rs` | The point at which two runs diverge |
+//! | `server_table.rs` | The table of server states |
+//! | `fault_summary.rs` | Summaries of machine and network faults |
+//! | `diagram_labels.rs` | Labels for the diagram on a run's HTML page |
 //!
-//! A [`Finding`] says what is wrong, and of which server, peer, term and index. Its code chooses the story, which adds the
-//! events that led there. A story has a hint only if the record shows the hint's condition.
-//!
-//! Boundary: chooses events, and says what they are. Judges nothing, and reads no sentence.
+//! Boundary: This crate selects and describes events. It does not decide whether a run is correct, and it does not
+//! parse a finding's message text.
 
 /// Makes a closure that tests whether an event matches a pattern of [`RaftEvent`](crate::events::RaftEvent).
 macro_rules! is {

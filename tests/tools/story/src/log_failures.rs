@@ -1,4 +1,5 @@
-//! Explains failures in which a log changes without a reason, differs from another, or lacks a committed entry.
+//! Explains failures in which a server's log changes when it should not, conflicts with another server's log, or is
+//! missing a committed entry.
 
 use raft_interface::{EntryId, Index, ServerId};
 

@@ -1,5 +1,5 @@
-//! Explains violations of the membership rules (§6). It shows the server's configurations, and what the server did
-//! under them.
+//! Explains violations of the membership change rules (§6) by showing a server's cluster configurations and what the
+//! server did while they were in effect.
 
 use super::{FailedRun, Story, step};
 use crate::events::RaftEvent::{Boot, Deliver, Members, Snapshot, Term};

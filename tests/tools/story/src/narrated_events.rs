@@ -1,8 +1,8 @@
-//! Tells a failure that spans several groups, from events that carry their own sentences.
+//! Explains failures that span several server groups, using events that include their own descriptions.
 //!
-//! A lab's watcher knows which of its events have led to a finding. It
-//! gives each event a `narration`, and cites the events by their times. A client's call is cited by its start, or by
-//! its return if the testbed's `Clients` have recorded it.
+//! A lab's watcher knows which events led to its finding. It describes each event in a `narration` field and refers to
+//! the events by timestamp. A client call is identified by its start time, or by its return time if it was recorded by
+//! the testbed's `Clients`.
 
 use grading::check::{Code, Finding};
 use labsim::record::{Event, Record};

@@ -1,13 +1,15 @@
-//! Adds to any story the crashes, restarts, stalls, snapshots and lost replies that its run needs.
+//! Extends a story with the crashes, restarts, stalls, snapshots and lost replies that the failure depends on.
 //!
-//! An explainer follows one rule, and does not look at the rest of the run. But shrinking has taken out every fault that
-//! the failure does not need, so each fault of a shrunk run belongs to its story. A snapshot cannot be taken out. It
-//! counts if a server has got its state from it, or if it is the last snapshot of the server at fault.
+//! Each explainer focuses on one rule and ignores the rest of the run. However, shrinking removes the faults that are
+//! not needed to reproduce the failure, so every fault that remains in a shrunk run is relevant. Shrinking cannot
+//! remove snapshots, so a snapshot is included only if a server restored its state from it, or if it is the most recent
+//! snapshot of the server at fault.
 //!
-//! Raft repeats its requests, so a lost request is added only for a code of a lab without Raft.
+//! Raft retries its requests, so lost requests are included only for findings from labs that do not use Raft.
 //!
-//! Of a run that is not shrunk, only the crashes, restarts and lost requests of the story's own servers are added, and
-//! the messages that a scenario drops, delays or duplicates if there are only a few.
+//! If the run has not been shrunk, this module adds only the crashes, restarts and lost requests of servers that
+//! already appear in the story. It also adds the messages that a scenario drops, delays or duplicates, provided that
+//! there are only a few.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,7 +1,7 @@
-//! Finds a no-op (§8), which the handouts do not allow.
+//! Detects no-op entries appended by a new leader (§8), which the handouts do not allow.
 //!
-//! A no-op shifts every later index. If a Raft hides it from its service, the findings are about terms and about the
-//! order of commands, and none of them would name it.
+//! A no-op shifts the index of every later entry. If a Raft implementation hides the no-op from its service, the tests
+//! report incorrect terms or out-of-order commands, and none of those findings would reveal the real cause.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,8 @@
 //! Explains persistence failures: state that a server relies on before saving it, state lost in a restart, and
 //! inconsistent files.
 //!
-//! A student's files have a format of their own. So the record shows when a file was written and synced, and not what
-//! is in it.
+//! Students choose their own file formats, so the recorded events show when a file was written and synced but not what
+//! it contains.
 
 use raft_interface::{EntryId, ServerId};
 

@@ -1,4 +1,4 @@
-//! Explains failures in which a server takes, keeps or claims a role without a reason.
+//! Explains failures in which a server enters, stays in or acts in a role when Raft's rules do not allow it.
 
 use raft_interface::RoleName;
 

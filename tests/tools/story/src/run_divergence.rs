@@ -1,7 +1,8 @@
 //! Finds and describes the point at which two recorded runs diverge.
 //!
-//! Two runs usually diverge by a microsecond long before that matters. So there are two answers: the first event that
-//! is not the same, and the first thing that a server or a client does in one run and not in the other.
+//! Two runs usually show tiny timing differences long before their behavior differs. This module therefore reports two
+//! points: the first event that differs at all, and the first action that a server or client takes in only one of the
+//! runs.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

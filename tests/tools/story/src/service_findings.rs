@@ -1,4 +1,4 @@
-//! Tells the findings about a service, a clerk or a controller from those about Raft.
+//! Distinguishes findings about a service, clerk or controller from findings about Raft itself.
 
 use grading::check::{Code, Finding, Rule};
 

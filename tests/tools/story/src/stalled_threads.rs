@@ -1,4 +1,4 @@
-//! Describes where a stalled thread stood, and what has changed on its server meanwhile.
+//! Describes where a thread was stalled and how its server's state changed during the stall.
 
 use labsim::record::Record;
 

@@ -1,4 +1,4 @@
-//! Explains a call that gets no answer because its clerk leaves the leader out, or has stopped trying.
+//! Explains a client call that never completes because the clerk does not contact the leader or has stopped retrying.
 
 use super::client_calls::says;
 use super::failed_run::Event;

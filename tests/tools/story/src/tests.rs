@@ -1,4 +1,4 @@
-//! Tests the explanations of failures on hand-written lists of events.
+//! Tests failure explanations using hand-written lists of events.
 
 mod of_calls;
 mod of_faults;

@@ -1,6 +1,6 @@
 //! Explains threading failures: deadlocks, locks that are held too long, threads that wait forever, and busy loops.
 //!
-//! The threads and their locks are those of the `fail` event.
+//! The information about threads and their locks comes from the run's `fail` event.
 
 use std::time::Duration;
 

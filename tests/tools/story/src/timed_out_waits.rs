@@ -1,7 +1,8 @@
-//! Explains failures in which a test timed out while waiting, and findings about wasted resources.
+//! Explains failures in which a test timed out while waiting, as well as findings about wasted resources.
 //!
-//! Why nothing progressed is in the finding, whose notes are made by `watch/timeout_diagnosis.rs` for every run, recorded or not.
-//! These steps only show when it happened.
+//! The finding itself already explains why there was no progress, because `watch/timeout_diagnosis.rs` in the
+//! `watchers` crate adds that diagnosis whether or not the run is recorded. This module only adds a timeline of the
+//! relevant events.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,5 @@
-//! Explains failures in which servers send too many messages, too large ones, or none when they should.
+//! Explains failures in which servers send too many messages, send messages that are too large, or fail to send a
+//! required message.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

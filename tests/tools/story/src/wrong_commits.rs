@@ -1,4 +1,4 @@
-//! Explains failures in which a leader commits an entry that it may not commit yet.
+//! Explains failures in which a leader commits an entry before it is safe to do so.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Explains failures in which a server replied wrongly to another server's request.
+//! Explains failures in which a server sends an incorrect reply to another server's request.
 
 use raft_interface::RoleName;
 

@@ -1,4 +1,5 @@
-//! `lab watch`, `lab next` and `lab hint` as a program of their own, which starts even while a student's crate does not compile.
+//! Provides `lab watch`, `lab next` and `lab hint` as a standalone program, so that they work even when the student's
+//! code does not compile.
 
 use std::process::ExitCode;
 

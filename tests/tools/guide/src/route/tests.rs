@@ -1,4 +1,4 @@
-//! Tests the route with a student whose program is a list of the checks that it fails.
+//! Tests the order in which a round runs its checks, using a mock student whose code fails a given list of checks.
 
 use super::*;
 use crate::message::RunName;

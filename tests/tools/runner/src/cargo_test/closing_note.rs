@@ -1,8 +1,8 @@
-//! Ends a plain `cargo test` that has failed with a pointer to `cargo lab watch`.
+//! Prints a note recommending `cargo lab watch` at the end of a failed, unfiltered `cargo test`.
 //!
-//! The test runner prints its list of failures last, and then exits without calling any code of ours. So a shell beside
-//! this process waits for the end of a pipe, and prints the note then. Where there is no shell, the note comes with the
-//! first failure.
+//! Rust's test harness prints its list of failures last and then exits without calling back into this crate. To get the
+//! note below that list, a child shell waits on a pipe that closes when this process exits, and then prints the note.
+//! If no shell is available, the note is printed with the first failure instead.
 
 use std::process::Child;
 use std::sync::OnceLock;

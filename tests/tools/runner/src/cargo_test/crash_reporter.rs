@@ -1,9 +1,10 @@
 //! Prints which test and seed were running if the `cargo test` process dies.
 //!
-//! A process that is killed cannot print. So a shell beside it reads the commands for each run from a pipe, and prints
-//! the last ones when the pipe closes. A test that comes to its end kills the shell before that.
+//! A killed process cannot print anything, so a child shell does it instead. Before each run, the test sends the
+//! commands that reproduce the run to the shell through a pipe. If the pipe closes, the shell prints the last commands
+//! that it received. A test that finishes normally kills the shell first, so nothing is printed.
 //!
-//! Where there is no shell, each run is announced as it begins.
+//! If no shell is available, each run is announced as it starts.
 
 use std::io::Write;
 use std::process::Child;

@@ -1,6 +1,8 @@
-//! Runs a lab test as a `#[test]` in this process: first its saved runs (`.run` files), then a few seeds.
+//! Runs a lab test as a `#[test]` in the current process. The test's saved runs (`.run` files) are replayed first, and
+//! then the test runs with a few seeds.
 //!
-//! Boundary: reads the `LAB_` variables, makes runs through `run`, and prints them through `report`.
+//! Boundary: This module reads the `LAB_*` environment variables. It relies on `run` to execute tests and on `report`
+//! to format their results.
 
 mod closing_note;
 mod crash_reporter;

@@ -1,11 +1,12 @@
-//! Says which run the output of a `#[test]` comes from.
+//! Labels the output of a `#[test]` with the run that produced it.
 //!
-//! The test runner shows everything that a failed test has printed, which includes the seeds that passed and the run
-//! before shrinking. That text cannot be withdrawn, so a label precedes each run, and the output of the reported run
-//! comes last.
+//! Rust's test harness shows everything that a failed test printed, including the output of passing seeds and of the
+//! failing run before it was shrunk. That text cannot be removed, so each run is preceded by a label, and the output of
+//! the reported run comes last.
 //!
-//! Stable Rust cannot inspect captured output, and a label has to be printed before its run. To spare a student who
-//! prints nothing, the labels are omitted unless the student's source code contains a macro that prints.
+//! A label must be printed before its run starts, and stable Rust cannot inspect captured output to see whether labels
+//! are needed. To avoid clutter, they are omitted unless the student's source code contains a printing macro such as
+//! `println!`.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{LazyLock, Once};

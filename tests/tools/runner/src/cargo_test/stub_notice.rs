@@ -1,7 +1,7 @@
-//! Tells a student whose tests reach a stub of the skeleton what to implement next.
+//! Tells the student what to implement next when a test reaches a stub in the skeleton code.
 //!
-//! Every such test fails, but each part is reported only once. The test runner omits the section of a
-//! test that printed nothing.
+//! Every test that reaches a stub fails, but the notice is printed only once for each lab part. The remaining tests
+//! print nothing, so Rust's test harness omits their output sections.
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
-//! Forwards the subcommands that other packages implement, such as the maintainers' `cargo lab bugs`.
+//! Forwards subcommands that are implemented in other packages, such as the maintainer command `cargo lab bugs`.
 //!
-//! `cargo lab` lists and starts them, so that a user has one command for everything, and builds such a package only when
-//! it is needed. A student's workspace lacks the packages that have or need the solution.
+//! `cargo lab` lists and launches these subcommands so that users have a single entry point. Each package is built only
+//! when it is needed. Packages that contain or depend on the solutions are not included in student workspaces.
 
 use std::io::IsTerminal;
 use std::path::Path;

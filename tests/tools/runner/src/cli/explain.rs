@@ -1,4 +1,4 @@
-//! Implements `lab explain`, which prints the documentation of a rule, of an error or warning code, or of a step.
+//! Implements `lab explain`, which prints the documentation for a rule, an error or warning code, or a handout step.
 
 use std::process::ExitCode;
 

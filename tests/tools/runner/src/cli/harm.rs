@@ -1,4 +1,5 @@
-//! Implements `lab run --harm`, which searches for the harm that a broken safety rule leads to.
+//! Implements `lab run --harm`, which searches for a run in which a safety violation causes observable damage, such as
+//! a lost command.
 
 use std::process::ExitCode;
 

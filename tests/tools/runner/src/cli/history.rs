@@ -1,6 +1,6 @@
-//! `lab history`: checks whether the history in a file is linearizable.
+//! Implements `lab history`, which checks whether a recorded history of client operations is linearizable.
 //!
-//! `history-reader` reads the file, and `linear` judges the history.
+//! The `history-reader` crate parses the input, and the `linear` crate performs the check.
 
 mod input;
 

@@ -1,4 +1,4 @@
-//! Implements `lab list`, which prints the lab parts with their tests and points, or with their steps.
+//! Implements `lab list`, which prints each lab part with its tests and their points, or with its handout steps.
 
 use std::process::ExitCode;
 

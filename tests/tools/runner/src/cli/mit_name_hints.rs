@@ -1,7 +1,7 @@
-//! Translates the name of a lab part in MIT's current course, to its name in Raftlab.
+//! Suggests the Raftlab name of a lab part when the user enters its name from MIT's current course.
 //!
-//! The course has renumbered its labs: Raft was Lab 2 until 2023, and has been Lab 3 since. Each lab lists its other names
-//! in its manifest. The table of all years is in `raft/docs/interface.md`.
+//! MIT has renumbered its labs: Raft was Lab 2 until 2023 and has been Lab 3 since then. Each lab lists its aliases in
+//! its manifest. See `raft/docs/interface.md` for a table of the names used in each year.
 
 use course_config::{Alias, Course};
 

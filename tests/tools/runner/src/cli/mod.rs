@@ -1,7 +1,7 @@
-//! Parses and dispatches the `cargo lab` commands: `watch`, `next`, `hint`, `list`, `run`, `report`, `replay`, `why`,
-//! `debug`, `shrink`, `diff`, `scenario`, `explain`, `history`.
+//! Parses and dispatches the `cargo lab` subcommands: `watch`, `next`, `hint`, `list`, `run`, `report`, `replay`,
+//! `why`, `debug`, `shrink`, `diff`, `scenario`, `explain` and `history`.
 //!
-//! Boundary: arguments in, lines and an exit code out.
+//! Boundary: This module takes command-line arguments and produces printed output and an exit code.
 
 mod course_commands;
 mod debug;

@@ -1,6 +1,7 @@
-//! Describes a failed run for `lab watch` and `lab next`: its report, its place in the handout, and the hints.
+//! Collects what `lab watch` and `lab next` show for a failed run: the report, the relevant handout task and the hints.
 //!
-//! A step has a task and hints of its own. A graded test has the sections "Task" and "Hints" of its part's handout.
+//! Each handout step has its own task and hints. For a graded test, they come from the "Task" and "Hints" sections of
+//! the part's handout.
 
 use std::path::Path;
 

@@ -1,4 +1,5 @@
-//! Searches the parts of a graded run for harm, one after the other, and shows the progress of each search.
+//! Runs the harm searches that grading requires, one lab part at a time, and shows their progress. Each search
+//! determines whether a part's safety violations can cause observable damage.
 
 use std::time::Instant;
 

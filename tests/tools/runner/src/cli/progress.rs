@@ -1,4 +1,5 @@
-//! Shows how far a long command has come: as a bar on a terminal, and as a line now and then in a pipe or a log.
+//! Shows the progress of a long-running command, using a progress bar on a terminal and periodic status lines when the
+//! output is redirected.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};

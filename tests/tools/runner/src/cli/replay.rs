@@ -1,6 +1,6 @@
-//! Implements `lab replay` and `lab why`, which repeat one run with event recording and show its events.
+//! Implements `lab replay` and `lab why`, which repeat a run with recording enabled and show its events.
 //!
-//! A file with a record is shown as it is, without a run.
+//! When `lab replay` is given a file of recorded events, it displays them without rerunning the test.
 
 use std::fs::File;
 use std::io::{BufReader, BufWriter, ErrorKind, Write};

@@ -1,6 +1,7 @@
-//! Implements the hidden `lab round`, which runs the tests of one round of `lab watch` or `lab next`.
+//! Implements the hidden `lab round` subcommand, which runs one round of tests for `lab watch` or `lab next`.
 //!
-//! `guide::route` says which tests to run. This file runs them, and writes the results as `guide::message`s.
+//! `guide::route` chooses the tests. This module runs them and reports the results using the messages defined in
+//! `guide::message`.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Implements `lab run`, which runs tests under many seeds (a sweep), or continues such a batch of runs.
+//! Implements `lab run`, which starts or resumes a *sweep*: a batch of test runs over many seeds.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

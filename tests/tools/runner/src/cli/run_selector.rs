@@ -1,5 +1,5 @@
-//! Selects one run by a command's arguments: a test or a scenario file with a seed, a `.run` file, or a file that
-//! `--ndjson` wrote.
+//! Selects a single run from command-line arguments. The user can specify a test or scenario file together with a seed,
+//! a `.run` file, or an event file written by `--ndjson`.
 
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
@@ -103,7 +103,8 @@ impl SelectedRun {
     pub(super) fn recorded(&self) -> (Report, Option<Record>) {
         let (job, mut pool) = (self.job, Pool::new(&Setting::of(1)));
         let isolated = match &self.saved {
-            _ if crate::run::submission::is_graded() => None, // The grader watches this process, which may start no other.
+            // The grader monitors this process and does not allow it to start another one.
+            _ if crate::run::submission::is_graded() => None,
             Some(saved) => pool.replay(job, saved),
             None => pool.rerun(job),
         };

@@ -1,7 +1,7 @@
-//! Replays saved runs (`.run` files) for `lab run`. They are named on the command line, or are the student's own, which
-//! come before the seeds.
+//! Replays saved runs (`.run` files) for `lab run`. The files are either named on the command line or found in the
+//! student's `runs` folders. In the latter case, they are replayed before any seeds are run.
 //!
-//! These runs earn no points, cost none, and are in no sweep record, because a student chooses them.
+//! Because the student chooses these runs, they do not affect the score and are not written to the results file.
 
 use std::process::ExitCode;
 

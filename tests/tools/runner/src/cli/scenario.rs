@@ -1,4 +1,4 @@
-//! Implements `lab scenario`, which prints the scenario file that a run plays.
+//! Implements `lab scenario`, which prints a saved run or a generated swarm run as a scenario file.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! Checks for `lab report` that the shards of a sweep are all there, and each only once.
+//! Checks that the files passed to `lab report` contain every shard of a sweep exactly once.
 
 use std::collections::BTreeMap;
 

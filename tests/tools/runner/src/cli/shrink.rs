@@ -1,4 +1,4 @@
-//! `lab shrink`: finds the smallest run that fails in the same way as a given run.
+//! Implements `lab shrink`, which searches for the smallest run that fails in the same way as a given run.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

@@ -1,10 +1,11 @@
-//! Decides whether a student may pass over a red step or test in `lab watch`, and which runs a round then goes past.
+//! Decides whether a student may skip a failing step or test in `lab watch`, and which other runs the skip applies to.
 //!
-//! A broken safety rule of Raft is an inference, often from the student's own view, and may be wrong. So the student may
-//! go on if a search finds no harm. Such a finding usually recurs in most runs, so the choice covers its code in all steps
-//! or in all tests of the part. These runs then go on past the finding, and any other failure of theirs is reported.
+//! Raft safety violations are inferred, often from the state that the student's own code publishes (its *view*), so
+//! they can be false alarms. The student may therefore skip a violation if a search finds no harm. The same violation
+//! usually occurs in most runs, so a skip applies to its finding code in all of the part's steps, or in all of its
+//! graded tests. Those runs continue after the violation, and any other failure is still reported.
 //!
-//! A step's expectation that depends only on a view can be skipped too. Its other expectations cannot.
+//! A failed expectation in a handout step can also be skipped, but only if it depends solely on the view.
 
 use grading::suites::Registry;
 use guide::memory::{Scope, SkippedViolation};
@@ -19,7 +20,7 @@ const STEP_BUDGET_DIVISOR: u64 = 10;
 pub(super) enum Answer {
     /// No harm was found in this many runs.
     Granted(SkippedViolation, u64),
-    /// The run stays in the way, for the reason in the text.
+    /// The failure cannot be skipped. The string explains why.
     Rejected(String),
 }
 

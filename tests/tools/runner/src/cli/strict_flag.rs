@@ -1,4 +1,4 @@
-//! Defines the command-line flags that several subcommands share.
+//! Defines the `--strict` and `--harm` flags, which several subcommands share.
 
 use clap::Args;
 use grading::watch::Strictness;

@@ -1,6 +1,8 @@
-//! Executes a sweep (tests under many seeds), records each run, and prints the report card and the worst failure.
+//! Executes a sweep (a batch of test runs over many seeds), stores each result, and prints the report card and the most
+//! severe failure.
 //!
-//! The card comes before the report, unless it has to wait for a search for harm. Then the student gets the report first.
+//! The card is normally printed before the failure report. If the score depends on a harm search that still has to run,
+//! the failure report is printed first so that the student does not have to wait for it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;

@@ -1,5 +1,5 @@
-//! Selects tests by the words on the command line: a lab part such as `2a`, a test's name, a substring of a name,
-//! `steps`, `steps_2a`, or a scenario file.
+//! Selects tests from command-line arguments. Each argument can be a lab part such as `2a`, a full or partial test
+//! name, a group of handout steps such as `steps` or `steps_2a`, or a scenario file.
 
 use super::{mit_name_hints, workspace};
 use crate::run::{ScenarioFile, TestCase};

@@ -1,6 +1,6 @@
-//! Remembers the most recent failure, which `lab debug` opens if it gets no arguments.
+//! Stores the most recent failure in a file, so that `lab debug` can open it when run without arguments.
 //!
-//! The process that reports a failure records it, because a worker that hangs or crashes cannot.
+//! The file is written by the process that reports the failure, because a worker that has hung or crashed cannot do so.
 //!
 //! The file normally contains the command-line arguments of one run. If a `cargo test` process dies, each run that was
 //! in progress is appended as a line of the form `TAG<tab>ARGUMENTS`, where the tag identifies the process.

@@ -1,4 +1,4 @@
-//! Builds the program for a debugger, writes the files of a session, and starts gdb or lldb.
+//! Builds a debuggable executable, writes the files needed for a debugging session, and starts gdb or lldb.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

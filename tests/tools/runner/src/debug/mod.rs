@@ -1,8 +1,10 @@
-//! Stops a run in gdb or lldb, at a moment that its report describes.
+//! Opens a run in gdb or lldb and stops at a point described in the run's report.
 //!
-//! `lab debug` first records the run and lists its moments: each lock that is taken, and each event. `stops.rs` selects
-//! the moments of the story. `launch.rs` builds an unoptimized program, and starts a debugger with the scripts in this
-//! folder. To reach a stop, they replay the run up to that moment, at which `moments.rs` calls an empty function.
+//! `lab debug` first records the run and lists its *moments*, the points at which it can stop. Every lock acquisition
+//! and every event is a moment. `stops.rs` selects the moments that the report mentions. `launch.rs` then builds the
+//! student's code without optimizations and starts a debugger with the scripts in this folder. To reach a moment, the
+//! scripts set a breakpoint on an empty function and replay the run. `moments.rs` calls that function when the run
+//! reaches the requested moment.
 
 pub(crate) mod latest_failure;
 pub(crate) mod launch;

@@ -1,4 +1,5 @@
-//! Counts the moments of a recorded run, and provides the function at which the debugger scripts stop.
+//! Counts the *moments* (lock acquisitions and events) in a recorded run, and provides the function on which the
+//! debugger scripts set their breakpoint.
 
 use std::hint::black_box;
 

@@ -1,4 +1,5 @@
-//! Selects the moments at which a debugger stops: the marked line of a report, its story lines, and the one from `--at`.
+//! Selects the points in a run at which the debugger can stop: the source line highlighted in the report, each event in
+//! the report's story, and the point requested with `--at`.
 
 use std::str::FromStr;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Finds the end of a critical section in source code, and the lines in it that matter for a finding.
+//! Scans source code to find where a critical section ends and which of its lines are most relevant to a finding.
 
 /// The number of lines after which the search for the end of a section stops.
 const SECTION_LINES_MAX: usize = 200;

@@ -1,4 +1,4 @@
-//! Warns of dependencies that compile in the student's workspace, but that `lab submit` and the grader reject.
+//! Warns about dependencies that compile in the student's workspace but that `lab submit` and the grader would reject.
 
 use std::collections::BTreeSet;
 

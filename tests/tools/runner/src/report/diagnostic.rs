@@ -1,4 +1,5 @@
-//! Renders an error or a warning in rustc's format: a title with a code, marked source lines, and named notes.
+//! Renders an error or warning in the style of rustc, with a title and error code, highlighted source lines, and
+//! labeled notes.
 
 use std::io::IsTerminal;
 

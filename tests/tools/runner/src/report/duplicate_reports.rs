@@ -1,4 +1,4 @@
-//! Avoids repeated reports in a `lab run`, so that a bug that ten tests find gets one full report, not ten.
+//! Deduplicates the reports printed by `lab run`, so that a bug found by ten tests is reported in full only once.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;

@@ -1,4 +1,4 @@
-//! Makes the notes that a report has only with `--verbose`, and the longer forms of its other notes.
+//! Builds the additional notes that `--verbose` adds to a report, and the longer versions of the standard notes.
 
 use grading::check::Finding;
 use story::Story;

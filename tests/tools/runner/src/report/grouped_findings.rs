@@ -1,9 +1,11 @@
-//! Groups the findings of many runs by mistake, so that a mistake that fails ten tests gets one report.
+//! Groups the findings of many runs by bug, so that a bug that causes ten tests to fail is reported only once.
 //!
-//! Findings with the same code and rule count as one mistake, whose report names each of their source lines. The worst
-//! mistake is the last report, since the end of the output is what a reader sees. If it is an error, the warnings follow
-//! in a few lines. Of the steps of the handouts, those after the
-//! first red step are not reported: their tasks are yet to be done. Runs that reach a stub get one line per part.
+//! Findings with the same code and rule are treated as one bug, and its report lists the source lines where they
+//! occurred. The most severe bug is reported last, because the end of the output is what stays on the screen. If that
+//! bug is an error, a short summary of the warnings follows it.
+//!
+//! Once a handout step fails, later steps are not reported, because the student has not reached their tasks yet. Runs
+//! that reach an unimplemented stub are summarized in one line per lab part.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

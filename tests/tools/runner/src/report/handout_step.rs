@@ -1,4 +1,4 @@
-//! Formats what reports and commands say about a step of a handout: its task, its situation and its hints.
+//! Formats a handout step's task, test setup and hints for reports and for `lab explain`.
 
 use grading::suites::HandoutStep;
 

@@ -1,4 +1,5 @@
-//! Formats the result of a search for harm: the first broken rule and the harm that follows, or what was tried in vain.
+//! Formats the result of a harm search. The report shows the first safety violation and the damage that it caused, or
+//! describes what the search tried if it found no harm.
 
 use grading::check::{Class, Finding, Harm, RuleId};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Formats the summary of a sweep (a run of many seeds) and the list of tests as JSON lines.
+//! Formats the summary of a sweep (a batch of runs over many seeds) and the list of tests as JSON lines.
 
 use std::collections::BTreeSet;
 

@@ -1,25 +1,25 @@
-//! Turns test results into text, JSON and HTML pages.
+//! Formats test results as text, JSON and HTML pages.
 //!
-//! | file | job |
+//! | File | Purpose |
 //! |---|---|
-//! | `run_json.rs`, `json.rs` | a run, and the summary of many runs, as JSON |
-//! | `card/`, `points.rs`, `part_safety.rs` | the table of tests, and what findings cost |
-//! | `grouped_findings.rs` | the findings of many runs, grouped by mistake |
-//! | `run_report.rs` | the report of one run |
-//! | `run_facts.rs`, `extra_notes.rs` | the words of its notes, and the notes that `--verbose` adds |
-//! | `own_output.rs` | the program's printed lines, log records and notes |
-//! | `test_command.rs` | the `cargo test` commands that repeat a run |
-//! | `diagnostic.rs`, `source_excerpt.rs` | the form of rustc's messages, and the source lines in them |
-//! | `duplicate_reports.rs` | the reports and remarks that an earlier run has had |
-//! | `handout_step.rs` | what reports say about a step of a handout |
-//! | `harm.rs` | the result of a search for harm |
-//! | `shrink.rs` | what reports say about shrunk and saved runs |
-//! | `service_failures.rs` | the details of Raft that a report about a service leaves out |
-//! | `scenario.rs` | what reports and pages say about scenario files |
-//! | `std_use_warnings.rs` | the uses of std that this system does not intercept |
-//! | `run_page.rs`, `history_page.rs` | pages and recorded runs |
+//! | `run_json.rs`, `json.rs` | Format individual runs and sweep summaries as JSON |
+//! | `card/`, `points.rs`, `part_safety.rs` | Build the report card and compute scores and penalties |
+//! | `grouped_findings.rs` | Groups the findings of many runs by bug |
+//! | `run_report.rs` | Formats the report for a single run |
+//! | `run_facts.rs`, `extra_notes.rs` | Format a report's standard notes and the extra notes for `--verbose` |
+//! | `own_output.rs` | Formats the printed output, log records and notes of the code under test |
+//! | `test_command.rs` | Builds the `cargo test` commands that reproduce a run |
+//! | `diagnostic.rs`, `source_excerpt.rs` | Render rustc-style diagnostics with source excerpts |
+//! | `duplicate_reports.rs` | Avoids repeating reports and remarks that have already been printed |
+//! | `handout_step.rs` | Describes handout steps |
+//! | `harm.rs` | Formats the result of a harm search |
+//! | `shrink.rs` | Describes shrunk and saved runs |
+//! | `service_failures.rs` | Omits Raft details from reports about services |
+//! | `scenario.rs` | Describes scenario files in reports and HTML pages |
+//! | `std_use_warnings.rs` | Warns about uses of `std` that the simulator cannot intercept on this platform |
+//! | `run_page.rs`, `history_page.rs` | Write HTML pages and event files |
 //!
-//! Boundary: makes no run, and changes no verdict.
+//! Boundary: This module never runs a test or changes a verdict.
 
 mod card;
 mod critical_section;

@@ -1,6 +1,7 @@
-//! Formats a program's own output for a report: its printed lines, its log records and its notes.
+//! Formats the output of the code under test for a report. This includes printed lines, log records and notes written
+//! with `labsim::note!`.
 //!
-//! A report has room for only the last few lines of each kind, so it also says how many it omits.
+//! A report has room for only the last few lines of each kind, so it also states how many lines were omitted.
 
 use std::borrow::Cow;
 

@@ -1,6 +1,7 @@
-//! Sums up what the runs of a test and of a part have shown of their safety, and words that for the report card.
+//! Summarizes the safety violations found in each test and lab part, and describes them on the report card.
 //!
-//! A broken rule of Raft costs a share of the part. Only harm limits the part, and so do the safety rules of other labs.
+//! Violating a Raft safety rule deducts a percentage of the part's points, and also caps the part's score if the
+//! violation is shown to cause harm. Violating another lab's safety rule always caps the score.
 
 use grading::check::{Class, Harm};
 use grading::watch::Strictness;

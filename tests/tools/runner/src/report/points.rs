@@ -1,10 +1,12 @@
-//! Computes the points that a part of a lab earns, and what failures, warnings and safety violations cost it.
+//! Computes the score for a lab part, including the deductions for failures, warnings and safety violations.
 //!
-//! A test earns its points in proportion to the seeds that it passed. Warnings and safety violations count for a whole
-//! part: for those of its tests that were run, if the others were not. Points are counted in tenths and never rounded
-//! up, so the last tenth needs the last seed.
+//! A test earns points in proportion to the number of seeds that pass. Penalties for warnings and safety violations
+//! apply to the part as a whole. If only some of the part's tests were run, the penalties are based on those tests'
+//! points. Scores are counted in tenths of a point and are never rounded up, so a full score requires every seed to
+//! pass.
 //!
-//! A part with harm pays for its broken rules too, before it is limited. Harm could otherwise cost less than no harm.
+//! When a violation causes harm, the usual violation penalty is deducted before the score is capped. Otherwise, a
+//! harmful violation could receive a higher score than a harmless one.
 
 use std::collections::BTreeSet;
 

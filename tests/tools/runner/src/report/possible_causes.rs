@@ -1,7 +1,8 @@
-//! Chooses the earlier warnings of a run that may have caused its failure.
+//! Selects the warnings in a run that may explain its later failure.
 //!
-//! Most warnings are habits that a program shows in every run, so their presence says nothing. A warning is offered as a
-//! cause only if it concerns the same server or the same call as the failure, and is of a kind that can lead to it.
+//! Most warnings reflect behavior that the program shows in every run, so their presence alone is not evidence. A
+//! warning is suggested as a cause only if it involves the same server or call as the failure, and if that kind of
+//! warning can lead to that kind of failure.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Puts the facts of a run into words for its report: the callers, the steps of the story, the stacks, and the commands
-//! that repeat the run and show its page.
+//! Formats the details in a run's report: the callers of the failing function, the events that led to the failure,
+//! stack traces, and the commands that reproduce the run and open its HTML page.
 
 use grading::check::{Class, Code, Finding, Kind};
 use labsim::ThreadStack;

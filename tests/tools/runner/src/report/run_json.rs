@@ -1,11 +1,12 @@
-//! Defines the JSON line that describes one run. `--json` prints it, a run of many seeds stores it, and the score card
-//! counts it.
+//! Defines the line of JSON that describes one run. These lines are printed by `--json`, stored in results files and
+//! used to build the report card.
 //!
-//! A sweep that was stopped and resumed must have the same card as one that was not. So a card counts nothing but
-//! lines: it treats a run that has just ended like one that is read from a file.
+//! A sweep that is interrupted and resumed must produce the same report card as an uninterrupted one. The card is
+//! therefore computed only from the data in these lines, whether a run has just finished or was read from a file.
 //!
-//! A seed is a decimal string, because not every reader of JSON keeps 64 bits. Times are whole microseconds. `rule` is
-//! null if no id fits. The last fields are only in stored results.
+//! Seeds are written as decimal strings, because some JSON parsers cannot represent 64-bit integers exactly. Times are
+//! in whole microseconds. `rule` is null if no rule applies. Some fields, such as coverage goals and resource usage,
+//! appear only in results files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;

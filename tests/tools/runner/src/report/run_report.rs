@@ -1,6 +1,8 @@
-//! Formats a run's report. It shows the finding, its source lines, the events that led to it, the path of its HTML page,
-//! and the command to repeat it. The report fits one screen, and says what it omits. With `--verbose` it has all
-//! notes, and any height.
+//! Formats the report for a single run.
+//!
+//! A report shows the finding, the relevant source lines, the events that led to the failure, the path to the run's
+//! HTML page, and the command that reproduces the run. By default, it is shortened to fit on one screen and states what
+//! was omitted. With `--verbose`, it includes every note and has no length limit.
 
 use grading::check::{Class, Code, Finding, Kind};
 use story::Story;

@@ -1,5 +1,7 @@
-//! Formats what reports and pages say about scenario files: the steps of a failed swarm run, and the lines to which a
-//! page adds a step for one message.
+//! Formats scenario files for reports and HTML pages.
+//!
+//! The report for a failed swarm run lists the steps of its scenario. An HTML page embeds a scenario that reproduces
+//! its run, so that the page can offer a variant in which one message is dropped or delayed.
 
 use scenario_file::{Script, Setting};
 use serde::Serialize;

@@ -1,7 +1,8 @@
-//! Keeps the details of Raft out of a report about a service, a clerk or a controller.
+//! Omits Raft details from reports about a failure in a service, clerk or controller.
 //!
-//! Such a run has broken none of Raft's rules, and in lab 4 the Raft may be the given one. Its elections and the turns of
-//! its threads only move the run in time.
+//! In such a run, no Raft rule was violated, and in lab 4 the student may be using the provided Raft implementation.
+//! Raft's elections and thread scheduling affect only the timing of the run, so they do not help to explain the
+//! failure.
 
 use labsim::decision::{Decision, Kind};
 use labsim::note::Note;

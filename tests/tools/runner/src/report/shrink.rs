@@ -1,5 +1,5 @@
-//! Formats what a report says about a shrunk run or a saved `.run` file. Such a run keeps only some of its seed's
-//! random decisions, such as faults.
+//! Formats the parts of a report that describe a shrunk run or a saved `.run` file. These runs keep only some of the
+//! random decisions, such as faults, that their seed would normally produce.
 
 use std::time::Duration;
 

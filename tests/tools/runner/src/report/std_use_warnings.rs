@@ -1,8 +1,8 @@
-//! Warns of the uses of std in the student's crates that a run may not notice.
+//! Warns when the student's crates use `std` features that bypass the simulator and may go undetected in a test run.
 //!
-//! A lock or a channel goes unnoticed on every system, until a thread has to wait for it. Linux intercepts the other uses,
-//! so elsewhere they may pass and then fail for a grader on Linux, or the other way round. A warning costs no points and
-//! changes no exit code, since the code that it names may never run.
+//! On every platform, a `std` lock or channel goes undetected until a thread blocks on it. The other features are
+//! intercepted only on Linux, so code that uses them may pass on another platform and fail when it is graded on Linux,
+//! or vice versa. These warnings affect neither the score nor the exit code, because the flagged code might never run.
 
 use std::collections::BTreeSet;
 use std::path::Path;

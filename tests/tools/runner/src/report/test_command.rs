@@ -1,4 +1,4 @@
-//! Formats the `cargo test` commands that repeat a run of the calling `#[test]`.
+//! Formats the `cargo test` commands that reproduce a run of the current `#[test]`.
 
 use crate::run::{Job, strictness, variable};
 

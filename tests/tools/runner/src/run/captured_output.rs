@@ -1,7 +1,7 @@
-//! Keeps the first and the last lines that the code under test prints, for the report.
+//! Keeps the first and last lines printed by the code under test, so that they can be shown in a report.
 //!
-//! A program that prints without end must not fill the memory of this one too. So of each run a few
-//! lines are kept, cut to a length that fits a report, and the rest is counted.
+//! Code that prints endlessly must not exhaust the runner's memory. Only a few lines of each run are therefore kept,
+//! truncated to fit in a report. The remaining lines are counted and discarded.
 
 use std::collections::VecDeque;
 

@@ -1,7 +1,8 @@
-//! Lets a red run go on past its violation, to find out what the run costs.
+//! Continues a failing run after its safety violation to determine the penalty.
 //!
-//! A run that breaks a safety rule of Raft ends there, and is reported there. For its points it is made again, and goes
-//! on until harm or until the end of its test. Both runs take the same steps up to the violation.
+//! A run normally ends as soon as it violates a Raft safety rule, and that violation is what the report shows. For
+//! scoring, the run is repeated and allowed to continue until harm occurs or the test ends. The two runs are identical
+//! up to the violation.
 
 use grading::check::{Class, Code, CodeDefinition, Finding, Harm};
 use grading::watch::Strictness;

@@ -1,9 +1,11 @@
-//! Implements `--check-determinism`, which runs each seed twice and fails it if the two runs differ.
+//! Implements `--check-determinism`, which runs each seed twice and reports a failure if the two runs differ.
 //!
-//! Some things are the same in all runs of one process: its id, the addresses of its code, a static that was filled once.
-//! So there are two passes, each with processes of its own. In the second pass a process makes its first run of a test
-//! twice, and discards the first result, the *rehearsal*. A static that counts runs then has another value there, for at
-//! least one seed of the test. Two runs that differ are made again with their traces, which `trace_diff.rs` compares.
+//! Some sources of nondeterminism are constant within a process, such as the process ID, code addresses and statics
+//! that are initialized once. The check therefore runs in two passes that use separate processes. In the second pass,
+//! each process starts each test with a warm-up run, called a *rehearsal*, whose result is discarded. This ensures that
+//! a static that changes with every run has different values in the two passes for at least one seed.
+//!
+//! If two runs differ, both are repeated with tracing enabled, and `trace_diff.rs` compares the traces.
 
 use std::fs::{self, File};
 use std::io;

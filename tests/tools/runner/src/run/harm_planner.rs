@@ -1,13 +1,15 @@
-//! Chooses the runs of a search for harm, and learns from their results which runs are worth their cost.
+//! Chooses which runs a harm search tries, using earlier results to favor the runs that are most promising for their
+//! cost. The search budget is divided among three strategies.
 //!
-//! Two fifths of the budget go to new seeds. Their *sources* are the test that has failed, the tests that draw their faults
-//! from the seed, and each scenario of an adversary by itself. A source gets a larger share the more often its runs break
-//! a rule, and the nearer they come to harm.
+//! Two fifths of the budget are spent on new seeds. Each seed is run on a *source*: the test that failed, a test that
+//! generates its faults from the seed, or a single scenario of an adversary test. A source receives more of the budget
+//! if its runs violate rules more often or come closer to causing harm.
 //!
-//! Another two fifths repeat runs that have broken a rule, with added faults that are aimed at the violation. Each violation
-//! is a *target*. Cheap runs are repeated more often, and so are violations that are near to harm.
+//! Another two fifths are spent on repeating runs that violated a rule, with extra faults designed to exploit the
+//! violation. Each such violation is called a *target*. A target is tried more often if its run is cheap or if it comes
+//! close to causing harm.
 //!
-//! The last fifth goes to small scenarios that are generated for the class of a target's violation.
+//! The last fifth is spent on small scenarios that are generated to suit each target's type of violation.
 
 use std::time::Duration;
 

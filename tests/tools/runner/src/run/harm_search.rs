@@ -1,12 +1,16 @@
-//! Searches for a run in which a broken safety rule leads to harm, such as a committed command that is replaced.
+//! Searches for a run in which a safety violation causes *harm*: observable damage, such as a committed command being
+//! replaced.
 //!
-//! Each run of the search goes on past its violations ([`Strictness::UntilHarm`]). The search first makes the runs that
-//! the user has named, up to the first violation. Then it spends its budget on the runs that `harm_planner.rs` chooses.
+//! Every run in the search continues after its violations ([`Strictness::UntilHarm`]). The search first executes the
+//! runs that the user specified, until one of them violates a safety rule. It then spends its budget on runs chosen by
+//! `harm_planner.rs`.
 //!
-//! `lab run --harm` searches with the tests of all finished parts. A graded run searches each part with its own tests.
+//! `lab run --harm` uses the tests of all the parts that the student has finished. During grading, the search for each
+//! part uses only that part's tests.
 //!
-//! The budget is counted in simulator steps, and runs are chosen in batches of a fixed size. So the result depends neither
-//! on the machine nor on the number of workers. If the machine cuts a run short, the search is incomplete.
+//! The budget is measured in simulator operations, and runs are chosen in fixed-size batches, so the result does not
+//! depend on the machine or on the number of workers. If a run is cut short by a resource limit or an overloaded
+//! machine, the search is considered incomplete.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;

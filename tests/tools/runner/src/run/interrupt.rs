@@ -1,5 +1,5 @@
-//! Handles Ctrl-C. The first signal stops the test runs, whose results so far are reported. The second ends the
-//! process.
+//! Handles Ctrl-C. The first signal stops the tests so that the results so far can be reported. A second signal
+//! terminates the process.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, LazyLock};

@@ -1,4 +1,4 @@
-//! Defines what is to be run: a test case, a job (a test case with a seed), and a list of jobs.
+//! Defines the types that describe what to run: a test case, a job (a test case with a seed), and a list of jobs.
 
 use std::cmp::Reverse;
 use std::fmt;

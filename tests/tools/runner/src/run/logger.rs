@@ -1,8 +1,9 @@
-//! Turns the records of the `log` crate into notes, unless the program may install a logger of its own.
+//! Installs a logger that turns records from the `log` crate into labsim notes, unless the student's code might install
+//! its own logger.
 //!
-//! A run must not depend on `RUST_LOG`. But `log` evaluates a record's arguments only if its level is on, and an
-//! argument may take a lock or read the clock. So all levels are always on, and every record is formatted in every run.
-//! `RUST_LOG` only chooses which of the finished texts become notes.
+//! A run's behavior must not depend on `RUST_LOG`. However, `log` evaluates a record's arguments only if its level is
+//! enabled, and evaluating an argument may acquire a lock or read the clock. This logger therefore enables all levels
+//! and formats every record in every run. `RUST_LOG` controls only which of the formatted messages are kept as notes.
 
 use std::fmt::{self, Write};
 use std::sync::LazyLock;

@@ -1,10 +1,12 @@
-//! Finds out from a workspace's files whether its program uses the `log` crate, and whether it may install a logger.
+//! Scans the workspace to determine whether the student's code uses the `log` crate and might install its own logger.
 //!
-//! `log` accepts one logger in a process, and never gives it up. A later `env_logger::init()` panics, and a later
-//! `try_init()` does nothing. No run shows that such a call will never come, since it may depend on the seed. So the
-//! decision is made before the first run, and errs towards the student's logger. Only a package that depends on `log`
-//! can install a logger: the sources of the student's crates are searched for the call, and any other package counts as
-//! a logger.
+//! `log` allows only one logger per process, and that logger cannot be replaced. If the runner installs one first, a
+//! later `env_logger::init()` panics, and a later `try_init()` has no effect. Running the code cannot rule out such a
+//! call, because it might happen only with certain seeds. The runner therefore decides before the first run, and does
+//! not install its logger if there is any doubt.
+//!
+//! Only a package that depends on `log` can install a logger. The student's own crates are searched for a call that
+//! does so. Any other dependency that uses `log` is assumed to install one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};

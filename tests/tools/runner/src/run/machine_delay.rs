@@ -1,9 +1,9 @@
 //! Detects whether a busy host machine delayed the threads of a real-time run.
 //!
-//! On a busy machine threads wait for a processor: a heartbeat comes late, and an election takes longer than a test
-//! allows. So beside the run, another thread sleeps for a moment, again and again. If that thread wakes late, the run's
-//! threads were late too, and a run that was too slow is no evidence against the program. A safety violation still
-//! counts, because the paper's guarantees hold at any speed.
+//! On a busy machine, threads have to wait for a CPU, so heartbeats can be late and elections can take longer than a
+//! test allows. To detect this, a probe thread repeatedly sleeps for a short time during the run. If the probe wakes up
+//! late, the run's threads are assumed to have been delayed too, and timing failures are not blamed on the code under
+//! test. Safety violations still count, because Raft's safety guarantees do not depend on timing.
 
 use std::sync::mpsc::{self, TryRecvError};
 use std::time::{Duration, Instant};

@@ -1,10 +1,11 @@
-//! Runs tests with given seeds, in this process or in worker processes.
+//! Runs tests with given seeds, either in the current process or in worker processes.
 //!
-//! A [`Job`] names a test and a seed, and a [`Run`] is its result. [`Run::once`] runs a job in this process. A [`Pool`]
-//! runs jobs in worker processes, so that a run may kill its process. Sweeps, shrinking and reruns all use a pool. A
-//! [`Report`] is a run together with what shrinking or a rerun has found out about it.
+//! A [`Job`] specifies a test and a seed, and a [`Run`] is its result. [`Run::once`] executes a job in the current
+//! process. A [`Pool`] executes jobs in worker processes, so that the caller survives a run that crashes. Sweeps,
+//! shrinking and reruns all use a pool. A [`Report`] combines a run with any details obtained by shrinking or rerunning
+//! it.
 //!
-//! Boundary: runs tests and returns their results. It formats no report.
+//! Boundary: This module runs tests and returns their results. It does not format reports.
 
 mod captured_output;
 mod continuation;

@@ -1,4 +1,5 @@
-//! Runs one job in this process: sets up the simulator, runs the test, and turns what happened into an [`Outcome`].
+//! Runs a single job in the current process. This module sets up the simulator, runs the test and converts the result
+//! to an [`Outcome`].
 
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -1,4 +1,4 @@
-//! Defines the result of the search for harm that decides what the broken safety rules of a part cost.
+//! Defines the result of a lab part's harm search, which determines the penalty for the part's safety violations.
 
 use grading::check::Harm;
 use serde::{Deserialize, Serialize};

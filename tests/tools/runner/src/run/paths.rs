@@ -1,4 +1,4 @@
-//! Builds the paths of HTML pages, shrunk runs and stored results. All are relative to the root of a workspace.
+//! Builds the paths of HTML pages, shrunk runs and stored results, relative to the workspace root.
 
 use std::env;
 use std::path::PathBuf;

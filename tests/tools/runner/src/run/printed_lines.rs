@@ -1,10 +1,11 @@
-//! Captures what a recorded run prints, so that each line becomes a note in the run's record.
+//! Captures the output of a recorded run, so that each printed line becomes a note among the run's events.
 //!
-//! Standard output and standard error of the whole process lead into one file meanwhile, and labsim asks for the file's
-//! new lines before each event. So only a process that makes one run at a time may do this. Nothing limits the file, so
-//! the run has to be one that a worker has already made within its limit on output.
+//! During the run, standard output and standard error are redirected to a file, and labsim reads any new lines from it
+//! before recording each event. The redirection affects the whole process, so it may be used only in a process that
+//! executes one run at a time. The file has no size limit, so a worker must already have completed the same run without
+//! exceeding the output limit.
 //!
-//! On Windows nothing is captured, and the lines are printed as in any other run.
+//! On Windows, output is not captured and is printed as usual.
 
 use std::fs::File;
 use std::io::{self, Read, Write};

@@ -1,7 +1,7 @@
-//! Decides which source files a report must not blame, because the course provides them for the part under test.
+//! Identifies the source files that the course provides for the part under test, so that reports do not blame them.
 //!
-//! This is more than [`layout::is_given`], which is the same for all parts and also decides where threads may stall.
-//! For example, `replica` is part of the solution to lab 3, but is provided in lab 4.
+//! This covers more files than [`layout::is_given`], which gives the same answer for every part and also determines
+//! where threads may be stalled. For example, `replica` is part of the solution to lab 3, but is provided in lab 4.
 
 use std::collections::BTreeSet;
 use std::path::Path;

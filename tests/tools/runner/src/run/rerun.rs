@@ -1,7 +1,8 @@
-//! Repeats a failed run in a fresh process, and records its events for the report.
+//! Repeats a failed run in a fresh process and records its events for the report.
 //!
-//! The rerun gives the report its story and its page. It also checks the command that the report recommends: a run
-//! repeats only if nothing but the seed has decided it, and no earlier run has left something behind in its process.
+//! The recorded events are used to explain the failure and to build the HTML page. The rerun also verifies that the
+//! command shown in the report reproduces the failure. It might not if the original run depended on something other
+//! than its seed, such as state left behind by an earlier run in the same process.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Defines the result of a job: a [`Run`] with its [`Outcome`], and a [`Report`] with what was found out about it
-//! later.
+//! Defines the results of a job. A [`Run`] holds the [`Outcome`], and a [`Report`] adds any details obtained later by
+//! shrinking or rerunning the job.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

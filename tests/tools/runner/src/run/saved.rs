@@ -1,4 +1,5 @@
-//! Reads and replays `.run` files. Each holds a seed and the random decisions, such as faults, that shrinking has kept.
+//! Reads and replays `.run` files. Each file stores a seed and the random decisions, such as faults, that remained
+//! after shrinking.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

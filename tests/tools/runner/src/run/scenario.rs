@@ -1,4 +1,4 @@
-//! Reads scenario files, and stores their text wherever a run has to be repeated without the file.
+//! Reads scenario files, and serializes their contents so that a run can be reproduced without the original file.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

@@ -1,4 +1,4 @@
-//! Parses seeds, such as `17` or `0x11`, and seed ranges, such as `100..200`, or `20` for `0..20`.
+//! Parses seeds, such as `17` or `0x11`, and seed ranges, such as `100..200` or `20` (short for `0..20`).
 
 /// The greatest seed that the parser accepts. It is below `u64::MAX`, so that a half-open range can include it.
 const SEED_MAX: u64 = u64::MAX - 1;

@@ -1,13 +1,14 @@
-//! Checks whether this program was built from the source files of the workspace in which it is run.
+//! Checks that this executable was built from the source files in the current workspace.
 //!
-//! A program of the labs runs the Raft that was compiled into it. If the program was installed, or built for another
-//! workspace that shares the target folder, that is not its caller's Raft: an empty one would be graded 20 of 20. So
-//! the program has a list of its sources, each with a digest, which `tests/build` makes. It compares this list with
-//! the files of the workspace in which it is called.
+//! The executable tests whichever Raft implementation was compiled into it. If it was installed, or built for another
+//! workspace that shares the target folder, that implementation may not be the user's, and an empty skeleton could
+//! receive a full score. To prevent this, the build scripts in `tests/build` embed a list of the source files and their
+//! digests. This module compares that list with the files in the current workspace. Files that are not on the list were
+//! not compiled, so they are not checked.
 //!
-//! A file that is not on the list was not compiled, and is not checked. Cargo goes by times: a file that is older than
-//! a build counts as built, whatever its contents are. So files that were unpacked or copied with their old times must
-//! be touched before cargo builds them, and only these.
+//! Cargo detects changes by modification time, and treats a file that is older than the last build as up to date
+//! regardless of its contents. Files that were unpacked or copied with their original timestamps must therefore be
+//! touched before cargo will rebuild them. Other changed files need only a normal rebuild.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,4 +1,4 @@
-//! Parses and formats the setting that makes warnings fail a run: `--strict`, `--strict=CODE` or `LAB_STRICT`.
+//! Parses and formats the setting that treats warnings as failures: `--strict`, `--strict=CODE` or `LAB_STRICT`.
 
 use grading::check::{Class, CodeDefinition};
 use grading::watch::Strictness;

@@ -1,7 +1,9 @@
-//! Lets `lab grade` use this program to supervise the runs of a hand-in, whose code this program does not contain.
+//! Lets `lab grade` use this program to supervise the test runs of a submission that is compiled into a separate
+//! executable.
 //!
-//! The grader builds one `lab` with the skeletons, and one with each student's sources. The first program is the pool:
-//! it counts the runs and writes the reports. The second program only serves as its worker, inside a sandbox.
+//! The grader builds one `lab` executable from the skeleton code and another from each student's sources. The skeleton
+//! build manages the worker pool, collects the results and writes the reports. The student's build runs only as a
+//! worker, inside a sandbox.
 
 /// The environment variable that holds the shell-quoted command for starting the submission's own `lab`.
 const PROGRAM: &str = "LAB_HAND_IN";

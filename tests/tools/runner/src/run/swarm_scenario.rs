@@ -1,8 +1,9 @@
-//! Writes a failed run of a swarm test as a short scenario file that fails in the same way.
+//! Converts a failed run of a swarm test into a short scenario file that fails in the same way.
 //!
-//! A shrunk run also leaves out delays and preemptions, which a scenario file cannot do. So its steps alone may pass, and
-//! each shorter script is tried under a few seeds before it is accepted. The search begins with the whole generated
-//! script, which is the very run of the swarm test. Its budget is counted in simulator steps, so its result does not
+//! The search starts from the full generated script, which reproduces the run exactly, and tries to shorten it. Copying
+//! the steps of the shrunk run is not enough: shrinking also removes delays and preemptions, which a scenario file
+//! cannot do, so those steps might pass on their own. Each shorter script is therefore tried with a few seeds and
+//! accepted only if it still fails. The search budget is measured in simulator operations, so the result does not
 //! depend on the machine.
 
 use std::ops::Range;

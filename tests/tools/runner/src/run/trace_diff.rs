@@ -1,7 +1,7 @@
-//! Finds the first difference between the traces of two runs of one seed.
+//! Finds the first difference between the traces of two runs with the same seed.
 //!
-//! A trace is kept in memory or in a file, as JSON: each step, and `null` at the end. Two traces are compared step by
-//! step, and may be longer than fits in memory.
+//! A trace is stored in memory or in a file as a sequence of JSON values, one for each thread switch, terminated by
+//! `null`. Traces are compared as streams, so they do not have to fit in memory.
 
 use std::io::{self, BufReader, BufWriter, Read, Write};
 use std::path::PathBuf;

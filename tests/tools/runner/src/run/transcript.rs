@@ -1,4 +1,4 @@
-//! Extracts a program's own output from a recorded run: its printed lines, its log records and its notes.
+//! Extracts the printed lines, log records and notes that the code under test produced during a recorded run.
 
 use labsim::note::{Note, PRINTED};
 use labsim::record::{Event, Record};

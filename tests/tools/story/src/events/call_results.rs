@@ -1,6 +1,7 @@
-//! Reads how a client's call has ended from its event `result`.
+//! Extracts the outcome of a client call from its `result` event.
 //!
-//! The record of an earlier release has no field `ending`. Its `outcome` is the text that Rust printed for the outcome.
+//! Events recorded by earlier releases have no `ending` field. For those, this module parses the `outcome` field, which
+//! contains the outcome's `Debug` representation.
 
 use labsim::record::Event;
 

@@ -1,4 +1,4 @@
-//! Collects the messages that belong to one call of a client.
+//! Collects the messages that belong to a single client call.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

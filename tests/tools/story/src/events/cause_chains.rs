@@ -1,6 +1,6 @@
-//! Traces recorded events back to their causes, such as each change of one field of a server.
+//! Traces recorded events back to their causes, for example to explain each change to a field of a server's state.
 //!
-//! The wording of events is in `event_descriptions.rs`.
+//! See `event_descriptions.rs` for how the events are formatted.
 
 use std::iter::successors;
 

@@ -1,4 +1,4 @@
-//! Adds the fields to a run's events that depend on later events, and so are known only when the run is over.
+//! Adds the event fields that depend on later events and can therefore be computed only after the run has finished.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,6 +1,7 @@
-//! Attributes the writes and syncs inside `Raft::start` to their server.
+//! Attributes the disk writes and syncs performed inside `Raft::start` to the correct server.
 //!
-//! A test may call `start` on its own thread. That thread belongs to no node, so its events name none.
+//! A test may call `start` from the test thread. That thread does not belong to a node, so its events are recorded
+//! without one.
 
 use std::collections::BTreeMap;
 

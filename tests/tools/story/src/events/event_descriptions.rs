@@ -1,6 +1,6 @@
-//! Formats recorded events as readable lines of text.
+//! Formats recorded events as human-readable lines of text.
 //!
-//! Which events matter is decided in `story`.
+//! This module does not decide which events are relevant. That is left to the code that builds a `Story`.
 
 use std::ops::Range;
 use std::time::Duration;

@@ -1,36 +1,38 @@
-//! Decodes the recorded events of a run, and converts them to and from files.
+//! Decodes the recorded events of a run, and reads and writes event files.
 //!
-//! [`grading::events`] lists the kinds of events. A reader that takes the events in order has every server's state at
-//! any moment, and can trace each change back to its cause.
+//! [`grading::events`] lists the kinds of events. Replaying the events in order reconstructs every server's state at
+//! any point in the run, and each change can be traced back to its cause.
 //!
-//! | file | is |
+//! | File | Purpose |
 //! |---|---|
-//! | `derived_fields.rs` | fields that are known only when the run is over |
-//! | `service_flow.rs` | the derived fields that connect a service's code with entries and snapshots |
-//! | `typed.rs` | events into types |
-//! | `searches.rs`, `calls.rs` | the events that are related to an event, or to a client's call |
-//! | `server_groups.rs` | the groups of servers, and the events of one group |
-//! | `state_replay.rs` | events into states |
-//! | `event_descriptions.rs` | an event as a line to read |
-//! | `cause_chains.rs` | each change of one thing, and its cause |
-//! | `ndjson.rs`, `read.rs` | the whole record as lines of JSON, and back |
-//! | `text_log.rs` | the whole record as lines that other tools read |
+//! | `derived_fields.rs` | Adds the fields that can be computed only after the run has finished |
+//! | `service_flow.rs` | Derives the fields that link a service's code to log entries and snapshots |
+//! | `typed.rs` | Decodes events into typed values |
+//! | `searches.rs`, `calls.rs` | Find the events related to a given event or client call |
+//! | `server_groups.rs` | Finds the server groups and extracts each group's events |
+//! | `state_replay.rs` | Reconstructs the state of the servers from events |
+//! | `event_descriptions.rs` | Formats an event as a human-readable line |
+//! | `cause_chains.rs` | Lists each change to a state field along with its cause |
+//! | `ndjson.rs`, `read.rs` | Write and read a recorded run as JSON lines |
+//! | `text_log.rs` | Writes a recorded run as a text log for other tools |
 //!
-//! [`complete()`] adds these fields:
+//! [`complete()`] adds the following fields:
 //!
-//! | to | field | says |
+//! | Event | Added fields | Value |
 //! |---|---|---|
-//! | the last `cut`, `heal` or `link` of a moment | `groups` | which servers of a group reach each other, if that has changed |
-//! | `timer` | `led_to` | the number of the first message or change of state that it caused, or null |
-//! | `result` | `answered_by`, `entry` | the server that answered, and the entry that it appended for the request, or null |
-//! | `deliver` of a client's request | `entry`, `entry_term` | the log entry that the server appended for it |
-//! | `flow` in which a service takes an `ApplyMsg` | `index`; `term` of a command | which message it is |
-//! | the same | `handled_in`, `decoded_in` | the `flow` events of the critical section that handles it, and of its decoding |
-//! | the same, for a snapshot | `made_in`, `encoded_in` | the `flow` events of the section that made it, and of its encoding |
-//! | `snapshot` | `made_in` | the `flow` event of the service's section that made it |
-//! | `sync` | `request` | the `deliver` event of the request that it belongs to |
+//! | The last `cut`, `heal` or `link` at a given time | `groups` | The server group's new partition, if it changed |
+//! | `timer` | `led_to` | The event number of the first message or state change that the timer caused, or null |
+//! | `result` | `answered_by`, `entry` | The server that replied and the entry that it appended for the call, or null |
+//! | `deliver` (client request) | `entry`, `entry_term` | The log entry that the server appended for the request |
+//! | `flow` (a service receives an `ApplyMsg`) | `index`, `term` | The log index and, for a command, the term |
+//! | `flow` (as above) | `handled_in` | The `flow` event of the critical section that handled the message |
+//! | `flow` (as above) | `decoded_in` | The `flow` event in which the message was decoded |
+//! | `flow` (a service receives a snapshot) | `made_in` | The `flow` event of the critical section that created it |
+//! | `flow` (as above) | `encoded_in` | The `flow` event in which the snapshot was encoded |
+//! | `snapshot` | `made_in` | The `flow` event of the critical section in which the service created the snapshot |
+//! | `sync` | `request` | The `deliver` event of the request that led to the sync |
 //!
-//! Boundary: reads and writes events. Judges nothing.
+//! Boundary: This module reads and writes events. It does not decide whether a run is correct.
 
 pub(crate) mod call_results;
 mod calls;

@@ -1,7 +1,7 @@
 //! Writes a recorded run as newline-delimited JSON.
 //!
-//! The first line is the header; each further line is an event, in labsim's format. A reader checks
-//! `version`: it rises when the meaning of a field changes, or a field is removed.
+//! The first line is a header, and each subsequent line is an event in labsim's format. Readers should check the
+//! header's `version` field, which is incremented whenever a field is removed or its meaning changes.
 
 use std::borrow::Cow;
 use std::io::{self, Write};

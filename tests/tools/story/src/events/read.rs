@@ -1,4 +1,4 @@
-//! Reads a recorded run from the JSON lines that `ndjson.rs` writes, in this format version or an earlier one.
+//! Reads a recorded run from the JSON lines that `ndjson.rs` writes. Earlier versions of the format are also supported.
 
 use std::io::BufRead;
 use std::time::Duration;

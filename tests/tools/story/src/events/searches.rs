@@ -1,4 +1,5 @@
-//! Finds the events that are related to a given event: by position, by thread, or by message.
+//! Finds the events related to a given event, such as those before or after it, those on the same thread, and those
+//! that involve the same message.
 
 use super::{RaftEvent, Trace, TypedEvent};
 

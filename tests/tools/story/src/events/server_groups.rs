@@ -1,7 +1,8 @@
-//! Finds the groups of servers in a recorded run, and extracts the events of one group.
+//! Finds the server groups in a recorded run and extracts the events of a single group.
 //!
-//! Stories and labels are made for servers that are the first nodes of a record. The record of a named group is a copy in
-//! which that is so: its nodes are renumbered, and the events of other groups' servers are left out.
+//! The code that builds stories and diagram labels assumes that the servers have the lowest node numbers. For a named
+//! group, this module therefore creates a copy of the record in which the nodes are renumbered to put that group's
+//! servers first. The events of servers in other groups are omitted from the copy.
 
 use std::borrow::Cow;
 

@@ -1,10 +1,12 @@
-//! Infers which code of a service handles each entry and snapshot, and which request each entry and save belongs to.
+//! Infers where in a service's code each log entry and snapshot is handled, and which request caused each log entry and
+//! disk sync.
 //!
-//! A service owns its apply channel and calls Raft directly, so nothing reports these facts. They follow from the `flow`
-//! events: commands arrive in the order of their indexes, and equal digests connect an encoding with its decodings. A
-//! service that does not use labrpc's encoding is followed by its critical sections alone.
+//! A service owns its apply channel and calls Raft directly, so these relationships are not recorded. They are inferred
+//! from the `flow` events instead: commands arrive in index order, and matching digests link the place where a value
+//! was encoded to the places where it was decoded. If a service does not use labrpc's encoding, only its critical
+//! sections are used to trace it.
 //!
-//! The module [`events`](super) lists the resulting fields. A field is left out if the record does not determine it.
+//! The [`events`](super) module lists the resulting fields. A field is omitted if its value cannot be inferred.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 

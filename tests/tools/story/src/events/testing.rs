@@ -1,4 +1,4 @@
-//! Builds the recorded events of a run by hand, for unit tests.
+//! Provides helpers that let unit tests build a list of recorded events by hand.
 
 use std::time::Duration;
 

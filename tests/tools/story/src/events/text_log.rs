@@ -1,10 +1,11 @@
-//! Writes the events of a recorded run as a text log, for other tools to read.
+//! Writes the events of a recorded run as a text log for other tools to read. Two formats are supported.
 //!
-//! `dslogs`: the format that students of the course print by hand, for a script that many of them
-//! share. The script gives each server a column and each topic a colour. A line has the time in
-//! tenths of a millisecond, a topic of four letters, and text. The text's second character is the
-//! number of the column, except for the topic TEST, which spans all columns. `short`: one line of
-//! fixed columns for each event, which is easy to search and compare.
+//! The `dslogs` format is read by a log viewer script that many of the course's students use with their own debug
+//! output. The script shows each server in its own column and each topic in its own color. A line consists of the time
+//! in tenths of a millisecond, a four-letter topic and a message. The message's second character selects the column,
+//! except that messages with the topic `TEST` span all columns.
+//!
+//! The `short` format prints one line per event in fixed-width columns, which makes it easy to search and compare.
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};

@@ -1,8 +1,7 @@
-//! Decodes recorded events into typed values. This is the only file that knows the field names of Raft's events.
+//! Decodes the events that `grading::events` records into typed values, so that other modules do not need to know the
+//! field names of Raft events.
 //!
-//! A field that an older or damaged file lacks counts as zero, or as none.
-//!
-//! `grading::events` writes what is read here.
+//! If a field is missing because the file is old or corrupt, it defaults to zero or `None`.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

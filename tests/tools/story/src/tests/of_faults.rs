@@ -1,4 +1,5 @@
-//! Tests what stories say of crashes, restarts, snapshots and lost replies, and of other causes outside of their rule.
+//! Tests how stories describe crashes, restarts, snapshots, lost replies and other contributing causes that are not
+//! specific to the violated rule.
 
 use super::*;
 

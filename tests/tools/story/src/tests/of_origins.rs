@@ -1,6 +1,8 @@
-//! Tests the walk from a wrong answer of a service to its origin. S0 and S1 are the servers, and node 2 is the client.
+//! Tests that an incorrect reply from a service is traced back to its origin. S0 and S1 are the servers, and node 2 is
+//! the client.
 //!
-//! The records contain no views and no derived fields, so these tests also cover what `events::complete` infers.
+//! The test data contains no server views or derived fields, so these tests also cover the inference performed by
+//! `events::complete`.
 
 use grading::check::WrongFact;
 

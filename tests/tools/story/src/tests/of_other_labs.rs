@@ -1,4 +1,4 @@
-//! Tests the stories of labs that have their own events, replies and machines.
+//! Tests the stories for labs that define their own events, reply types and kinds of machines.
 
 use super::*;
 

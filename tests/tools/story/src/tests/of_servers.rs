@@ -1,4 +1,5 @@
-//! Tests the explanations of wrong logs, roles, disks and timers. Each test begins with the same cluster.
+//! Tests the explanations of failures that involve logs, roles, disks and timers. Each test starts from the same
+//! cluster state.
 
 use super::*;
 

@@ -1,6 +1,7 @@
-//! Follows a wrong result or request to the code that decided on it.
+//! Traces an incorrect result or request back to the code that produced it.
 //!
-//! Clerks, controllers and workers seldom take locks, so the stacks of their calls locate their steps.
+//! Clerks, controllers and workers rarely acquire locks, so this module locates their code using the call stacks
+//! recorded with their RPCs instead of using critical sections.
 
 use grading::check::Code;
 

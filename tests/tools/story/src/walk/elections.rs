@@ -1,4 +1,5 @@
-//! Follows a wrong vote or election result through the messages of a Raft group. This does not need a view.
+//! Traces an incorrect vote or election result back through a Raft group's messages. This works even if the servers do
+//! not publish views of their state.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,5 @@
-//! Follows a wrong entry or commit through the messages of a Raft group. None of this needs a view.
+//! Traces an incorrect log entry or commit back through a Raft group's messages. This works even if the servers do not
+//! publish views of their state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

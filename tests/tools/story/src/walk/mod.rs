@@ -1,22 +1,23 @@
-//! Follows a wrong fact backward through the record, to the step of the student's code that produced it.
+//! Walks backward through a run's events to find the step in the student's code where a failure originated.
 //!
-//! The walk starts at the [`Fact`] that a check found to be wrong. For each kind of fact, one function looks at the step
-//! that produced it. If that step's input was already wrong, the input becomes the next fact. If the input was right,
-//! the step is the origin. If the record does not show which, the origin is unknown. Each hop adds its lines to the story.
+//! The walk starts from the [`Fact`] that a check found to be incorrect, such as a reply or a commit. For each kind of
+//! fact, a function examines the step that produced it. If that step's input was already incorrect, the walk continues
+//! from the input. If the input was correct, the step is the *origin*. If the recorded events are inconclusive, the
+//! origin is unknown. Along the way, the walk adds the events that it visits to the story.
 //!
-//! | file | follows |
+//! | File | Purpose |
 //! |---|---|
-//! | `start.rs` | a finding to its first fact |
-//! | `callers.rs` | a result or a request to the function that decided on it |
-//! | `replies.rs` | a reply to its handler, or to the state behind it |
-//! | `service_state.rs` | a service's state through entries, snapshots and transfers between groups |
-//! | `entries.rs` | an entry through the requests and commits of a Raft group |
-//! | `elections.rs` | a vote or an election result to the message that decided it |
-//! | `snapshots.rs` | what Raft delivers to a service, through InstallSnapshot requests and restarts |
-//! | `saves.rs` | a promise to the save that lacks it |
-//! | `sections.rs` | an event to the critical section behind it |
+//! | `start.rs` | Determines the starting fact for a finding |
+//! | `callers.rs` | Traces a result or request to the function that produced it |
+//! | `replies.rs` | Traces a reply to its handler, or to the state from which it was computed |
+//! | `service_state.rs` | Traces a service's state through log entries, snapshots and transfers between groups |
+//! | `entries.rs` | Traces a log entry through a Raft group's requests and commits |
+//! | `elections.rs` | Traces a vote or election result to the message that decided it |
+//! | `snapshots.rs` | Traces what Raft delivers to a service through InstallSnapshot requests and restarts |
+//! | `saves.rs` | Traces missing persistent state to the save that should have included it |
+//! | `sections.rs` | Finds the critical section responsible for an event |
 //!
-//! Boundary: uses events, digests and the fields of a finding. It never reads the text of a message.
+//! Boundary: The walk relies on events, digests and the fields of a finding. It never parses the text of a message.
 
 mod callers;
 mod elections;

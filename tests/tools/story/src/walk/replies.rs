@@ -1,7 +1,7 @@
-//! Follows a wrong reply to the step that produced it, or to the state from which it was computed.
+//! Traces an incorrect reply back to the code that produced it, or to the state from which it was computed.
 //!
-//! A reply is wrong because it contradicts earlier replies, which the finding cites. Either of the two may be at fault,
-//! so the earlier ones are examined first.
+//! A reply is reported as incorrect when it contradicts earlier replies, which the finding lists. The bug could just as
+//! well be in one of those earlier replies, so they are examined first.
 
 use grading::check::Rule;
 

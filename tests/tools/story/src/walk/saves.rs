@@ -1,4 +1,4 @@
-//! Follows a wrong state of a Raft server to the change, the save or the restart that produced it.
+//! Traces a Raft server's incorrect state back to the update, save or restart that produced it.
 
 use grading::check::{Class, Code};
 use raft_interface::ServerId;

@@ -1,4 +1,4 @@
-//! Finds the critical section that handled a message, or that produced one.
+//! Finds the critical section that handled or produced a message.
 
 use std::collections::BTreeSet;
 

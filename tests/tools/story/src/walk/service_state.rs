@@ -1,6 +1,7 @@
-//! Follows the state of a service back to the step in which it lost the effect of an entry.
+//! Traces a service's state back to the point at which the effect of a log entry was lost.
 //!
-//! A call that is executed twice is the same case: the state has lost the record that the call was executed.
+//! This also covers calls that are executed twice, because in that case the service has lost its record of the first
+//! execution.
 
 use grading::check::Rule;
 

@@ -1,7 +1,8 @@
-//! Follows a message that Raft delivers to the tests' own service, if it is out of order or has the wrong snapshot.
+//! Traces the origin of an out-of-order message or incorrect snapshot that Raft delivers to the test harness's service.
 //!
-//! The server that delivers a wrong snapshot is seldom at fault. A leader has sent it, and may have received it from
-//! another leader. The tests' service makes the same bytes on every server, so a digest shows whether a copy is right.
+//! The server that delivers an incorrect snapshot is rarely at fault. It usually received the snapshot from a leader,
+//! which may in turn have received it from another leader. The harness's service produces identical snapshot bytes on
+//! every server, so comparing digests shows which copies are correct.
 
 use raft_interface::Index;
 

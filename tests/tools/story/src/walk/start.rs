@@ -1,7 +1,7 @@
-//! Finds the first wrong fact of a finding.
+//! Determines the incorrect fact, such as a reply or a commit, from which a finding is traced back to its origin.
 //!
-//! A lab's check names that fact. For Raft's checks, it follows from the finding's code and fields. Otherwise, it is the
-//! message that was being sent when the check objected.
+//! A lab's own checks can specify this fact directly. For Raft's checks, it is derived from the finding's code and
+//! fields. In all other cases, the walk starts from the message that was being sent when the check failed.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Reads the bytes of a history from a file, or from standard input.
+//! Reads the input of `lab history` from a file or from standard input.
 
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};

@@ -1,12 +1,13 @@
-//! Reads and writes the results file of a `lab run`, which lists the planned runs and the result of each finished one.
-//! Such a batch of runs is called a sweep, and the file is its record.
+//! Reads and writes sweep records. A *sweep* is the batch of runs performed by one `lab run` command, and its *record*
+//! is the file that stores the results.
 //!
-//! The first line lists the planned runs, and a digest of the sources. When a run is over, its line is added, as in
-//! `--json` with a little more. So the record of a sweep that was killed is complete up to its last run, and the report
-//! card can be made again from it. Each search for harm that settles a part adds a line after the runs.
+//! The first line of the file contains the planned runs and a digest of the source code. As each run finishes, its
+//! result is appended in the `--json` format with a few extra fields. Even if the sweep is killed, the file therefore
+//! contains every result so far, and the report card can be rebuilt from it. After the runs, one more line is appended
+//! for each harm search that finalizes a part's score.
 //!
-//! The records of earlier releases begin with the names of tests, and a digest of the executable. They can be read as
-//! well, and so can the output of `--json`, which begins with a run and ends with a summary.
+//! This module can also read two other formats: records from earlier releases, which start with the test names and a
+//! digest of the executable, and `--json` output, which has no header and ends with a summary.
 
 mod results_folder;
 mod run_set;

@@ -1,11 +1,13 @@
-//! Manages the folder with the results files of past `lab run` commands: `target/lab`, or `lab` in `CARGO_TARGET_DIR`.
-//! Each command's batch of runs is called a sweep, and its file a record.
+//! Manages the folder that stores the results of past sweeps (`lab run` commands). The folder is `target/lab`, or
+//! `$CARGO_TARGET_DIR/lab` if that variable is set.
 //!
-//! Each sweep has a number, which is also the name of its record: `target/lab/12.ndjson`. The latest records are kept.
-//! `last.ndjson` is the newest, for programs that look for it there: earlier releases had no other.
+//! Sweeps are numbered, and each results file is named after its sweep, as in `target/lab/12.ndjson`. Only the most
+//! recent files are kept. `last.ndjson` links to the newest one, for compatibility with tools written for earlier
+//! releases, which kept only that file.
 //!
-//! A single run, made to examine a failure, is not a sweep to continue: `--resume` skips it when it is over, and
-//! `--failed` when it has passed.
+//! Users often run a single seed to examine a failure, and doing so should not hide the preceding sweep. When looking
+//! for the latest sweep, `--resume` therefore ignores a single run that has finished, and `--failed` ignores one that
+//! has passed.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Read, Seek, SeekFrom};

@@ -1,6 +1,6 @@
-//! Defines `RunSet`, a set of pairs of a test and a seed, which is stored as ranges of seeds.
+//! Defines `RunSet`, a set of (test, seed) pairs that is stored as ranges of seeds.
 //!
-//! A sweep executes its runs seed by seed, so a set of a million is a few ranges.
+//! A sweep runs consecutive seeds, so even a million runs need only a few ranges.
 
 use std::collections::BTreeMap;
 

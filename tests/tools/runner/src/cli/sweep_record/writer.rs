@@ -1,7 +1,7 @@
 //! Appends the result of each finished run to the results file of `lab run`.
 //!
-//! The file is locked meanwhile, so that no other command continues the sweep. An added line is on disk at once, unless
-//! the power fails.
+//! The file stays locked while it is open, so that another command cannot resume the same sweep. Each line is written
+//! immediately but is not synced, so it survives a process crash but may be lost in a power failure.
 
 use std::fs::{File, OpenOptions};
 use std::io::{ErrorKind, Read, Seek, SeekFrom, Write};

@@ -1,6 +1,7 @@
-//! Counts runs and searches for the report card, which is the table of each test's points, passed seeds and resource use.
+//! Accumulates the results of runs and harm searches for the report card, a table that shows each test's points,
+//! passing seeds and resource usage.
 //!
-//! Runs with an unknown result are left out: they count neither as passed nor as failed.
+//! Runs with an unknown result count as neither passed nor failed.
 
 mod remarks;
 mod table;

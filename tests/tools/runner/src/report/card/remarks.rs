@@ -1,4 +1,4 @@
-//! Words the lines below the table of the report card: what has cost points, and what the points leave open.
+//! Formats the remarks below the report card's table, which explain any deductions and any caveats about the score.
 
 use grading::check::ResourceUsage;
 use grading::harness::advice;

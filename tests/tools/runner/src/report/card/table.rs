@@ -1,4 +1,4 @@
-//! Formats the report card in its short and its long form.
+//! Formats the short and long versions of the report card.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Tests the points and the text of report cards.
+//! Tests the scoring and formatting of report cards.
 
 use super::*;
 use crate::report::diagnostic::COLUMNS;

@@ -1,4 +1,4 @@
-//! Judges a run whose process died or was killed, by its exit status and its last output.
+//! Determines the outcome of a run whose process crashed or was killed, based on the exit status and the last output.
 
 use std::process::ExitStatus;
 

@@ -1,8 +1,9 @@
 //! Skips the remaining seeds of a test that keeps hanging.
 //!
-//! A run that spins or blocks costs some seconds until that is certain, and a test that hangs under one seed mostly hangs
-//! under all. So after three runs in a row that had to be stopped, the remaining seeds are not tried, and count as failed.
-//! So do all runs that a sweep has not finished at its deadline, if `lab grade` has set one.
+//! It takes several seconds to confirm that a run is spinning or blocked, and a test that hangs with one seed usually
+//! hangs with all of them. After three consecutive runs have been aborted, the test's remaining seeds are therefore
+//! skipped and counted as failures. If `lab grade` has set a deadline, any runs that have not finished by then also
+//! count as failures.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};

@@ -1,4 +1,5 @@
-//! Defines the resource limits of a run, and counts the processes that Linux has ended for lack of memory.
+//! Defines the resource limits for a run, and reads the number of processes that Linux's out-of-memory killer has
+//! terminated.
 
 use std::time::Duration;
 

@@ -1,10 +1,12 @@
-//! Runs tests in a pool of worker processes, so that a run that crashes, hangs or prints without end harms no other.
+//! Runs tests in a pool of worker processes, so that a run that crashes, hangs or prints endlessly cannot affect other
+//! runs.
 //!
-//! A worker is this program, started again. It receives one request at a time, and reports when it begins the run: if it
-//! dies after that, the run has killed it. A process that exceeds its [`Limits`] is killed, and its run fails.
+//! Each worker is another instance of this program. It receives one request at a time and notifies the pool when it
+//! starts the run. If the worker dies after that point, the run is considered the cause. A worker that exceeds its
+//! [`Limits`] is killed, and its run fails.
 //!
-//! The caller's thread hands out the requests, and delivers the results in the order of the requests. Each worker has a
-//! thread that waits for its process. Sweeps, shrinking and reruns all go through [`Pool::execute`].
+//! The calling thread distributes the requests and delivers the results in request order. Each worker process is
+//! monitored by a dedicated thread. Sweeps, shrinking and reruns all go through [`Pool::execute`].
 
 mod exit_status;
 mod fail_fast;

@@ -1,7 +1,8 @@
-//! Manages one worker process: starts it, sends it requests, enforces its limits, and notices its death.
+//! Manages a single worker process: starts it, sends it requests, enforces its limits and detects when it exits.
 //!
-//! A thread reads the pipe, so that the worker never waits for a reader, and turns the data into [`PipeEvent`]s. That
-//! thread counts the output itself: a flood stops there, and fills no queue.
+//! A dedicated thread drains the worker's output pipe, so that the worker does not block on a full pipe, and converts
+//! the data to [`PipeEvent`]s. The same thread enforces the output limit, so excessive output never accumulates in a
+//! queue.
 
 use std::collections::BTreeSet;
 use std::io::{PipeReader, Read, Write};

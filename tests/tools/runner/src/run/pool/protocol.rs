@@ -1,10 +1,13 @@
-//! Defines and encodes the messages between a pool and its worker processes.
+//! Defines and encodes the messages exchanged between a pool and its worker processes.
 //!
-//! Requests go to a worker's standard input, one JSON line each; the very first line is the token. Replies come back on
-//! the pipe that is the worker's standard output and standard error, among the output of the code under test. So a reply
-//! is cut into *frames*. A frame is a line that begins with the token, which no other program knows. It is no longer than
-//! a pipe accepts in one piece, so the output of another thread can come between two frames, but never into a frame. Each
-//! frame begins with a line end of its own, because the code under test may have printed half a line.
+//! The pool first writes a random token to the worker's standard input, followed by one line of JSON per request.
+//! Replies come back through a single pipe that serves as both the worker's standard output and its standard error, so
+//! they are mixed with anything that the code under test prints.
+//!
+//! To separate replies from that output, the worker splits each reply into *frames*. A frame is a line that starts with
+//! the token, which only the pool and the worker know. Frames are small enough to be written to a pipe atomically, so
+//! another thread's output can appear between two frames but never inside one. Each frame is preceded by a newline, in
+//! case the code under test has printed an incomplete line.
 
 use std::hash::{BuildHasher, RandomState};
 use std::io::Write;

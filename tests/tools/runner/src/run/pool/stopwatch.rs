@@ -1,9 +1,8 @@
-//! Measures the wall time of a run, without the time that its process waited for a processor.
+//! Measures a run's wall-clock time, excluding the time that its process spends waiting for a CPU.
 //!
-//! A run has a limit on the clock. On a busy machine its process waits for a processor, and that
-//! time does not count (`labsim::load`): a run that sleeps or spins reaches its limit a little
-//! later, and a correct one can finish. Only a process that gets almost no processor time for the
-//! whole limit is ended without a verdict.
+//! Every run has a wall-clock limit. Excluding CPU waits (see `labsim::load`) lets a correct run finish on a busy
+//! machine, while a run that sleeps or spins still reaches the limit, only a little later. If a process gets almost no
+//! CPU time for the full duration of the limit, it is killed and its run has no verdict.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Manages one worker of a pool: starts its process, replaces it when it dies, and retries runs that the host machine
-//! did not let finish.
+//! Manages one worker in a pool. This module starts the worker's process, replaces the process if it dies, and retries
+//! runs that could not finish because of a problem with the host machine.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, Sender};
