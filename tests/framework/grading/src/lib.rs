@@ -1,17 +1,18 @@
-//! Runs groups of Raft servers on a testbed, sets an adversary on them, and has the registry of all labs.
+//! Runs groups of Raft servers on a testbed, tests them against an adversary, and provides the registry of all labs.
 //!
 //! Each module depends only on the modules above it in this table.
 //!
-//! | module | is |
+//! | module | contents |
 //! |---|---|
 //! | [`harness`] | a group of Raft servers on a testbed: leaders, agreement, and the key-value service |
-//! | [`adversary`] | runs that look for the bug: scenarios, triggers, and a heal test |
+//! | [`adversary`] | randomized fault injection: scenarios, triggers, and the final recovery check |
 //! | [`suites`] | the registry, in which each lab registers its tests with [`register_lab!`] |
 //!
-//! The other modules are those of the crates `testbed` and `watchers`. The registry lies here, and not in the testbed,
-//! because the body of a [`LabTest`](suites::LabTest) takes a Raft group, which may be empty.
+//! The other modules are re-exported from the `testbed` and `watchers` crates. The registry is defined here rather than
+//! in `testbed` because the body of a [`LabTest`](suites::LabTest) takes a Raft group, which may be empty.
 //!
-//! Boundary: knows a student's programs by the interface in [`student`]. Knows no scripted test.
+//! Boundary: this crate accesses student code only through the interface in [`student`], and does not depend on any
+//! scripted test.
 
 pub mod adversary;
 mod compat;

@@ -1,10 +1,10 @@
 //! Matches each call in a history file with its return, to form the clients' operations.
 //!
-//! There may be one object, or one for each key. Keys are in `:key`, or in the value: then each
-//! value is a pair `[key value]`, and that of a compare-and-set is `[key [old new]]`, as Jepsen
-//! writes histories of independent objects. A pair may also be a plain value, and only the whole
-//! file can show which it is. So the first call whose value is no such pair ends the attempt, and
-//! the file is read again.
+//! A history describes either a single object or one object per key. The key is stored either in `:key` or in the
+//! value. In the latter case, which Jepsen uses for independent objects, each value is a pair `[key value]`, or
+//! `[key [old new]]` for a compare-and-set. However, a pair could also be an ordinary value, and only the whole file
+//! can resolve the ambiguity. The reader first assumes that pairs contain keys. If it finds a call whose value is not
+//! such a pair, it rereads the file without that assumption.
 
 use std::borrow::Cow;
 use std::collections::HashMap;

@@ -1,11 +1,11 @@
 //! Parses EDN (Clojure's data notation) and JSON, one value at a time.
 //!
-//! EDN is what Clojure prints. The reader accepts all of it: comments, commas, discarded forms
-//! (`#_`), tagged elements, sets, characters, and the few things that Clojure prints and EDN does
-//! not have: metadata, `##NaN`, maps with a namespace, `#"patterns"` and `#<unreadable objects>`.
-//! JSON differs in its colons, which only separate, and in `null`.
+//! The parser accepts all of EDN, including comments, commas, discarded forms (`#_`), tagged elements, sets and
+//! characters. It also accepts the few forms that Clojure prints but EDN does not define: metadata, `##NaN`, namespaced
+//! maps, `#"patterns"` and `#<unreadable objects>`. JSON differs in that it uses colons as separators and has the
+//! literal `null`.
 //!
-//! Strings without an escape are borrowed. Values may be nested [`DEPTH_MAX`] deep.
+//! Strings without escape sequences are borrowed from the input. Values may be nested up to [`DEPTH_MAX`] levels deep.
 
 use std::borrow::Cow;
 

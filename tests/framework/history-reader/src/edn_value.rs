@@ -1,9 +1,9 @@
-//! Defines the type of EDN values, and a canonical written form for each value.
+//! Defines the EDN value type and its canonical text form.
 //!
-//! Histories are about values that are written and read. So two values must be equal exactly if
-//! Clojure treats them as equal: a list equals a vector, `1N` equals `1`, `2/4` equals `1/2`,
-//! `1.50M` equals `1.5M`, and `1` does not equal `1.0`. Equal values are written in the same way
-//! here ([`Display`](fmt::Display)), so the written form can replace the value.
+//! Checking a history involves comparing the values read with the values written, so equality must match Clojure's: a
+//! list equals a vector with the same elements, `1N` equals `1`, `2/4` equals `1/2` and `1.50M` equals `1.5M`, but `1`
+//! does not equal `1.0`. Equal values have the same [`Display`](fmt::Display) output, so that text can be used in place
+//! of the value.
 
 use std::borrow::Cow;
 use std::fmt::{self, Write as _};

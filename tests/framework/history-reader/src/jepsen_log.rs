@@ -1,7 +1,7 @@
-//! Reads the lines of Jepsen's logs, and of its `history.txt`.
+//! Parses lines from Jepsen's log files and from its `history.txt`.
 //!
-//! An operation is written the same way in all of them: process, type, function and value, with tabs between, and an
-//! error if there was one. The logger's text before it has changed over the years:
+//! All these files format an operation in the same way: the process, type, function and value, separated by tabs and
+//! optionally followed by an error. The prefix that the logger adds depends on the Jepsen version:
 //!
 //! ```text
 //! 4 :invoke :cas [0 3]

@@ -1,18 +1,16 @@
 //! Parses histories of client operations, in Jepsen's formats and Raftlab's own, for the checker in `linear`.
 //!
-//! | form | is |
-//! |---|---|
-//! | EDN | maps of `:process`, `:type`, `:f` and `:value`, one after the other or in one vector: `history.edn` of Jepsen and Maelstrom, the data of Knossos and Porcupine |
-//! | lines | process, type, function and value: `history.txt`, and the log of Jepsen |
-//! | JSON | the maps of EDN, with texts for keywords |
-//! | a record | the output of `cargo lab replay --ndjson` |
+//! - EDN: maps with the keys `:process`, `:type`, `:f` and `:value`, either in sequence or in a single vector. Jepsen
+//!   and Maelstrom use this format for `history.edn`, and Knossos and Porcupine use it for their data files.
+//! - Plain text: a process, type, function and value on each line, as in Jepsen's `history.txt` and log files.
+//! - JSON: the same maps as in EDN, with strings instead of keywords.
+//! - A recorded run: the output of `cargo lab replay --ndjson`.
 //!
-//! Only a record has times; in the other forms the order counts. A call that has no return by the
-//! end of the file may yet have one: its outcome is unknown. Operations that are not by a client,
-//! such as those of `:nemesis`, are ignored, and so are other keys of a map and other lines of a
-//! log.
+//! Timestamps are available only for recorded runs; the other formats rely on the order of events. If a call has not
+//! returned by the end of the file, its outcome is unknown. The parser ignores operations that do not come from a
+//! client, such as those of `:nemesis`, as well as extra map keys and unrelated log lines.
 //!
-//! Boundary: bytes and text in, operations out. Opens no file, and judges nothing.
+//! Boundary: this crate converts bytes or text into operations. It neither opens files nor checks histories.
 
 mod call_return_matching;
 mod edn;

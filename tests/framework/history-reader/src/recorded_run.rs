@@ -1,11 +1,12 @@
 //! Reads the clients' operations from a recorded run of the labs.
 //!
-//! A record consists of lines of JSON: a header, and then one event per line
-//! (`events::write_ndjson`). Two kinds of events are about clients: `invoke` has the call in words,
-//! as `Append("0", "x 0 1 y")`, and `result` refers to that event and has the outcome in `ending` and
-//! `returned`. All versions can be read. Older releases have the outcome only as Rust prints it, do not
-//! number the calls (`call`), do not keep all of them in a long run, and have a long text only in its
-//! shortened form, not whole (`text`).
+//! A record is newline-delimited JSON, with a header followed by one event per line (see `events::write_ndjson`). Two
+//! kinds of events concern clients. An `invoke` event describes a call, such as `Append("0", "x 0 1 y")`. A `result`
+//! event refers to its `invoke` event, and stores the outcome in the `ending` and `returned` fields.
+//!
+//! All versions of the format are supported. Records from older releases store the outcome only as Rust debug output,
+//! and omit some calls from long runs. They also lack the `call` field, which numbers the calls, and the `text` field,
+//! which holds the full version of an abbreviated string.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -134,8 +135,8 @@ impl Run {
     }
 }
 
-/// Reads the outcome from the fields of a `result`. An ending of a later release is refused, since taking it for unknown
-/// would make a history easier to accept.
+/// Reads the outcome from the fields of a `result`. An `ending` value from a later release is rejected, because
+/// treating it as an unknown outcome would make the history easier to accept.
 fn outcome(fields: &Value<'_>) -> Result<Outcome, String> {
     match text(fields, "ending")? {
         "done" => Ok(Outcome::Done),

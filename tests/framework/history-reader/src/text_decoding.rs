@@ -1,9 +1,8 @@
 //! Detects whether a history file is in UTF-8, UTF-16 or UTF-32, and decodes it.
 //!
-//! UTF-8, UTF-16 and UTF-32 are distinguished by their byte-order mark, or by the zero bytes beside
-//! the first character, which is always an ASCII character. Older code pages cannot be
-//! distinguished from each other, so such a file is refused, and no guess is made. Line ends become
-//! `\n`.
+//! The encoding is identified by the byte-order mark, or by the zero bytes next to the first character, which is always
+//! ASCII. Legacy code pages cannot be distinguished from each other, so the decoder rejects such files instead of
+//! guessing. Line endings are normalized to `\n`.
 
 use super::Malformed;
 

@@ -1,7 +1,7 @@
-//! Finds the put or the append whose text makes a get's answer impossible.
+//! Finds the put or append that makes the result of a get impossible.
 //!
-//! A [`Breach`] names two calls that contradict each other, and both may be gets. The mistake is then with a third call:
-//! the write that one get has seen and the other get has not.
+//! A [`Breach`] identifies two calls that contradict each other. If both are gets, the problem involves a third call:
+//! the write that one get observed and the other did not.
 
 use super::checker::Breach;
 use super::history::{Operation, Outcome};

@@ -1,12 +1,12 @@
 //! Checks a history for linearizability: searches each key's operations separately, and combines the results.
 //!
-//! Keys do not affect each other, so a history is linearizable if each key's part of it is (Herlihy
-//! and Wing call this locality). One hard key should not hide a breach in an easy one: each part
-//! gets a short search before any gets a long one.
+//! Keys are independent, so a history is linearizable if each key's subhistory is linearizable (Herlihy and Wing call
+//! this *locality*). Every key gets a short search before any key gets a long one, so that a key that is expensive to
+//! check does not hide a violation in a cheap one.
 //!
-//! A broken part has a first bad return: the history can be linearized up to that return, but not with it. A history
-//! that is broken stays broken, so bisection finds that return, starting from the point that the search reached. The
-//! return depends on the history alone, not on the course of the search.
+//! For a subhistory that is not linearizable, the checker reports the earliest return event that makes it so. Adding
+//! events can never make a history linearizable again, so this event can be found by binary search, starting from the
+//! point that the original search reached. The result depends only on the history, not on the search order.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,9 +1,8 @@
-//! Explains in a student's words why a history is not linearizable.
+//! Explains why a history is not linearizable, in terms that a student can follow.
 //!
-//! The search finds that no order exists, and with which return. People want to see two operations
-//! that cannot both be right. So the usual contradictions are tried one after the other, each of
-//! which is a proof by itself. If there is none, the message says that the operation does not fit
-//! anywhere.
+//! The search reports only that no valid order exists, and at which return event it fails. It is more helpful to show
+//! two operations that contradict each other. This module looks for several common contradictions in turn, any one of
+//! which proves the violation. If none applies, the message says that the operation does not fit anywhere in the order.
 
 use super::answer_sources::{departing_write, on_the_key_of};
 use super::checker::{Breach, BreachKind};

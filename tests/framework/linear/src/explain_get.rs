@@ -1,10 +1,9 @@
-//! Explains what is wrong with the text that a get returned.
+//! Explains what is wrong with the string that a get returned.
 //!
-//! A text consists of the last put, or nothing, followed by the pieces that were appended. It is
-//! divided into these, longest first. If each piece was written only once, as by the labs' clients,
-//! there is only one way to do so. Then each piece is checked: which client wrote it, and when? And
-//! each write that is missing: may it be missing? If a text can also be divided in another way,
-//! these checks draw no conclusion from it.
+//! A valid result consists of the value of the last put, if any, followed by the appended values. This module splits
+//! the result into those pieces, trying the longest first. If each piece was written only once, as is the case for the
+//! labs' clients, the split is unique. The module then checks which client wrote each piece and when, and whether any
+//! missing write should have been visible. If the split is ambiguous, these checks draw no conclusion.
 
 use super::answer_sources::stray_write;
 use super::checker::BreachKind;

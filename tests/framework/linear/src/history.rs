@@ -1,7 +1,7 @@
-//! Defines the types of a history: the calls of clients, their times, and their results.
+//! Defines the types that make up a history: client calls, their times and their results.
 //!
-//! Only real time fixes an order. If one call returned before another began, it came first; if two
-//! overlap, either may have come first.
+//! Calls are ordered only by real time. If one call returned before another began, it came first; if two overlap,
+//! either may have come first.
 
 use std::fmt;
 use std::sync::Arc;

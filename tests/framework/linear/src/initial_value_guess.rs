@@ -1,8 +1,7 @@
 //! Detects whether a history fails only because its objects did not start with the model's initial value.
 //!
-//! Systems under test often start with existing data. A history does not show that, and then seems
-//! to be broken from its first read on. The report of an error should also mention if a missing
-//! initial value is the only cause.
+//! Systems under test often start with existing data. That data does not appear in the history, so even the first read
+//! looks wrong. The error report should point out when a missing initial value is the only cause of a failure.
 
 use std::sync::Arc;
 

@@ -1,50 +1,50 @@
-//! Checks histories for linearizability: whether the clients saw one store that handles one call at a time.
+//! Checks histories for linearizability, that is, whether a service appeared to its clients as a single store that
+//! handles one call at a time.
 //!
-//! A history is linearizable if each call can be given a moment between its invocation and its return, so that the
-//! calls, carried out one at a time at those moments, give the same results (Herlihy and Wing, 1990). This is what a
-//! replicated service guarantees its clients: the servers may crash, change their leader and resend, but no client can
-//! see that there is more than one server.
+//! A history is linearizable if each call can be assigned a point in time between its invocation and its return, such
+//! that executing the calls one by one at those points gives the same results (Herlihy and Wing, 1990). This is the
+//! guarantee that a replicated service offers: servers may crash, change leaders and resend messages, but no client can
+//! tell that there is more than one server.
 //!
-//! [`check`] looks for such moments, or rather for the order that they make. That is
-//! hard in general, and easy for most histories, because few calls overlap at a time:
+//! [`check`] searches for such an ordering of the calls. The problem is hard in general, but easy for most histories,
+//! because only a few calls overlap at any time.
 //!
-//! - The search (`search.rs`) is Wing and Gong's (1993): place an operation that may come next, go
-//!   on, and backtrack when there is no way forward.
-//! - It is memoised (Lowe, 2017): two orders of the same operations that end in the
-//!   same state have the same future. Without that, ten writes that overlap cost ten
-//!   factorial orders; with it, 2^10 sets at most.
-//! - It goes key by key ([Horn and Kroening](https://arxiv.org/abs/1504.00204), 2015, call it
-//!   P-compositionality; porcupine made it popular): keys do not affect each other.
-//! - An operation that contradicts earlier ones by itself (`obvious_violations.rs`) needs no search.
-//! - It leaves out an operation that has the same effect as another one (`search.rs`). In a history
-//!   of gets and of appends with different texts, that is nearly all operations.
-//! - A state (`model.rs`) is a number, however long the text is.
+//! - The search (`search.rs`) uses Wing and Gong's algorithm (1993). It repeatedly picks an operation that may come
+//!   next, and backtracks at a dead end.
+//! - The search is memoized (Lowe, 2017), because two orderings of the same operations are interchangeable if they end
+//!   in the same state. For ten overlapping writes, this reduces 10! orderings to at most 2^10 sets.
+//! - Keys are independent, so each is checked separately. [Horn and Kroening](https://arxiv.org/abs/1504.00204) (2015)
+//!   call this P-compositionality, and Porcupine popularized it.
+//! - An operation that directly contradicts earlier ones is found without a search (`obvious_violations.rs`).
+//! - The search skips choices that are equivalent to another choice (`search.rs`). In a history of gets and appends of
+//!   distinct strings, this eliminates nearly all choices.
+//! - Each state is represented by a number, regardless of the length of the stored string (`model.rs`).
 //!
-//! [`Limits`] bounds steps, time and memory. A history that exceeds them gets [`Verdict::Unknown`],
-//! and never a pass. The problem is NP-complete, so for any limit some history exceeds it: one with
-//! many writes that overlap, and few reads that show their order.
+//! [`Limits`] bounds the search steps, time and memory. If a limit is exceeded, the result is [`Verdict::Unknown`],
+//! never a pass. The problem is NP-complete, so any limit can be exceeded by a history with many overlapping writes and
+//! few reads that reveal their order.
 //!
-//! A call without an answer may take effect at any time after it, or never. So it is placed only
-//! where another operation needs it.
+//! An unanswered call may take effect at any time after its invocation, or never. The search includes it only where
+//! another operation depends on it.
 //!
-//! If there is no such order, the [`Breach`] names the return that breaks the history, lists the
-//! operations that could be placed up to there, and describes two operations that contradict each
-//! other. [`disputed_write`] finds the write behind a wrong answer.
+//! If no valid ordering exists, a [`Breach`] identifies the return event at which the history fails, lists the
+//! operations that could be ordered up to that point, and describes two operations that contradict each other.
+//! [`disputed_write`] finds the write involved in an incorrect result.
 //!
-//! A store whose puts name a version needs no search. The module [`versioned`] checks its histories.
+//! If every put specifies a version, no search is needed. The [`versioned`] module checks such histories.
 //!
-//! The crate `history-reader` reads histories from files. It is apart from this crate because no lab test needs it, so
-//! it need not be optimised as much.
+//! The `history-reader` crate reads histories from files. It is a separate crate because no lab test needs it, which
+//! allows it to be compiled with less optimization.
 //!
-//! Left out: further models besides registers, mutexes and texts by key; and operations that read one
-//! key and write another.
+//! The only supported models are registers, mutexes and key-value stores of strings. Operations that read one key and
+//! write another are not supported.
 //!
 //! Sources: M. Herlihy and J. Wing, *Linearizability: a correctness condition for
 //! concurrent objects*, 1990. J. Wing and C. Gong, *Testing and verifying concurrent
 //! objects*, 1993. G. Lowe, *Testing for linearizability*, 2017.
 //!
-//! Boundary: pure, and std only. Knows no raft, no simulator, and nothing else of `tests`. Reads
-//! the clock only for a deadline.
+//! Boundary: this crate has no side effects and depends only on std, not on Raft, the simulator or anything else in
+//! `tests`. It reads the clock only to enforce a deadline.
 
 mod answer_sources;
 mod checker;

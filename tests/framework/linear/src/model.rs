@@ -1,15 +1,16 @@
-//! Defines the sequential behaviour of registers, mutexes and key/value stores: how an operation changes a state.
+//! Defines the sequential behavior of registers, mutexes and key/value stores: how an operation changes a state.
 //!
-//! A state is a small number, so that the search can copy, hash and compare it cheaply. For a
-//! register the number means a value, and a mutex is a register that is either free or held.
+//! A state is a small integer, so that the search can copy, hash and compare it cheaply. For a register, the integer
+//! identifies a value. A mutex is modeled as a register that is either free or held.
 //!
-//! For a key the number means a common prefix of texts that were read. Only reads examine a state,
-//! so a text matters only if it may become one that was read. If a text begins none of them, its
-//! state is [`NOWHERE`], the same for all texts of that sort. The texts that were read are sorted.
-//! Those with one prefix are neighbours, and adding a piece to the prefix narrows their range by
-//! bisection. This happens only once for each pair of a state and a piece. So ten thousand appends
-//! to a key cost no more than reading the longest text, and two ways to build one text lead to one
-//! state without the text being built.
+//! For a key, the integer identifies a prefix of one or more strings that reads returned. Only reads examine the state,
+//! so a string matters only if appends could extend it into a read result. All other strings share the state
+//! [`NOWHERE`].
+//!
+//! The read results are sorted, so those with a common prefix form a contiguous range. An append narrows that range by
+//! binary search, which runs only once for each combination of state and appended value. As a result, ten thousand
+//! appends to a key cost no more than scanning the longest string. Different ways of building the same string lead to
+//! the same state, and the string itself is never constructed.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};

@@ -1,12 +1,16 @@
 //! Finds obvious violations in a register or mutex history in a single pass, without a search.
 //!
-//! If many calls have no return, a proof that no order exists takes long: each of them may have
-//! taken effect or not. Most broken histories need no search. Either an operation met a value that
-//! cannot have been written by then. Or all writes of that value were over when another write
-//! began, and that write was over before the value was met. One pass over the events finds the
-//! first such operation, and the search has only to show that all is well up to there.
+//! If many calls never return, proving that no valid order exists is slow, because each of them may or may not have
+//! taken effect. However, most invalid histories contain one of two simple violations:
 //!
-//! A history without such a proof may still be broken.
+//! - An operation observed a value that could not have been written yet.
+//! - An operation observed a stale value. Every write of that value finished before some other write began, and that
+//!   other write finished before the value was observed.
+//!
+//! One pass over the events finds the first such operation. The search then only has to verify the history up to that
+//! point.
+//!
+//! Passing this check does not prove that a history is linearizable.
 
 use super::explain::{observed_value, written_value};
 use super::history::{Model, Operation};

@@ -1,27 +1,25 @@
-//! Searches for a sequential order of the operations that agrees with both their times and the model.
+//! Searches for a sequential order of the operations that is consistent with both their times and the model.
 //!
-//! The calls and returns of the operations are in a list, in the order of their times. The
-//! operations that may come next are those called before the first return in the list: all others
-//! began after that return. If the model allows one of them, it is *placed*: its call and its
-//! return are removed from the list, which may bring others to the front. If no operation can be
-//! placed, the last one is put back, and another is tried. The list is doubly linked, and the
-//! operation that is put back was the last to be removed, so both steps cost a few writes (Wing and
-//! Gong). The placed operations and the state after them decide everything that can follow: a
-//! [`Memo`] of these pairs ensures that none is tried twice (Lowe).
+//! The call and return events are kept in a list, sorted by time. An operation may come next only if it was called
+//! before the first return in the list, because all other operations began after that return. If the model allows such
+//! an operation, the search *places* it by removing its call and return from the list, which may make other operations
+//! eligible. If no operation can be placed, the search undoes the last placement and tries another. The list is doubly
+//! linked and placements are undone in reverse order, so both placing and undoing take only a few writes (Wing and
+//! Gong). The rest of the search depends only on the set of placed operations and the resulting state, so a [`Memo`] of
+//! these pairs ensures that none is explored twice (Lowe).
 //!
-//! An operation whose outcome is unknown never returns, and is not in the list. It may be placed at
-//! any time after its call, but need not be: the search is complete when the list is empty.
+//! An operation whose outcome is unknown is *optional*. It has no return event and is not in the list. It may be placed
+//! at any time after its call, or not at all, since the search succeeds as soon as the list is empty.
 //!
-//! Many operations need not be tried, because another choice covers them:
+//! The following rules prune the search:
 //!
-//! - If a read may come next and is right, it comes next. It changes nothing, and no other
-//!   operation has to come before it.
-//! - Of equal operations, the first to return comes first; one that returned comes before an
-//!   optional one.
-//! - An optional operation is placed only for the sake of the next one. So the next one must be on
-//!   the same key, and must have another result than it would have without the optional one.
-//! - The text of a read must begin with the present text, or with a text that may still be put
-//!   there before the read returns.
+//! - If a read is eligible and its result matches the state, it is placed immediately. It does not change the state,
+//!   and no other operation has to precede it.
+//! - Identical operations are placed in the order in which they returned, with optional ones last.
+//! - An optional operation is placed only if it affects the next operation. That operation must use the same key, and
+//!   must have a different result than it would have had otherwise.
+//! - A read's result must start with either the current string or a string that a put could still store before the read
+//!   returns.
 
 use std::time::Instant;
 

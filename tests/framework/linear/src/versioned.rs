@@ -1,17 +1,19 @@
 //! Checks a history of gets and versioned puts for linearizability, without a search.
 //!
-//! A put names the version that its key must have, and raises that version by one. So the versions give the order of the
-//! writes, and only their moments are unknown. Each answer bounds the key's version: by the call's return the version
-//! was *at least* some number, and at the call's start it was *at most* some number. The history is linearizable if
+//! A put specifies the version that its key must have, and increments that version. The versions therefore determine
+//! the order of the writes, and only their exact times are unknown. Each result gives a lower bound on the key's
+//! version when the call returned, and an upper bound on the version when the call started. The history is linearizable
+//! if both of these conditions hold:
 //!
-//! - no call finds a lower version than an earlier call has shown, and
-//! - each version that is shown has exactly one put that can have written it, in time, and with the value that gets return.
+//! - No call observes a lower version than an earlier call did.
+//! - For each observed version, exactly one put could have written it early enough and with the value that was read.
 //!
-//! A put that ends in doubt, or has not returned, takes effect once at any time after its start, or never.
+//! A put that has an unknown outcome or has not returned takes effect at most once, at any time after it starts.
 //!
-//! A refused put shows that the key has passed the put's version only if an earlier call had shown that version. Otherwise
-//! the version may be still to come, and the refusal shows only that the key exists. So every breach is real, and none is
-//! missed if puts name only versions that have been shown.
+//! A rejected put proves that the key has moved past the put's version only if an earlier call observed that version.
+//! Otherwise, the key may not have reached that version yet, and the rejection proves only that the key exists. Every
+//! reported violation is therefore real, and none is missed as long as puts specify only versions that have been
+//! observed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -37,9 +39,9 @@ pub enum Answer {
     Missing,
     /// A put has taken effect.
     Stored,
-    /// A put is refused, because its key does not exist.
+    /// A put is rejected, because its key does not exist.
     NoKey,
-    /// A put is refused, because its key has another version.
+    /// A put is rejected, because its key has another version.
     WrongVersion,
     /// A put has taken effect once or never.
     Maybe,
@@ -66,7 +68,7 @@ pub struct Breach {
     pub bad: usize,
     /// The operation that `bad` contradicts, if there is a single such operation.
     pub other: Option<usize>,
-    /// The puts that would explain `bad`, had they not been refused.
+    /// The puts that would explain `bad`, had they not been rejected.
     pub refused_writers: Vec<usize>,
     /// A sentence that describes the violation.
     pub message: String,

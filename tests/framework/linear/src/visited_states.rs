@@ -2,11 +2,11 @@
 //! state, or configuration, is the set of operations that are already ordered ("placed"), and the object's value after
 //! them.
 //!
-//! An entry has three parts: the placed operations among those that must be placed, the state, and
-//! the placed operations among the optional ones. Suppose that the search comes to an equal first
-//! part and an equal state, and has used up the same optional operations or more. Then nothing can
-//! follow that was not tried before. So the third part is compared as a set with its subsets, and
-//! is not in the hash. The rest is compared word by word: a hash alone decides nothing.
+//! An entry has three parts: the set of required operations that have been placed, the object's state, and the set of
+//! optional operations that have been placed. If the search reaches a configuration that matches an entry in the first
+//! two parts and has used at least the same optional operations, it cannot find anything new from there. The third part
+//! is therefore compared with a subset test, and is excluded from the hash. The first two parts are compared in full,
+//! so a hash collision cannot affect the result.
 
 /// The index that marks an empty bucket of the hash table, or the end of a bucket's chain.
 const NONE: u32 = u32::MAX;

@@ -1,4 +1,4 @@
-//! Divides the text that a get returned into the pieces that puts and appends wrote.
+//! Splits the string returned by a get into the pieces written by individual puts and appends.
 
 use std::cmp::Reverse;
 

@@ -65,11 +65,11 @@ const PHASES: [(&str, Phase); 4] = [
     ("replies to", Phase::Replies),
 ];
 
-/// A mistake in a scenario file. It prints as `line 3: MESSAGE`, followed by that line of the file.
+/// An error in a scenario file. It prints as `line 3: MESSAGE`, followed by that line of the file.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct ParseError {
-    /// The number of the line with the mistake, counted from 1. It is 0 if the mistake is in the file as a whole.
+    /// The 1-based line number of the error, or 0 if the error applies to the whole file.
     pub line: usize,
     /// The text of that line.
     pub text: String,

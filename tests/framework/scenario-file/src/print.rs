@@ -1,4 +1,4 @@
-//! Prints a script and its pieces in the words that the parser reads.
+//! Formats a script and its components in the syntax that the parser accepts.
 
 use std::fmt::{self, Display, Formatter};
 use std::time::Duration;

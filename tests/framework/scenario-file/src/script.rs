@@ -22,7 +22,7 @@ pub struct Script {
     pub lines: Vec<usize>,
 }
 
-/// The lab part whose demands hold while a script is played.
+/// The lab part whose requirements apply while a script runs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Part {
     /// Part 2A, which has elections only.
@@ -122,7 +122,7 @@ settings! {
     Sessions = "sessions", Some((1, MANY)), Service;
     /// The value of `raft_config::Limits::command_bytes`: the largest command that the key-value service accepts.
     CommandBytes = "command-bytes", Some((32, MANY)), Service;
-    /// The value of `raft_config::Limits::uncommitted_bytes`, at which the key-value service refuses commands.
+    /// The value of `raft_config::Limits::uncommitted_bytes`, at which the key-value service rejects commands.
     UncommittedBytes = "uncommitted-bytes", Some((1, MANY)), Service;
     /// The size of the log in bytes at which the key-value service takes a snapshot.
     MaxRaftState = "max-raft-state", Some((1, MANY)), ServiceSnapshots;

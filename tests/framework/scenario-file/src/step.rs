@@ -1,4 +1,4 @@
-//! Defines the steps of a script: the moments that a step waits for, and the actions that it takes.
+//! Defines the steps of a script, including the events that they wait for and the actions that they perform.
 
 use std::time::Duration;
 
@@ -61,9 +61,9 @@ impl Step {
 pub enum Repeat {
     /// `wait until`: the step reacts once, and the script waits for it.
     Until,
-    /// `when`: the step reacts once, and the script goes on meanwhile.
+    /// `when`: the step reacts once, and the script continues meanwhile.
     Once,
-    /// `whenever`: the step reacts each time until the next `heal`, and the script goes on meanwhile.
+    /// `whenever`: the step reacts each time until the next `heal`, and the script continues meanwhile.
     Always,
 }
 

@@ -1,4 +1,5 @@
-//! Tests that scripts are printed and read again without a change, and that each mistake gets its line and a next step.
+//! Tests that scripts survive a round trip through printing and parsing, and that each error message includes a line
+//! number and a suggested fix.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;

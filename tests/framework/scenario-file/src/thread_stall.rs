@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::Target;
 
-/// Stops threads of a server just after an unlock, while its other threads go on.
+/// Stops threads of a server just after an unlock, while its other threads keep running.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct ThreadStall {
@@ -12,7 +12,7 @@ pub struct ThreadStall {
     pub threads: Threads,
     /// The server of the threads.
     pub server: Target,
-    /// The part of the server's state whose change lets a stalled thread go on.
+    /// The part of the server's state whose change lets a stalled thread continue.
     pub until: Option<StateField>,
     /// The time from the action on after which no thread stalls any longer.
     pub duration: Duration,

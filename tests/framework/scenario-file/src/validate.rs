@@ -1,4 +1,4 @@
-//! Checks that the lines of a script fit together: each name is given, each server exists, and each action can be taken.
+//! Checks that a script is consistent: every name is defined, every server exists, and every action is possible.
 
 use std::collections::BTreeSet;
 

@@ -219,7 +219,7 @@ pub(crate) fn nearest<'k>(
 ) -> Option<&'k str> {
     let likeness = |phrase: &str| {
         let (text, phrase) = (written(phrase).to_lowercase(), phrase.to_lowercase());
-        // One slip of the fingers changes a short word too much for the measure of similarity.
+        // A single typo changes a short word too much for the similarity score to find a match.
         let is_slip = phrase.len() >= 3 && strsim::osa_distance(&text, &phrase) == 1;
         strsim::jaro_winkler(&text, &phrase).max(if is_slip { ALIKE } else { 0.0 })
     };

@@ -1,4 +1,4 @@
-//! Lets one object on a node, such as a student's clerk, do a test's jobs one after the other.
+//! Runs a test's jobs sequentially on an object that belongs to a node, such as a student's clerk.
 
 use labsim::channel::{self, Receiver, Sender};
 use labsim::node::Node;

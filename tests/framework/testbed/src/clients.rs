@@ -1,4 +1,4 @@
-//! Runs the clients of a test, records their typed calls, waits for them, and hands their history to a model.
+//! Runs a test's clients, records their typed calls, waits for them to finish, and checks the history against a model.
 
 use std::fmt::Display;
 use std::sync::Arc;

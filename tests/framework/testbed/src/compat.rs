@@ -1,4 +1,5 @@
-//! Keeps code from earlier releases compiling: the lists of rule ids, and the method `raft_group`.
+//! Provides the lists of rule IDs and the `raft_group` method, so that code written for earlier releases still
+//! compiles.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

@@ -1,6 +1,7 @@
-//! Assigns the ranges of owners under which shrinking knows the decisions of a test.
+//! Allocates the ranges of owner IDs that identify a test's decisions during shrinking.
 //!
-//! A decision is named by its kind, an owner and a number. Stored `.run` files have these names, so no range may move.
+//! A decision is identified by its kind, its owner and a number. Saved `.run` files contain these identifiers, so the
+//! ranges must never change.
 
 /// The number of owners, called lanes, that each round of a test has for its threads. Each thread numbers its faults and
 /// commands in its own lane, so that their names do not depend on the other threads.

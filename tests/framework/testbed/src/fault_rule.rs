@@ -1,7 +1,7 @@
-//! Loses, delays or duplicates chosen messages, by rules of the form `on(selector).skip(n).chance(p).then(fault)`.
+//! Drops, delays or duplicates selected messages, using rules of the form `on(selector).skip(n).chance(p).then(fault)`.
 //!
-//! [`Testbed::inject`] applies a rule that selects [`Messages`] by their method and their nodes. A lab that selects
-//! messages by their meaning keeps rules with its own selectors, and calls [`FaultRule::apply`] from its observer.
+//! [`Testbed::inject`] installs a rule that selects [`Messages`] by method and by node. To select messages by their
+//! contents, a lab can create rules with custom selectors and call [`FaultRule::apply`] from its observer.
 
 use std::collections::BTreeMap;
 use std::fmt;

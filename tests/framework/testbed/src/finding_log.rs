@@ -21,12 +21,12 @@ pub enum Strictness {
     /// No warning ends the run.
     #[default]
     Lenient,
-    /// Only a warning with this code is fatal and ends the run. Other warnings are stored, and the run goes on.
+    /// Only a warning with this code is fatal and ends the run. Other warnings are stored, and the run continues.
     Only(Code),
     /// The first warning ends the run.
     Strict,
     /// No warning ends the run, and a watcher's safety violation does so only if it is [`Harm`]. Any other violation is
-    /// stored among the warnings. Such a run shows harm, and decides what a red run costs.
+    /// stored among the warnings. This mode is used to search for harm, which determines the penalty for a failing run.
     UntilHarm,
     /// As [`Only`](Self::Only), for a code that a lab has registered.
     OnlyRegistered(CodeDefinition),
@@ -110,7 +110,7 @@ impl FindingLog {
         fatal.filter(is_it).unwrap_or_else(|| Finding::from_failure(failure))
     }
 
-    /// Returns true if the run goes on past safety violations that are no harm.
+    /// Returns true if the run continues after safety violations that do not count as harm.
     #[doc(hidden)]
     pub fn goes_on_until_harm(&self) -> bool {
         self.strictness == Strictness::UntilHarm
@@ -171,7 +171,8 @@ impl FindingLog {
             return true;
         }
         let mut finding = Finding::from_hazard(hazard);
-        // A call under a lock is reported at its line, and then waits inside of labrpc: that is the same mistake.
+        // A call made while holding a lock is reported at the call site. The wait that follows inside labrpc is the
+        // same bug.
         let is_reported = |model: &Finding| model.code == Code::WaitUnderLock;
         if is_reported(&finding) && finding.place.is_none() && self.entries.lock().warnings.iter().any(is_reported) {
             return true;

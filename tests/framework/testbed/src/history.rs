@@ -1,4 +1,4 @@
-//! Keeps the calls that clients have made, with their replies and their times.
+//! Stores the calls that clients have made, with their replies and their times.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,22 +1,22 @@
-//! Provides what the tests of any lab are written with: groups of servers, clients, faults, watchers and findings.
+//! Provides the building blocks for any lab's tests: server groups, clients, faults, watchers and findings.
 //!
-//! `tests/docs/write-a-lab.md` shows these pieces at work. Each module depends only on the modules above it in this table.
+//! `tests/docs/write-a-lab.md` shows how to use them. Each module depends only on the modules above it in this table.
 //!
-//! | module | has |
+//! | module | contents |
 //! |---|---|
-//! | [`decision_ids`] | the ranges of ids by which shrinking knows rounds, clients, groups and messages |
-//! | [`topology`] | which nodes are the servers of which group, and their names |
+//! | [`decision_ids`] | the ID ranges that identify rounds, clients, groups and messages during shrinking |
+//! | [`topology`] | the mapping from nodes to server groups and names |
 //! | [`check`] | findings, with their codes and rules |
-//! | [`events`] | the events that a recorded run gets from its test |
+//! | [`events`] | the events that a test adds to a recorded run |
 //! | [`finding_log`] | the warnings of a run, and the finding that ends it |
-//! | `history`, `model` | the typed calls of clients, and whether a [`Model`] explains them |
+//! | `history`, `model` | typed client calls, and a linearizability check against a [`Model`] |
 //! | `world` | the [`Testbed`] with its [`Group`]s of servers: links, crashes, watchers and verdicts |
-//! | `clients`, `actor` | [`Clients`] whose calls are recorded, and nodes that do a test's jobs |
-//! | `fault_rule` | a [`FaultRule`], which loses, delays or duplicates chosen messages |
-//! | `races` | requests that arrive together, and threads that stall |
+//! | `clients`, `actor` | [`Clients`] whose calls are recorded, and nodes that run a test's jobs |
+//! | `fault_rule` | a [`FaultRule`], which drops, delays or duplicates selected messages |
+//! | `races` | simultaneous requests and stalled threads, which expose race conditions |
 //!
-//! Boundary: knows no program under test, and no particular test. Only the public enums [`Code`] and [`Rule`](check::Rule),
-//! whose variants have to stay, name the checks of particular labs.
+//! Boundary: this crate does not depend on any program under test or on any particular test. Lab-specific checks appear
+//! only in the public [`Code`] and [`Rule`](check::Rule) enums, whose variants are kept for compatibility.
 
 mod actor;
 pub mod check;

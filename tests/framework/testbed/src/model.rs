@@ -1,9 +1,9 @@
-//! Decides whether a model of a service explains a history, which means that the history is linearizable.
+//! Checks whether a history is linearizable with respect to a model of the service.
 //!
-//! The search goes through the starts and returns of the calls in the order of their times. It keeps each state that the
-//! model can be in, together with the open calls that have taken effect in that state. A call takes effect only when some
-//! return needs it to (Lowe, "Testing for linearizability", section 4). So the work depends on how many calls overlap, and
-//! grows in proportion to the length of the history.
+//! The search processes call and return events in chronological order. It tracks every state that the model could be
+//! in, together with the pending calls that have already taken effect in that state. A call is applied only when a
+//! return event requires it (Lowe, "Testing for linearizability", section 4). The cost therefore depends on how many
+//! calls overlap, and grows linearly with the length of the history.
 
 use std::collections::BTreeSet;
 

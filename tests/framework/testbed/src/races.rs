@@ -1,4 +1,5 @@
-//! Makes races in a server likely: lets its handlers overlap, and stalls threads between two critical sections.
+//! Exposes race conditions in a server by making its handlers overlap and by stalling threads between critical
+//! sections.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

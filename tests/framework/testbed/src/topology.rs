@@ -1,10 +1,11 @@
 //! Maps the nodes of a run to groups of servers, and gives servers and clients their names.
 //!
-//! A run has nodes, which labsim numbers in the order in which they are made. A group has consecutive nodes, and
-//! numbers its servers from 0. The group that a test's `Setup` asks for comes first and has no name, so its servers are
-//! `S0`, `S1` and so on. The servers of a group named `shard` are `shard/S0`, `shard/S1`. Clients are `C0`, `C1`.
+//! labsim numbers the nodes of a run in creation order. A group occupies consecutive nodes, and numbers its own servers
+//! from 0. The group described by the test's `Setup` comes first and is unnamed, so its servers are called `S0`, `S1`
+//! and so on. In a group named `shard`, they are called `shard/S0`, `shard/S1` and so on. Clients are called `C0`, `C1`
+//! and so on.
 //!
-//! Boundary: numbers and names.
+//! Boundary: this module deals only with numbering and naming.
 
 use labsim::node::NodeId;
 use serde::{Deserialize, Serialize};

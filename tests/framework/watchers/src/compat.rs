@@ -1,4 +1,4 @@
-//! Keeps code from earlier releases compiling: it provides checkers that report [`Violation`]s.
+//! Provides checkers that report [`Violation`]s, so that code written for earlier releases still compiles.
 
 use std::fmt::Debug;
 use std::time::Duration;

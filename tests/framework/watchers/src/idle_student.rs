@@ -1,5 +1,5 @@
-//! A stub `Student` whose servers do nothing, for the unit tests of this crate and of `grading`. Tests that need a Raft are
-//! in `tests/tools/audit`.
+//! A stub `Student` whose servers do nothing, for the unit tests of this crate and of `grading`. Tests that need a
+//! working Raft implementation are in `tests/tools/audit`.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,16 +1,17 @@
-//! Checks the rules of Raft on each view, message and sync of a run, and records what the servers do.
+//! Checks every view, message and disk sync in a run against Raft's rules, and records what the servers do.
 //!
 //! Each module depends only on the modules above it in this table.
 //!
-//! | module | is |
+//! | module | contents |
 //! |---|---|
-//! | [`student`] | the programs under test, which are compiled apart from the tests |
-//! | [`measurement_labels`] | the names of the figures that have soft limits |
-//! | [`model`] | a mirror of a log, and what a majority is |
-//! | [`events`] | the events that a recorded run gets for Raft; the crate `story` reads them |
-//! | [`watch`] | watchers that check every step of a run, and stop it at the first wrong one |
+//! | [`student`] | the interface to the programs under test, which are compiled separately from the tests |
+//! | [`measurement_labels`] | the labels of the measurements that have soft limits |
+//! | [`model`] | a copy of a server's log, and majority calculations |
+//! | [`events`] | the Raft-specific events of a recorded run, which the `story` crate reads |
+//! | [`watch`] | watchers that check every event and stop the run at the first violation |
 //!
-//! Boundary: knows a student's programs by the interface in [`student`], and Raft's types as they are handed out. Knows no test.
+//! Boundary: this crate accesses student code only through the interface in [`student`], and uses Raft's types as the
+//! skeleton defines them. It does not depend on any test.
 
 mod compat;
 pub mod events;

@@ -1,9 +1,9 @@
-//! The interface through which the tests reach the programs under test: a student's Raft and the service on it.
+//! The interface between the tests and the programs under test: a student's Raft implementation and the service built
+//! on it.
 //!
-//! The tests are compiled without them, so that a student who has changed a line does not wait for the tests to be
-//! compiled again. The crate `tests` knows both, and registers itself in [`STUDENTS`].
-//!
-//! `tests/src/student_adapter.rs` implements it.
+//! The tests are compiled separately from these programs, so that editing student code does not recompile the tests.
+//! The `tests` crate depends on both. It implements this interface in `tests/src/student_adapter.rs`, and registers the
+//! implementation in [`STUDENTS`].
 
 use std::ops::Range;
 use std::sync::Arc;

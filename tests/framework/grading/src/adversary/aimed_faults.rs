@@ -1,10 +1,11 @@
-//! Draws faults that are aimed at the moment of a known violation, so that the violation does harm.
+//! Generates random faults around the time of a known violation, to make that violation cause harm.
 //!
-//! Raft is safe because any two majorities share a server, which remembers its vote and its entries. A violation mostly
-//! means that some server does not, or that a leader has counted a server wrongly. So the faults make the cluster rely on
-//! that server. Shortly before the violation, a partition leaves a bare majority around the server. Just after the
-//! violation the server may crash, and a second partition makes another majority, which shares a single server with the
-//! first. That majority elects a leader, which is given commands.
+//! Raft is safe because any two majorities share a server, which remembers its vote and its entries. A violation
+//! usually means that a server has forgotten one of these, or that a leader has wrongly counted a server toward a
+//! majority. The faults force the cluster to rely on that server. Shortly before the violation, a partition creates a
+//! bare majority that includes the server. Just after the violation, the server may crash, and a second partition
+//! creates another majority that shares only one server with the first. The new majority then elects a leader, and the
+//! test submits commands to it.
 
 use labsim::shared_sort;
 use labsim::time::Duration;
@@ -16,7 +17,8 @@ use crate::harness::{Service, Setup, for_election_timeout};
 
 /// How long the second partition lasts, in milliseconds. It leaves time for two elections.
 const PARTITION_MS: u64 = 1120;
-/// How often the second partition is made again, in milliseconds. The test goes on, and may repair the links at any time.
+/// The interval at which the second partition is reapplied, in milliseconds. The test keeps running, and may repair the
+/// links at any time.
 const RENEW_MS: u64 = 70;
 /// How often the servers are offered a command during the second partition, in milliseconds.
 const COMMAND_MS: u64 = 280;

@@ -1,8 +1,10 @@
-//! Generates small scenarios that turn one class of violation into harm, however the violation first appeared.
+//! Generates small scenarios that turn one class of violation into harm, regardless of how the violation was first
+//! found.
 //!
-//! `aimed_faults.rs` adds faults to a violating run. That fails if the harm needs a fault long before the violation, because
-//! such a fault changes the run, and the violation disappears. These scenarios instead keep three servers in a state in
-//! which any violation of the class is harmful, and provoke violations for as long as that state lasts.
+//! `aimed_faults.rs` adds faults to the run in which a violation occurred. That approach fails if the harm requires a
+//! fault long before the violation, because an early fault changes the run and the violation disappears. These
+//! scenarios instead keep three servers in a state where any violation of the class is harmful, and try to provoke
+//! violations for as long as that state lasts.
 
 use labsim::time::Duration;
 use scenario_file::{Part, Script};

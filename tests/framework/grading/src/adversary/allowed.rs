@@ -1,4 +1,4 @@
-//! Defines [`Allowed`], which says what the adversary of a lab part may do.
+//! Defines [`Allowed`], which specifies what the adversary may do in a given lab part.
 
 /// The features that the adversary of a lab part may use: commands, crashes and snapshots.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -1,4 +1,4 @@
-//! Defines [`Client`], the settings of the client that submits commands beside a scenario.
+//! Defines [`Client`], which configures the client that submits commands in the background during a scenario.
 
 /// The settings of an episode's background client, which periodically submits an extra command to every server. Only
 /// servers that claim to lead accept it.

@@ -1,11 +1,10 @@
 //! Runs key-value clients while the adversary injects faults, in the lab parts that have a key-value service.
 //!
-//! Each client calls one server after the other until it has an answer, as real clients do, and
-//! sometimes makes no calls for a while. So commands come in bursts, and when all clients wait for
-//! answers, no new command comes. Their requests come twice, or late: a copy may arrive when its
-//! client has moved on (§8).
+//! Like a real client, each one tries the servers in turn until it gets an answer, and sometimes pauses between calls.
+//! Commands therefore arrive in bursts, and stop entirely while all clients are waiting for answers. Requests can be
+//! duplicated or delayed, so a copy may arrive after its client has moved on to the next call (§8).
 //!
-//! The server faults that happen meanwhile are in `scenarios`.
+//! The `scenarios` module defines the server faults that are injected while the clients run.
 
 use std::fmt;
 use std::sync::Arc;
@@ -123,7 +122,7 @@ impl Director<'_> {
         let (its_written, its_end) = (Arc::clone(&written), Arc::clone(&is_over));
         self.writers.push(lab.client(&all, move |client| {
             for count in (0..).take_while(|_| !its_end.load(Ordering::Relaxed)) {
-                // Short values: long commands would cause more snapshots per command than thrift allows.
+                // Keep the values short, because long commands would exceed the soft limit on snapshots per command.
                 let value = format!("{}.{count:010}", client.number());
                 client.put("filler", &value);
                 its_written.fetch_add(value.len(), Ordering::Relaxed);

@@ -1,15 +1,14 @@
 //! Defines `Director`, which injects link cuts, delays and crashes for the adversary's scenarios, and repairs them
 //! later.
 //!
-//! The *director* runs on the test's own thread. It plays the scenarios, and while it waits it
-//! performs the actions that are due: a restart after 40 ms, the next command of a client. The
-//! *injector* runs on the servers' threads. It observes what they do, and causes a fault at the
-//! moments that triggers wait for. The repair of such a fault goes into the director's list. So
-//! there are no repairs after the director has closed the list: a late reconnection cannot disturb
-//! the heal test.
+//! The *director* runs on the test's own thread. It executes the scenarios and, while waiting, performs scheduled
+//! actions, such as restarting a server after 40 ms or submitting a client's next command. The *injector* runs on the
+//! servers' threads. It observes the servers, injects a fault when a trigger fires, and adds the repair of that fault
+//! to the director's schedule. No repair runs after the director has closed the schedule, so a late reconnection cannot
+//! disturb the final recovery check.
 //!
-//! Between the decision on a fault and the fault itself no other thread takes a step: a crash that
-//! was decided on before the list was closed has happened by then.
+//! No other thread runs between the decision to inject a fault and the fault itself. By the time the schedule is
+//! closed, every crash that was decided on has therefore already happened.
 //!
 //! `scenarios` and `triggers.rs` decide which faults happen, and when.
 

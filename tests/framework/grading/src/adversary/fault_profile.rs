@@ -1,7 +1,7 @@
-//! Defines the background faults of the network, the disks and the threads during one scenario of the adversary.
+//! Defines the background network, disk and thread faults that apply during one adversary scenario.
 //!
-//! Delicate scenarios are mostly played on a clean network: they depend on a precise order of
-//! messages, and noise destroys it. Sturdy scenarios gain from noise.
+//! A *delicate* scenario depends on a precise message order, which background faults would disrupt, so it usually runs
+//! on a clean network. The other scenarios are more effective with background faults.
 
 use std::fmt;
 

@@ -1,14 +1,15 @@
-//! Ends an adversary run with the heal test: repairs all faults, and checks that the cluster soon works again.
+//! Implements the final recovery check of an adversary run, which repairs all faults and checks that the cluster
+//! recovers promptly.
 //!
-//! A bare majority comes first, by itself. It reveals bugs that the full cluster hides: a quorum
-//! that is counted wrongly, a follower that never catches up. Then come all servers. The limits
-//! count from the moment when all faults were repaired, never from a fault, and are six and four of
-//! the longest election timeouts that the program declares. They grow while followers catch up in full batches.
+//! A bare majority is tested first, in isolation. This reveals bugs that the full cluster would hide, such as a
+//! miscounted quorum or a follower that never catches up. The full cluster is tested next. The two time limits are six
+//! and four times the longest election timeout that the program declares. They are measured from when all faults were
+//! repaired, never from a fault, and are extended while followers are catching up in full batches.
 //!
-//! If only elections are tested, a bare majority must also keep its leader while calls to all other
-//! servers hang: a leader that calls its peers one after another loses its role.
+//! If only elections are being tested, the bare majority must also keep its leader while calls to all other servers
+//! hang. A leader that calls its peers sequentially is deposed in this situation.
 //!
-//! Finally all servers are killed, and should leave no thread that waits for ever.
+//! Finally, all servers are killed, after which none of their threads should remain blocked forever.
 
 use std::collections::BTreeSet;
 

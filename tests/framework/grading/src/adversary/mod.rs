@@ -1,30 +1,30 @@
-//! The adversary, a randomized test that provokes bugs with targeted faults instead of waiting for them to show.
+//! The adversary, a randomized test that provokes bugs with targeted faults instead of waiting for them to appear by
+//! chance.
 //!
-//! Purely random faults find few bugs: a server that crashes now and then mostly crashes between
-//! two interesting moments. Two things find bugs in few seeds. *Scenarios* are short sequences of
-//! faults and commands that one family of bugs cannot survive, each played with other numbers in
-//! every run. *Triggers* are faults at the very moment that a server does something. So a run of
-//! the adversary has three acts:
+//! Purely random faults find few bugs, because a random crash rarely hits a server at a critical moment. The adversary
+//! uses two techniques to find bugs within a few seeds. *Scenarios* are short sequences of faults and commands that
+//! each expose one family of bugs, with different parameters in every run. *Triggers* inject a fault at the exact
+//! moment when a server performs a particular action. A run has three phases:
 //!
-//! 1. a first leader;
-//! 2. the part's bag of scenarios, each played at least once, in a random order, and each on a
-//!    network of its own, clean or rough; after each one, all faults are repaired;
-//! 3. the heal test: a bare majority by itself, and then all servers, must elect a leader and
-//!    commit in time. No time limit applies before this act.
+//! 1. Wait for the first leader.
+//! 2. Run each of the lab part's scenarios at least once, in random order. Each scenario has its own network
+//!    conditions, which may be clean or unreliable, and all faults are repaired when it ends.
+//! 3. Run the final recovery check. An isolated bare majority, and then the full cluster, must elect a leader and
+//!    commit within a time limit. No time limit applies before this phase.
 //!
-//! Throughout the run the watchers judge what servers do. The adversary itself judges nothing
-//! before the last act: a wait that ends too late ends its scenario, but not the run.
+//! The watchers check the servers throughout the run. The adversary itself checks nothing until the last phase: if an
+//! earlier wait times out, the current scenario ends but the run continues.
 //!
-//! Read `recipes.rs` first, then a scenario: `figure_8` in `scenarios/logs.rs` is the paper's own. `plan.rs` is a run as
-//! data, and `play.rs` plays it.
+//! Read `recipes.rs` first, and then a scenario such as `figure_8` in `scenarios/logs.rs`, which reproduces Figure 8 of
+//! the paper. `plan.rs` describes a run as data, and `play.rs` executes it.
 //!
-//! Beside these scenarios, `swarm` generates scripts from any fault at any moment. `script` plays such a script, and
-//! also the scenario files that people write.
+//! In addition to these scenarios, the `swarm` module generates scripts that inject arbitrary faults at arbitrary
+//! times. The `script` module executes both these scripts and hand-written scenario files.
 //!
-//! Left out: the loss of messages in flight when a link is cut (labrpc's requests and replies
-//! survive a cut once they travel), and triggers that would need to see into a server.
+//! Two things are not covered: losing in-flight messages when a link is cut (in labrpc, a request or reply that is
+//! already in flight survives the cut), and triggers that would need access to a server's internals.
 //!
-//! Boundary: plays on a `Lab`. Knows its part only by the recipe.
+//! Boundary: the adversary runs on a `Lab`, and gets all its information about the lab part from the recipe.
 
 mod aimed_faults;
 mod aimed_scenarios;

@@ -1,7 +1,7 @@
-//! Defines `Plan`, which describes an adversary run as plain data and is drawn from the seed before the run starts.
+//! Defines `Plan`, which describes an adversary run as plain data and is generated from the seed before the run starts.
 //!
-//! An episode is a scenario with the network that it is played on. It draws from a random stream of its own, selected
-//! by its number in the recipe. So shrinking can remove an episode or its triggers without changing the others.
+//! An *episode* is a scenario together with its network conditions. Each episode has its own random stream, selected by
+//! its number in the recipe, so shrinking can remove an episode or its triggers without affecting other episodes.
 //!
 //! `play.rs` executes a plan.
 

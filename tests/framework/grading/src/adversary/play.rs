@@ -1,4 +1,4 @@
-//! Executes an adversary run: waits for a first leader, plays the fault scenarios, and checks that the cluster
+//! Executes an adversary run: waits for the first leader, runs the fault scenarios, and checks that the cluster
 //! recovers.
 
 use super::clients::Calls;

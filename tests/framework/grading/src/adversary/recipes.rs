@@ -1,9 +1,8 @@
-//! Defines, for each lab part, which faults the adversary may cause and which fault scenarios it plays.
+//! Defines, for each lab part, which faults the adversary may inject and which scenarios it runs.
 //!
-//! A scenario is known by its number: its place in the bag, from 0 on. A scenario that is played
-//! twice has two numbers. Its random numbers come from a stream with that number. So add a new
-//! scenario at the end of a bag: then the others keep their numbers, and do the same as before
-//! under each seed.
+//! Scenarios are numbered from 0 in the order of the recipe's `bag` list, and a scenario that runs twice gets two
+//! numbers. The number selects the scenario's random stream. Add new scenarios at the end of the list, so that the
+//! existing ones keep their numbers and behave as before for every seed.
 
 use super::allowed::Allowed;
 use super::scenarios::ScenarioKind::{self, *};

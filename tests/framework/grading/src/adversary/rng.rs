@@ -1,8 +1,8 @@
-//! The seeded random number generator from which the adversary draws the plan of a run.
+//! The seeded random number generator that the adversary uses to plan a run.
 
 use labsim::rand::Stream;
 
-/// A random number generator with an independent stream for one piece of the adversary's plan.
+/// A random number generator with an independent stream for one part of the adversary's plan.
 #[derive(Debug)]
 pub(super) struct Rng(Stream);
 

@@ -1,4 +1,4 @@
-//! Defines [`ScriptState`], the progress of a script, which the injector keeps for the files of `script`.
+//! Defines [`ScriptState`], which tracks a script's progress. The injector stores it on behalf of the `script` module.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

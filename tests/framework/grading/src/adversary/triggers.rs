@@ -1,12 +1,11 @@
 //! Triggers, which inject a fault at the exact moment when a server does something, such as voting.
 //!
-//! A random crash nearly always falls between two interesting moments: a step takes a microsecond,
-//! and a run seventeen seconds. So a trigger waits for its moment, as it is visible from outside
-//! the server, and causes the fault then: before a vote leaves, after a disk write, as the first
-//! command is applied.
+//! A random crash almost never hits a critical moment, because an operation takes a microsecond while a run lasts
+//! seventeen seconds. A trigger instead waits for an event that is visible from outside the server, and injects its
+//! fault at that point: for example, before a vote is sent, after a disk write, or when the first command is applied.
 //!
-//! A trigger fires with a given probability each time its moment occurs, and only a few times in all. It has its own
-//! random stream, so it does not change other random numbers.
+//! A trigger fires with a given probability each time its event occurs, but only a few times in total. It has its own
+//! random stream, so it does not affect the run's other random choices.
 //!
 //! `director.rs` injects the faults.
 

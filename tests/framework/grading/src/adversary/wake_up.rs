@@ -1,7 +1,7 @@
-//! Lets a director sleep until its injector has news, such as a new leader or a repair to schedule.
+//! Lets the director sleep until the injector has something to report, such as a new leader or a repair to schedule.
 //!
-//! A director that looked every millisecond would cause most of the thread switches of a run. It still wakes only at whole
-//! milliseconds of its sleep, so that it reacts after a delay that varies.
+//! Polling every millisecond would account for most of a run's thread switches. The director still wakes only after a
+//! whole number of milliseconds, as if it were polling, so that its reaction time varies.
 
 use labsim::stall::{self, Stall};
 use labsim::time::Duration;
@@ -27,7 +27,7 @@ impl WakeUp {
         self.0.lock().news_count
     }
 
-    /// Wakes each sleeping director at its next tick. This takes no step of the simulator.
+    /// Wakes each sleeping director at its next tick. This performs no simulator operation.
     pub(super) fn announce(&self) {
         let state = &mut *self.0.lock();
         state.news_count += 1;

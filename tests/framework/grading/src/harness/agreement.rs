@@ -176,7 +176,8 @@ impl RaftGroup {
     }
 }
 
-/// Says which `servers` have applied a command for which a test has waited in vain, as the end of a sentence.
+/// Returns the end of a timeout message, which states which `servers` have applied the command that the test was
+/// waiting for.
 fn who_has(servers: &[String], expected: usize) -> String {
     match servers {
         [] => "none did".to_owned(),

@@ -1,9 +1,10 @@
-//! Limits the calls of a test's clients to short bursts, which are timed so that faults interrupt them.
+//! Limits client calls to short bursts, which are timed so that faults interrupt them.
 //!
-//! A client that never pauses makes thousands of calls on a reliable network. Those between two faults find no more bugs
-//! than the first few, and the cost of a Raft that saves its whole log grows with the square of their number. So a
-//! client makes a fixed number of calls and then rests. All clients resume together, which keeps their calls
-//! concurrent. Shortly before a fault they stop resting, so every client has a call in progress when it occurs.
+//! A client that never pauses makes thousands of calls on a reliable network. Between two faults, only the first few
+//! calls help to find bugs, and for an implementation that saves its whole log, the cost grows quadratically with the
+//! number of calls. Each client therefore makes a fixed number of calls and then pauses. All clients resume together,
+//! which keeps their calls concurrent. They stop pausing shortly before a fault, so that every client has a call in
+//! progress when the fault occurs.
 
 use std::ops::Range;
 use std::sync::Arc;

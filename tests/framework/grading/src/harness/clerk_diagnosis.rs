@@ -1,7 +1,7 @@
-//! Decides whether a call that gets no answer is the fault of its clerk, from the requests that the clerk has sent.
+//! Examines the requests that a clerk has sent to decide whether the clerk is to blame for an unanswered call.
 //!
-//! A service's replies are the student's own, so only this is known of a request: where it went, and whether a server is
-//! still handling it. A clerk is blamed if it leaves a working leader out, or if it has stopped sending.
+//! Students define their own reply types, so the tests can see only where a request was sent and whether a server is
+//! still handling it. A clerk is blamed if it fails to try a working leader, or if it has stopped sending requests.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,4 +1,4 @@
-//! Lets shrinking leave out key-value clients and single calls.
+//! Lets shrinking leave out key-value clients and individual calls.
 
 use labsim::decision::{self, Kind, Name};
 use labsim::time::Duration;

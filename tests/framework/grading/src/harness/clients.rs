@@ -1,10 +1,10 @@
 //! Runs a test's key-value clients, records their calls and results, and checks them for linearizability.
 //!
-//! Every client runs on a node of its own, and the network treats it as any other. Its calls and
-//! their results are recorded. That is the history, which must be one that a single store, handling
-//! one call at a time, could have produced (Linearizable).
+//! Each client runs on its own node, which the network treats like any other node. The recorded calls and results form
+//! the *history*. The Linearizable rule requires that a single store, handling one call at a time, could have produced
+//! this history.
 //!
-//! The clients' tasks are in the crates of the labs.
+//! Each lab's crate defines the workloads that the clients run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

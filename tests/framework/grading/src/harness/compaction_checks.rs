@@ -1,8 +1,8 @@
 //! Checks the log compaction of a key-value service from outside, by looking at disks and messages.
 //!
-//! A service encodes its commands as it likes, and estimates the size of its log. So no number of calls is sure to
-//! cause a snapshot. A test writes until the log on a disk is shorter than the values that it has written: then some of
-//! those entries are only in a snapshot.
+//! Each service chooses its own command encoding and only estimates its log size, so no fixed number of calls is
+//! guaranteed to trigger a snapshot. Instead, a test keeps writing until the log on disk is smaller than the total size
+//! of the values written. At that point, some of the entries must exist only in a snapshot.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

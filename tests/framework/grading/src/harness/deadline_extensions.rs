@@ -1,7 +1,8 @@
-//! Extends a test's deadlines for a Raft with long election timeouts, or with many small batches to send.
+//! Extends a test's deadlines if the Raft implementation uses long election timeouts or has many small batches to send.
 //!
-//! A program chooses its election timeouts, and the tests choose how many entries one AppendEntries may have. A Raft that
-//! sends one batch with each heartbeat is right, and needs a heartbeat interval for each full batch.
+//! The implementation chooses its election timeouts, while the tests limit the number of entries per AppendEntries
+//! request. Sending just one batch per heartbeat is correct, so the deadlines allow one heartbeat interval for each
+//! full batch.
 
 use labsim::time::Duration;
 

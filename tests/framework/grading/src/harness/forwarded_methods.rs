@@ -1,6 +1,6 @@
-//! Gives [`RaftGroup`] methods that forward to the methods of the same name in [`Group`] and [`Testbed`].
+//! Defines the [`RaftGroup`] methods that forward to methods of the same name on [`Group`] and [`Testbed`].
 //!
-//! `Deref` is enough for a call such as `lab.crash(0)`, and not for a path such as `Lab::crash`, which tests pass as a
+//! `Deref` is enough for a call such as `lab.crash(0)`, but not for a path such as `Lab::crash`, which tests pass as a
 //! function.
 
 use labrpc::Network;

@@ -1,4 +1,4 @@
-//! Test helpers that check, as a client would, which servers lead and which terms they are in.
+//! Test helpers that check, as a client would, which servers are leaders and which terms they are in.
 
 use labsim::shared_sort;
 use labsim::time::Duration;

@@ -1,12 +1,13 @@
-//! Runs a group of Raft servers under test, and provides the functions that tests are written with.
+//! Runs a group of Raft servers under test, and provides the API for writing tests.
 //!
-//! A [`RaftGroup`] is a [`Group`] of a [`Testbed`] whose servers run Raft. It checks for leaders and for agreement as the
-//! course's tests do: by what a client could see. Its watchers (`watch`) check the rules inside the servers throughout the
-//! run. A test gets the group that its [`Setup`] asks for as a [`Lab`], and may add further groups.
+//! A [`RaftGroup`] is a [`Group`] of Raft servers on a [`Testbed`]. Like the course's tests, it checks leadership and
+//! agreement using only what a client could observe. In addition, its watchers (see `watch`) check the servers'
+//! internal state against Raft's rules throughout the run. Each test receives a [`Lab`], which is the group described
+//! by its [`Setup`], and may add more groups.
 //!
-//! `tests/README.md` lists these functions, file by file.
+//! `tests/README.md` lists the available functions by file.
 //!
-//! Boundary: knows raft's public interface. Knows no particular test.
+//! Boundary: this module uses Raft's public interface, and does not depend on any particular test.
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
-//! Lets a test observe the externally visible events of servers at the moment when they happen.
+//! Lets a test observe the servers' externally visible events as they happen.
 //!
-//! An observer is called on the very thread that causes the event, before that thread goes on. So a
-//! fault can occur at a moment that no clock could hit.
+//! An observer is called synchronously on the thread that causes the event. This lets a test inject a fault more
+//! precisely than any timer could.
 
 use std::sync::{Arc, OnceLock, Weak};
 

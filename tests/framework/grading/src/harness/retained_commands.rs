@@ -1,10 +1,10 @@
 //! Counts the test's commands that are still in memory, to check that a snapshot frees the log.
 //!
-//! A log that has made a snapshot must remove the commands in it, in memory as well as on disk.
-//! From outside only the disk can be read. But a leader's log has the very command that a test
-//! made, and not a copy. So a test can see when the last owner drops it.
+//! After taking a snapshot, a server must discard the commands that the snapshot covers, both in memory and on disk. A
+//! test can inspect only the disk directly. However, the leader's log holds the same allocation that the test
+//! submitted, not a copy, so the test can detect when its last owner drops it.
 //!
-//! The copies of other servers came over the network, and are not counted.
+//! The other servers receive copies over the network, and those copies are not counted.
 
 use std::sync::Arc;
 

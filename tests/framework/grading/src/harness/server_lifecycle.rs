@@ -1,7 +1,6 @@
 //! Starts and stops the servers of a Raft group, and runs the test's service on each of them.
 //!
-//! Each server has a service, which records the commands that it receives, and makes a snapshot of
-//! them now and then.
+//! Each server's service records the commands that it receives, and periodically takes a snapshot of them.
 
 use std::sync::Arc;
 

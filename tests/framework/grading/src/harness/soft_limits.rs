@@ -1,11 +1,11 @@
-//! Warns when a run uses more resources than an efficient program needs. These limits are soft: no rule forbids that.
+//! Warns when a run uses more resources than an efficient program needs. These limits are soft, because exceeding them
+//! does not make a program incorrect.
 //!
-//! Each figure has a usual amount: more is a warning, and the run goes on. A
-//! figure is only recorded if nothing but the program explains it. So leaders and the speed of
-//! calls count only in a run in which no server crashed and no link was cut, held back or slowed
-//! down.
+//! A measurement above its soft limit produces a warning, and the run continues. A measurement is recorded only if the
+//! program alone is responsible for it. The number of leaders and the call latency therefore count only in runs where
+//! no server crashed and no link was cut, held or slowed down.
 //!
-//! The limits that fail a run are in `economy`.
+//! Hard limits, which fail a run, are checked by the `economy` method.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -72,7 +72,7 @@ impl RaftGroup {
         self.thrift_with(most, usual, what, || advice(what));
     }
 
-    /// Records a measurement as [`thrift`](Self::thrift) does, with advice that fits this run.
+    /// Like [`check_soft_limit`](Self::check_soft_limit), but with advice that is specific to this run.
     fn thrift_with(&self, most: u64, usual: u64, what: &str, advice: impl FnOnce() -> Option<String>) {
         let spent = ResourceUsage { most, allowed: usual, is_usual: true };
         self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);

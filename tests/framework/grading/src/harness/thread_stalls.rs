@@ -1,8 +1,9 @@
 //! Stalls threads of the program under test between two critical sections, until their server's state has changed.
 //!
-//! An *order* lasts for a bounded time, and says which threads of one server stall meanwhile. A drawn order tells critical
-//! sections apart by their thread's name and by the order in which it first sees them. So a new line in the program, such
-//! as a `println!`, does not change which threads stall.
+//! An `Order` specifies which of a server's threads to stall for a limited period. An `Order` that selects threads at
+//! random identifies each critical section by its thread's name and by the sequence in which the sections first ran,
+//! rather than by line number. Adding a line to the program, such as a `println!`, therefore does not change which
+//! threads stall.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::Location;
@@ -48,7 +49,7 @@ pub(super) struct ThreadStalls {
 
 struct Order {
     server: usize,
-    /// The life of the server's node. A crash ends the order.
+    /// The incarnation of the server's node. A crash ends the order.
     incarnation: u32,
     threads: Threads,
     until: Option<StateField>,
@@ -167,7 +168,7 @@ impl RaftGroup {
         self.shared.thread_stalls.lock().has_active_order_for(server)
     }
 
-    /// Ends the orders for `server`, and lets its stalled threads go on.
+    /// Cancels the orders for `server`, and resumes its stalled threads.
     pub(super) fn end_thread_stalls(&self, server: usize) {
         let stalled = {
             let mut stalls = self.shared.thread_stalls.lock();
@@ -267,7 +268,7 @@ impl ThreadStalls {
         was_stalled
     }
 
-    /// Returns the time by which all threads of `server` that have stalled so far go on.
+    /// Returns the time by which all threads of `server` that have stalled so far will have resumed.
     pub(super) fn end_of(&self, server: usize) -> Duration {
         self.stalled.iter().filter(|thread| thread.server == server).map(|thread| thread.end).max().unwrap_or_default()
     }

@@ -1,5 +1,4 @@
-//! Pauses servers, stalls their services and makes their clocks drift. The rule checks do not judge the timing of such a
-//! server.
+//! Pauses servers, stalls their services and makes their clocks drift. Affected servers are exempt from timing checks.
 
 use std::sync::atomic::Ordering;
 
@@ -19,7 +18,7 @@ impl RaftGroup {
         self.node(server).pause();
     }
 
-    /// Lets the threads of a paused server go on.
+    /// Resumes the threads of a paused server.
     pub(crate) fn resume(&self, server: usize) {
         self.shared.end_pause(server);
         self.node(server).resume();

@@ -1,6 +1,6 @@
-//! Builds the failure for a test whose wait has timed out, with a diagnosis and the threads that are blocked.
+//! Builds the failure report for a wait that timed out, including a diagnosis and a list of blocked threads.
 //!
-//! `watch/timeout_diagnosis.rs` says what the servers did meanwhile.
+//! `watch/timeout_diagnosis.rs` explains what the servers were doing during the wait.
 
 use std::collections::BTreeSet;
 

@@ -50,7 +50,7 @@ impl LabTest {
         if self.part.name != PART_2E.name {
             return Lab::new(setup, artifacts);
         }
-        // Under every other seed, a Raft that reads its limits sends snapshots in several pieces.
+        // For odd seeds, use a small chunk size, so that an implementation that honors this limit splits its snapshots.
         if labsim::seed().is_some_and(|seed| seed % 2 == 1) {
             let mut limits = raft_config::Limits::default();
             limits.piece_bytes = 200;

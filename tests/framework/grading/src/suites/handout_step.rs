@@ -1,7 +1,7 @@
-//! Lists the steps of the handouts: small tests without points, each of which checks one numbered task.
+//! Lists the handout steps, which are small, ungraded tests that each check one numbered task.
 //!
-//! A step needs only the tasks up to its own, so a student who follows a handout sees one step after the other turn
-//! green. Every correct program passes all steps. A graded run has no steps.
+//! A step depends only on its own task and earlier ones, so a student who follows the handout sees the steps pass one
+//! by one. Every correct program passes all steps. Steps are not run during grading.
 
 use super::parts_and_points::workspace;
 use super::{LINKED_LABS, LabTest, Part, Registry, Setup, test};
@@ -15,7 +15,7 @@ pub struct HandoutStep {
     pub test: LabTest,
     /// The number of the task in the list under the handout's heading "Task".
     pub task: u32,
-    /// What the step does to the servers, in a few sentences. It is empty if the title says all.
+    /// What the step does to the servers, in a few sentences. It is empty if the title is self-explanatory.
     pub situation: &'static str,
     /// Two or three hints, from gentle to concrete. Each is a paragraph without line breaks.
     pub hints: &'static [&'static str],
@@ -27,7 +27,7 @@ pub const fn step(part: Part, task: u32, name: &'static str, setup: Setup, body:
 }
 
 impl HandoutStep {
-    /// Sets the title, which says what a server does that passes the step.
+    /// Sets the title, which describes the behavior that the step checks.
     pub const fn shows(self, title: &'static str) -> Self {
         Self { test: self.test.shows(title), ..self }
     }
@@ -54,14 +54,15 @@ pub fn handout_steps() -> impl Iterator<Item = &'static HandoutStep> {
 }
 
 impl LabTest {
-    /// Returns the step that this test is, or `None` if it is no step of a handout.
+    /// Returns the handout step for this test, or `None` if the test is not a step.
     pub fn handout_step(&self) -> Option<&'static HandoutStep> {
         handout_steps().find(|step| step.test.name == self.name)
     }
 }
 
 impl Registry {
-    /// Returns the steps of the labs' parts that this registry has tests of, in the order in which a student takes them.
+    /// Returns the steps of every lab part that has tests in this registry, in the order in which a student completes
+    /// them.
     pub fn steps(&self) -> impl Iterator<Item = &'static HandoutStep> {
         let of_labs = || self.all().filter(|test| super::all().any(|own| std::ptr::eq(own, *test)));
         let parts = Vec::from_iter(of_labs().map(|test| test.part));

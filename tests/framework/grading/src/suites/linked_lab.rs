@@ -101,8 +101,8 @@ macro_rules! lab_test {
     };
 }
 
-/// Makes a [`HandoutStep`] of a `fn(&Testbed)`, as [`lab_test!`] makes a test. `task` is the number of the step's task in
-/// the handout.
+/// Creates a [`HandoutStep`] from a `fn(&Testbed)`, just as [`lab_test!`] creates a test. `task` is the number of the
+/// step's task in the handout.
 #[macro_export]
 macro_rules! lab_step {
     ($part:expr, task $task:literal, $function:ident) => {

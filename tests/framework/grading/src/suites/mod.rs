@@ -1,10 +1,11 @@
 //! Lists all lab tests, each with its lab part, its points and the function that runs it.
 //!
-//! `cargo test` and `cargo lab` read this one list. A test's full name is its name in the course,
-//! followed by `_` and its part. Points come from the labs' manifests, and `tests/course.toml` may change them.
+//! `cargo test` and `cargo lab` both use this list. A test's full name is its name in the course, followed by `_` and
+//! its part. Points come from the labs' manifests, and `tests/course.toml` may change them.
 //!
-//! Boundary: lists the tests. The body of a test is in the crate of its lab, and the crate `runner` runs it. Only the
-//! adversaries and the swarm tests of the labs on Raft are here, since scenario files and public recipes refer to them.
+//! Boundary: this module only lists the tests. Each test's body is in its lab's crate, and the `runner` crate runs it.
+//! The exceptions are the adversary and swarm tests of the Raft-based labs, which are defined here because scenario
+//! files and public recipes refer to them.
 
 mod adversary;
 mod cluster_startup;

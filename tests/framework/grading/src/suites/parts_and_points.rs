@@ -1,7 +1,7 @@
 //! Applies the course configuration to the compiled tests: it selects the lab parts and sets each test's points.
 //!
-//! The course is read once for each process. If it has a mistake, the registry has the default course, and
-//! [`check_course`] returns the mistake, which a command has to report before it grades anything.
+//! The configuration is read once per process. If it is invalid, the registry falls back to the default course and
+//! [`check_course`] returns the error. A command must report that error before it grades anything.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
@@ -47,12 +47,13 @@ pub(super) fn workspace() -> &'static Workspace {
 ///
 /// # Errors
 ///
-/// If one of these has a mistake. The text names the file, the mistake and the next step.
+/// Fails if any of these is invalid. The message names the file, describes the error and suggests a fix.
 pub fn check_course() -> Result<(), String> {
     workspace().mistake.clone().map_or_else(RuleBook::check_all, Err)
 }
 
-/// Returns the course of this workspace. If that has a mistake, which [`check_course`] reports, it may be the default course.
+/// Returns this workspace's course. If the configuration is invalid, which [`check_course`] reports, this may be the
+/// default course instead.
 pub fn course() -> &'static Course {
     &workspace().course
 }
@@ -226,7 +227,7 @@ fn check_names(root: &Path, course: &Course, part: &course_config::Part) -> Resu
     if let Some(step) = own.steps.iter().find(|step| !steps.contains(&step.as_str())) {
         return in_file(&manifest, format!("part {name} has no step `{step}`; correct the name, or register the step"));
     }
-    // Such a step would have no `#[test]`, and nobody would miss it.
+    // An unlisted step would get no `#[test]` function, and the omission would go unnoticed.
     match steps.iter().find(|step| !own.steps.iter().any(|listed| listed == **step)) {
         Some(step) => {
             in_file(&manifest, format!("add `{step}` to the `steps` of part {name}, and run `cargo lab generate`"))

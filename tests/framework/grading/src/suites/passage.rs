@@ -1,6 +1,7 @@
-//! Finds the task of a step in its handout.
+//! Finds the text of a step's task in the handout.
 //!
-//! The handout is read when it is needed. So an edit of a page compiles nothing, and the line is always right.
+//! The handout is read on demand, so editing it requires no recompilation and the reported line number is always
+//! current.
 
 use super::{HandoutStep, workspace};
 

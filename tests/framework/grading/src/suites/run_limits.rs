@@ -1,4 +1,4 @@
-//! Defines how much a run may compute, and how long it may last, before it fails as too slow, or as a busy loop.
+//! Defines the computation and time limits beyond which a run fails as too slow or as a busy loop.
 
 use std::time::Duration;
 
@@ -12,7 +12,8 @@ use super::{LINKED_LABS, LabTest, LinkedLab, Service};
 pub struct RunLimits {
     /// The CPU time that a run may use.
     pub cpu: Duration,
-    /// How many steps a run may take without a moment in which all threads wait. `None` stands for labsim's own limit.
+    /// The maximum number of operations that a run may perform without reaching a point where all threads are waiting.
+    /// `None` selects labsim's default limit.
     pub busy_steps: Option<u64>,
     /// How long a run may last, in simulated time, or in real time on OS threads.
     pub time: Duration,

@@ -1,18 +1,18 @@
-//! Chooses the scoring rules by the version of the course handout that the student's workspace came from.
+//! Chooses the scoring rules based on the version of the course handout that the student's workspace came from.
 //!
-//! A new demand would take points from a program that was right when it was written. So the workspace's `Cargo.toml`
-//! names its handout, and newer demands cost nothing there:
+//! A new requirement must not deduct points from a program that was correct when it was written. The workspace's
+//! `Cargo.toml` therefore records its handout version, and requirements from later versions carry no penalty:
 //!
 //! ```toml
 //! [workspace.metadata.raftlab]
 //! handout = 3
 //! ```
 //!
-//! | handout | what costs points besides failed runs |
+//! | handout | penalties, other than for failed runs |
 //! |---|---|
-//! | 1, or none | nothing |
-//! | 2 | thrift: each figure above its usual limit costs a tenth of its test |
-//! | 3 | warnings, thrift among them, broken safety rules and harm, by the weights in `tests/course.toml` |
+//! | 1, or unspecified | none |
+//! | 2 | each measurement above its soft limit deducts a tenth of the test's points |
+//! | 3 | warnings (including inefficiency), safety violations and harm, weighted as in `tests/course.toml` |
 
 use course_config::Weights;
 
@@ -38,7 +38,8 @@ impl Scoring {
     ///
     /// # Errors
     ///
-    /// If the workspace's `Cargo.toml` or `tests/course.toml` has a mistake. The text names the file and the mistake.
+    /// Fails if the workspace's `Cargo.toml` or `tests/course.toml` is invalid. The message names the file and
+    /// describes the error.
     pub fn of_workspace() -> Result<Self, String> {
         check_course()?;
         Ok(match workspace().handout {

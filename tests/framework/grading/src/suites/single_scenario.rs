@@ -1,7 +1,7 @@
-//! Runs a single scenario (scripted sequence of faults) of a fault-injecting test as a test of its own.
+//! Runs a single scenario (a scripted sequence of faults) from an adversary test as a separate test.
 //!
-//! Such a test has its own name, which selects it on the command line: `adversary_2b --only 3`. So where runs are
-//! counted by test name, it is never mistaken for the whole test. It earns no points, and need not reach the whole
+//! The separate test is named after the arguments that select it, such as `adversary_2b --only 3`, so results that are
+//! grouped by test name never confuse it with the full test. It earns no points, and does not have to reach the full
 //! test's coverage goals.
 //!
 //! Scenarios are defined in `adversary`.

@@ -1,4 +1,4 @@
-//! Lists the swarm tests, which play a generated script under each seed, and makes a test of a scenario file.
+//! Lists the swarm tests, which generate and run a script for each seed, and creates tests from scenario files.
 
 use scenario_file::{Action, Event, Moment, Part as ScriptPart, Script};
 
@@ -117,7 +117,7 @@ mod tests {
         (0..200).map(|seed| test.generated_script(seed).expect("it is a swarm test"))
     }
 
-    /// The parser refuses a step or a setting that the script's part does not have.
+    /// The parser rejects a step or a setting that the script's part does not have.
     #[test]
     fn a_generated_script_is_a_scenario_file_of_its_own_part() {
         for test in TESTS {

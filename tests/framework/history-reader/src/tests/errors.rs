@@ -92,7 +92,7 @@ fn a_wrong_line_is_named_with_what_was_expected() {
     assert_eq!(refused(" \n\n"), "is empty: expected a history");
 }
 
-/// A value that is nested too deeply is refused with an error before the parser overflows its stack.
+/// A value that is nested too deeply is rejected with an error before the parser overflows its stack.
 #[test]
 fn a_value_that_is_nested_too_deeply_is_refused() {
     for (open, close) in [("[", "]"), ("{:a ", "}"), ("#a ", ""), ("#_ ", ""), ("^", "")] {

@@ -1,4 +1,4 @@
-//! Tests each supported format of history files with an example.
+//! Tests each supported history file format with an example.
 
 use std::sync::Arc;
 

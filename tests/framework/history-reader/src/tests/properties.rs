@@ -1,4 +1,4 @@
-//! Property tests which show that the reader returns random values and histories unchanged, in any notation.
+//! Property tests that check that random values and histories survive a round trip through each notation.
 
 use std::borrow::Cow;
 
@@ -211,7 +211,7 @@ fn a_damaged_file_causes_no_panic() {
     assert!(FILES.iter().all(|file| read(file, true).is_ok()));
 }
 
-/// Files of recorded events from older releases can be read. One is refused if it lacks the run's early events, or has
+/// Files of recorded events from older releases can be read. One is rejected if it lacks the run's early events, or has
 /// only a shortened form of a long value.
 #[test]
 fn older_records_are_read_as_far_as_they_go() {
@@ -280,7 +280,7 @@ fn no_operation_is_skipped() {
     assert!(read(&other, false).expect_err("two forms").to_string().starts_with("line 1: expected PROCESS :TYPE"));
 }
 
-/// A saved run whose file is cut off is refused, because checking a part of a run proves little about the whole.
+/// A saved run whose file is cut off is rejected, because checking a part of a run proves little about the whole.
 #[test]
 fn a_record_that_is_cut_off_is_refused() {
     let header = r#"{"version":1,"fingerprint":"d5","rerun":"cargo lab replay a --seed 5","dropped":0,"events":4}"#;
@@ -301,7 +301,7 @@ fn a_record_that_is_cut_off_is_refused() {
     assert!(read(&twice, true).expect_err("they are two").to_string().starts_with("line 6: another record begins"));
 }
 
-/// A saved run is refused if a result does not fit its call, as may happen in a file that was edited by hand.
+/// A saved run is rejected if a result does not fit its call, as may happen in a file that was edited by hand.
 #[test]
 fn a_result_that_does_not_fit_its_call_is_refused() {
     for (call, outcome, at, message) in [

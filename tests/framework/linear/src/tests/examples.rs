@@ -73,7 +73,7 @@ fn linearizable_histories_pass() {
     // A get may see a put that overlaps it, or not.
     passes(&["0 0..10 put k a", "1 1..2 get k -> a", "2 3..4 get k -> a"]);
     passes(&["0 0..10 put k a", "1 1..2 get k -> \"\"", "2 3..4 get k -> a"]);
-    // No answer: at once, late, or never.
+    // An unanswered call may take effect immediately, later or never.
     passes(&["0 0..? append k a", "1 1..2 get k -> a"]);
     passes(&["0 0..? append k a", "1 1..2 get k -> \"\"", "1 3..4 get k -> \"\"", "1 5..6 get k -> a"]);
     passes(&["0 0..? append k a", "1 1..2 append k b", "1 3..4 get k -> b"]);
@@ -451,7 +451,7 @@ fn equal_writes_are_distinguished() {
     assert_eq!(breach(&lines).first_bad, 3);
     assert_eq!(breach(&[&lines[..], &["2 7..? write 1"]].concat()).first_bad, 3);
     passes(&[&lines[..], &["2 4..? write 1"]].concat());
-    // The second write that returns comes first, because its client continues at once.
+    // The second write that returns comes first, because its client continues immediately.
     passes(&["0 0..2 write 1", "1 0..2 write 1", "1 2..2 cas 1 2", "2 3..4 read -> 1"]);
 }
 

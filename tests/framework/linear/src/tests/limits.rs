@@ -1,4 +1,5 @@
-//! Tests that a check that exceeds a limit never passes, and that large histories stay within the limits.
+//! Tests that the checker never reports success after exceeding a limit, and that large histories stay within the
+//! limits.
 
 use std::sync::Arc;
 use std::time::Instant;

@@ -1,12 +1,12 @@
 //! Tests that the checker agrees with the brute-force checker on random histories.
 //!
-//! A plan is drawn, and a store carries it out: each operation takes effect at some moment between
-//! its call and its return, or, if it gets no answer, later or never. The resulting history is
-//! linearizable. In half of the plans, some results are then replaced by false ones. Such a history
-//! may still be linearizable, but mostly is not.
+//! Each case generates a random plan and executes it on a store. An operation takes effect at some point between its
+//! call and its return, except that an unanswered one may take effect later or never. The resulting history is
+//! linearizable. In half of the cases, some results are then corrupted, which usually makes the history
+//! non-linearizable.
 //!
-//! 100,000 of them, in some seconds:
-//! `LINEAR_CASES=100000 cargo test --release -p linear tests::random_histories`
+//! This command runs 100,000 cases in a few seconds:
+//! `LINEAR_CASES=100000 cargo test --release -p linear --lib tests::random_histories`
 
 use std::cell::Cell;
 use std::collections::BTreeMap;

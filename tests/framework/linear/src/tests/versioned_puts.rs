@@ -1,4 +1,4 @@
-//! Tests the check of versioned puts by examples, and against a search through all orders.
+//! Tests the checker for versioned puts, both on examples and against an exhaustive search.
 
 use proptest::prelude::*;
 

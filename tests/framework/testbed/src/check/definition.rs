@@ -1,4 +1,5 @@
-//! Defines `CodeDefinition`, with which a lab declares a code, and through which the tools know any code.
+//! Defines `CodeDefinition`, which labs use to declare finding codes and tools use to look up the properties of any
+//! code.
 
 use std::fmt;
 
@@ -37,7 +38,7 @@ impl CodeDefinition {
         Self { class: Class::Failure, kind: Kind::Liveness, ..Self::safety(name, rule, reason) }
     }
 
-    /// Declares a code after which the run goes on. The arguments are those of [`safety`](Self::safety).
+    /// Declares a code that does not end the run. The arguments are the same as for [`safety`](Self::safety).
     pub const fn warning(name: &'static str, rule: &'static str, reason: &'static str) -> Self {
         Self { class: Class::Warning, ..Self::failure(name, rule, reason) }
     }

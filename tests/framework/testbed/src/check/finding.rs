@@ -1,4 +1,4 @@
-//! The `Finding` type, which describes as data a problem that a check or a test has detected.
+//! Defines `Finding`, a structured description of a problem detected by a check or a test.
 //!
 //! `finding_formatter.rs` turns a finding into a message. No code parses that message.
 
@@ -40,7 +40,7 @@ pub struct Finding {
     pub node: Option<u32>,
     /// The number of the other server that the finding is about.
     pub peer: Option<u32>,
-    /// The term in which the mistake happened.
+    /// The term in which the problem occurred.
     pub term: Option<u64>,
     /// The index of the entry that the finding is about.
     pub index: Option<u64>,
@@ -67,7 +67,7 @@ pub struct Finding {
     pub waited_since: Option<Duration>,
     /// True if the finding is that something was not done in time. The thread that noticed it is then not blamed.
     pub is_omission: bool,
-    /// True if the evidence includes a view that a server has published, which may have a slip of its own.
+    /// True if the evidence includes a view that a server has published, which may itself be wrong.
     #[serde(default)]
     pub rests_on_view: bool,
     /// The text that fills the `{subject}` placeholder in the message template of the code.
@@ -100,7 +100,7 @@ pub struct Blame {
     pub label: String,
 }
 
-/// A key for grouping findings of the same mistake. It ignores which servers, terms and indexes they name.
+/// A key for grouping findings of the same bug. It ignores which servers, terms and indexes they name.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct Signature {
     code: Code,
@@ -236,7 +236,7 @@ impl Finding {
         Self { blame: Some(Box::new(Blame { at, place: None, label: label.into() })), ..self }
     }
 
-    /// Marks the finding as one about something that the test has waited for in vain, from the time `since` on.
+    /// Marks the finding as a timeout of a wait that began at `since`.
     #[must_use]
     pub fn waited_since(self, since: Duration) -> Self {
         Self { waited_since: Some(since), ..self.by_omission() }
@@ -259,7 +259,7 @@ impl Finding {
         Self { thread, ..self }.place(labsim::sync::last_section())
     }
 
-    /// Returns a key that is equal for all findings of the same mistake.
+    /// Returns a key that is equal for all findings of the same bug.
     pub fn signature(&self) -> Signature {
         Signature {
             code: self.code,

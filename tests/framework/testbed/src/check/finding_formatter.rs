@@ -1,12 +1,13 @@
 //! Formats a finding as text, by filling in the message template of its code.
 //!
-//! Each code has one text in `codes.rs`, from which the message, the headline and the two contradicting facts are made:
+//! Each code has a single template in `codes.rs`, which produces the message, the headline and the two contradictory
+//! facts:
 //!
-//! | mark | means |
+//! | syntax | meaning |
 //! |---|---|
-//! | `{node}` | that field of the finding |
-//! | `[ at {at}]` | only the message has this part: it is a time, or an explanation |
-//! | `< and>` | only the headline has this part |
+//! | `{node}` | the value of the named field of the finding |
+//! | `[ at {at}]` | text that appears only in the message, such as a time or an explanation |
+//! | `< and>` | text that appears only in the headline |
 //! | <code>one&#124;, and &#124;other</code> | two facts, and the words that join them |
 
 use std::time::Duration;

@@ -1,13 +1,13 @@
 //! The types that describe a problem found in a run: what was observed, which rule it breaks, and how severe it is.
 //!
-//! A [`Finding`] is data. Its [`Code`] names the check that made it, and has a [`Class`] and a [`Rule`]. All text about
-//! a finding is made from its fields.
+//! A [`Finding`] is plain data. Its [`Code`] identifies the check that produced it, and determines its [`Class`] and
+//! [`Rule`]. All text that describes a finding is generated from its fields.
 //!
-//! A lab declares its own codes as [`CodeDefinition`]s, and explains their rules on its own page. The codes and rules in
-//! `built_in` are older than that, and are variants of two public enums. [`Finding::definition`] and [`Finding::rule_id`]
-//! serve both kinds.
+//! A lab declares its own codes as [`CodeDefinition`]s, and documents their rules on its own page. The codes and rules
+//! in `built_in` are variants of two public enums instead. [`Finding::definition`] and [`Finding::rule_id`] work for
+//! both kinds.
 //!
-//! Boundary: names and data. The checks are in the labs' crates and in labsim.
+//! Boundary: this module defines only names and data. The checks themselves are in the labs' crates and in labsim.
 
 pub(crate) mod built_in;
 mod definition;
@@ -53,7 +53,7 @@ pub enum Kind {
     Stuck = 15,
     /// Something that had to happen did not happen in time.
     Liveness = 16,
-    /// The run exceeded a limit on steps, threads, memory or output.
+    /// The run exceeded a limit on operations, threads, memory or output.
     Limit = 17,
     /// One seed gave two different runs.
     NotDeterministic = 18,

@@ -1,7 +1,7 @@
-//! Finds the rules of all labs on their pages, and the codes that labs have registered.
+//! Looks up the rules that labs have documented and the finding codes that they have registered.
 //!
-//! A page of rules has a section `## Id` for each rule. Its first paragraph states the rule in one sentence, and a
-//! paragraph that begins with `Common bugs: ` or `Common mistakes: ` lists what usually breaks it.
+//! A lab's rules page contains one `## Id` section per rule. The section's first paragraph states the rule in one
+//! sentence. A paragraph that begins with `Common bugs: ` or `Common mistakes: ` lists the usual causes of a violation.
 
 use std::fmt;
 use std::sync::LazyLock;
@@ -37,7 +37,7 @@ impl RuleBook {
     ///
     /// # Errors
     ///
-    /// The text names the lab, the mistake and the next step.
+    /// The message names the lab, describes the error and suggests a fix.
     pub fn check_all() -> Result<(), String> {
         let codes = Vec::from_iter(CodeDefinition::all());
         let rules = Vec::from_iter(sections().map(|(id, _)| id));
@@ -152,7 +152,7 @@ impl RuleId {
         Some(self.summary()).filter(|summary| !is_known && !summary.is_empty())
     }
 
-    /// Returns the mistakes that commonly break the rule, if its page lists any.
+    /// Returns the bugs that commonly break the rule, if its page lists any.
     pub fn common_mistakes(self) -> Option<String> {
         self.paragraphs().find_map(|paragraph| listed_bugs(&paragraph).map(str::to_owned))
     }

@@ -1,4 +1,4 @@
-//! Defines `Violation`, the failure message with which a test ends a run, together with the id of the broken rule.
+//! Defines `Violation`, which holds the failure message that ends a run and the ID of the broken rule.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Lets a check name the fact that it found to be wrong.
+//! Lets a check specify which fact it found to be wrong.
 
 use std::time::Duration;
 

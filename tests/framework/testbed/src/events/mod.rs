@@ -1,22 +1,27 @@
-//! Writes the events of a test into the record of a run. The crate `story` reads these events.
+//! Writes test events to the record of a run, for the `story` crate to read.
 //!
-//! labsim and labrpc record what threads, machines and messages do. The testbed adds the field `says` to a message, which
-//! is the message as `Debug` prints it, and these kinds of events:
+//! labsim and labrpc record thread, machine and message events. The testbed adds a `says` field to each message event,
+//! which contains the message's `Debug` output. It also records the following kinds of events:
 //!
-//! | kind | fields | when |
+//! | kind | fields | recorded when |
 //! |---|---|---|
 //! | `group` | `name`, `first`, `servers`, `is_raft`: a [`GroupLayout`](crate::topology::GroupLayout) | the test adds a group |
-//! | `values` | `names` and `values`, as lists of texts; `changes`, in words | a value has changed that a watcher of the test's own judges |
-//! | `invoke`, `result` | `client`, `what`, `call`, `text` if `what` is shortened; `invoke`, `outcome`, `ending`, `returned` | a client of the service makes a call, the first one with number 0; the call has its answer. `outcome` is a text for people. For a key-value clerk, `ending` is `done`, `failed`, `unknown` or `value`, and `returned` is that value |
-//! | `check` | `what` | the test has made a check, and found nothing wrong |
-//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which has all fields of the [`Finding`](crate::check::Finding) | a finding ends the run |
-//! | `warning` | the fields of a `violation` | a warning is given for the first time |
+//! | `values` | `names` and `values` (string lists), `changes` (a description) | a value that the test watches changes |
+//! | `invoke` | `client`, `what`, `call` (numbered from 0), and `text` if `what` is abbreviated | a client makes a call |
+//! | `result` | `invoke`, `outcome`, `ending`, `returned` | a call returns |
+//! | `check` | `what` | one of the test's checks passes |
+//! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which contains the whole [`Finding`](crate::check::Finding) | a finding ends the run |
+//! | `warning` | the fields of a `violation` | a warning is reported for the first time |
 //! | `remark` | `narration` | a test or a watcher calls [`narrate`] |
 //!
-//! A lab may record further kinds. It gives such an event the field `narration`, a sentence for the story of each finding
-//! that cites the event's time, and `is_highlight` if the story of a green run shows it.
+//! In a `result` event, `outcome` is human-readable text. For a key-value clerk, `ending` is `done`, `failed`,
+//! `unknown` or `value`. In the last case, `returned` holds the value.
 //!
-//! Boundary: writes events, and only while a run is recorded. Judges nothing, and reads no record.
+//! A lab may record its own kinds of events. Their `narration` field holds a sentence that appears in the story of any
+//! finding that cites the event's time. If `is_highlight` is set, the event also appears in the story of a passing run.
+//!
+//! Boundary: this module only writes events, and only while a run is being recorded. It does not check rules or read
+//! records.
 
 pub mod value_formatting;
 
@@ -103,7 +108,7 @@ pub fn finding(finding: &Finding) {
     record::emit_as(Class::Milestone, "violation", || finding_fields(finding));
 }
 
-/// Records the first occurrence of a warning. The run goes on.
+/// Records the first occurrence of a warning. The run continues.
 pub fn warning(finding: &Finding) {
     record::emit_as(Class::Milestone, "warning", || finding_fields(finding));
 }
@@ -135,8 +140,8 @@ pub fn narrate(text: impl FnOnce() -> String) -> Duration {
 }
 
 /// Records an event of a lab's own kind, with a sentence and further fields. Returns the time of the event. A story
-/// shows the field `place` as a source line, and the story of a green run has the events with the field `is_highlight`.
-/// If an event has the field `is_exit`, no story mentions a crash that follows that event directly.
+/// shows the field `place` as a source line, and the story of a passing run includes the events with the field
+/// `is_highlight`. If an event has the field `is_exit`, no story mentions a crash that follows that event directly.
 pub fn narrate_as(kind: &'static str, text: impl FnOnce() -> String, fields: impl FnOnce() -> Vec<Field>) -> Duration {
     record::emit_as(Class::Milestone, kind, || [fields(), vec![("narration", text().into())]].concat());
     labsim::elapsed()

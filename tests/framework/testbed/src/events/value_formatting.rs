@@ -1,4 +1,4 @@
-//! Converts JSON to the values of events, for both the writer and the readers of a record.
+//! Converts JSON to event field values. It is used both when writing and when reading a record.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -32,7 +32,7 @@ pub fn from_json(value: Json) -> Value {
 
 /// Interns a name, such as that of an event kind or a field, by leaking it once. There are only a few hundred such names.
 pub fn intern(name: String) -> &'static str {
-    // A contended lock of parking_lot reads the clock, which would cost the run a step by chance.
+    // A contended parking_lot lock reads the clock, which would add a simulator operation nondeterministically.
     static ALL: std::sync::Mutex<BTreeSet<&'static str>> = std::sync::Mutex::new(BTreeSet::new());
     let mut all = ALL.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     if let Some(known) = all.get(name.as_str()) {

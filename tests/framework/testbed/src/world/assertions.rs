@@ -1,4 +1,4 @@
-//! Provides the assertions and resource limits with which a test fails a run.
+//! Provides the assertions and resource limits that tests use to fail a run.
 
 use std::sync::atomic::Ordering;
 
@@ -47,15 +47,16 @@ impl Testbed {
         unreachable!("the run is over")
     }
 
-    /// Handles a finding that the test itself has made. A warning is stored and the run goes on, unless strict mode
-    /// makes it fatal. Any other finding ends the run.
+    /// Handles a finding that the test itself has produced. A warning is stored and the run continues, unless strict
+    /// mode makes it fatal. Any other finding ends the run.
     pub fn report(&self, warning: Finding) {
         if let Err(denied) = self.findings().admit(self.in_scope(warning)) {
             self.end(denied);
         }
     }
 
-    /// Ends the run with a safety violation that the test has found, unless the run goes on until harm.
+    /// Ends the run with a safety violation that the test has found, unless the run is set to continue until it finds
+    /// harm.
     #[doc(hidden)]
     pub fn report_violation(&self, violation: Finding) {
         if self.log().is_off_script.load(Ordering::Relaxed) {

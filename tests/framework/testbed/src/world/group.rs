@@ -1,4 +1,4 @@
-//! Starts, crashes and restarts a group of servers that all run one program.
+//! Starts, crashes and restarts a group of servers that all run the same program.
 
 use std::ops::Deref;
 use std::sync::atomic::Ordering;
@@ -17,8 +17,8 @@ use crate::topology::GroupLayout;
 
 /// The possible limits, in microseconds, on how late a new thread starts. One is drawn for each group of a run.
 ///
-/// On a busy machine threads start late. If all start at once, a vote is won before the next
-/// server's timer fires, and a program whose timeouts are all the same looks fine.
+/// On a busy machine threads start late. If all start immediately, a vote is won before the next server's timer fires,
+/// and a program whose timeouts are all the same looks fine.
 pub const THREAD_START_US: [u64; 5] = [0, 0, 200, 1000, 5000];
 
 /// A group of servers that run one program, each on its own node, numbered from 0. It has the methods of its
@@ -93,7 +93,7 @@ impl Testbed {
     }
 
     /// Starts the only servers of a test. They need no name for their group, so they are `S0`, `S1` and so on, and
-    /// [`Host::ends`] finds them by the empty name. Their threads start at once.
+    /// [`Host::ends`] finds them by the empty name. Their threads start immediately.
     ///
     /// # Panics
     ///

@@ -1,19 +1,19 @@
 //! Provides a test with simulated servers and clients for any program, and lets it inject faults and report failures.
 //!
-//! A [`Testbed`] has one network, and any number of [`Group`]s of servers and of clients on it.
+//! A [`Testbed`] consists of one network that connects any number of clients and server [`Group`]s.
 //!
-//! | file | has |
+//! | file | contents |
 //! |---|---|
 //! | `group.rs` | a group of servers, and how they start and crash |
 //! | `network_faults.rs` | cuts, partitions and slow links |
-//! | `node_handles.rs` | the node of a server or of a client, as its program sees it |
-//! | `watchers.rs` | checks of each published value and of each message |
-//! | `shrinker_hooks.rs` | what shrinking may leave out of a run |
-//! | `assertions.rs` | how a test fails a run |
-//! | `run_log.rs` | what a run leaves to the runner |
+//! | `node_handles.rs` | the handles that server and client programs use to access their nodes |
+//! | `watchers.rs` | checks that run on every published value and message |
+//! | `shrinker_hooks.rs` | the parts of a test that shrinking may omit |
+//! | `assertions.rs` | assertions that fail a run |
+//! | `run_log.rs` | the data collected for the test runner |
 //!
-//! A test's random numbers come from a named stream of the seed. So a server that draws more or fewer numbers does not
-//! change what the test does to it.
+//! A test draws its random numbers from a separate named stream, so its choices do not depend on how many random
+//! numbers the servers draw.
 
 mod assertions;
 mod group;

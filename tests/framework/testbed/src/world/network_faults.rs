@@ -1,8 +1,8 @@
 //! Injects and repairs network faults (cuts, partitions and held messages), and slows disks and threads down.
 //!
-//! A link is one direction between two nodes. A fault of one server, such as `disconnect` or `mute`, affects its links to
-//! the servers of all groups, and not its links to clients. Whether a test has a server connected is a setting beside the
-//! links; [`Group::heal`] resets both.
+//! A link is a one-way connection between two nodes. A fault that targets one server, such as `disconnect` or `mute`,
+//! affects its links to the servers of all groups, but not its links to clients. Whether the test considers a server
+//! connected is tracked separately from the state of its links. [`Group::heal`] resets both.
 
 use labsim::links::{self, Link};
 use labsim::node::Node;

@@ -1,4 +1,4 @@
-//! Collects what a testbed leaves to the runner, such as traffic, warnings and injected faults.
+//! Collects the data that a testbed passes to the test runner, such as traffic, warnings and injected faults.
 
 use std::any::Any;
 use std::collections::BTreeMap;

@@ -1,9 +1,9 @@
-//! Lets shrinking leave out single faults, rounds, commands and pauses of a test.
+//! Lets shrinking omit individual faults, rounds, commands and pauses from a test.
 //!
-//! Every crash and every cut is a [decision]. But most tests are scripts whose expectations need their
-//! faults: "there is no leader now" is wrong if the cut before it is left out. So once a fault is left out, the test's
-//! own verdicts are *excused*: they end the run, and do not fail it. The watchers' verdicts always count, and so do all of
-//! a test whose setup is flexible (`Setup::flexible`).
+//! Every crash and link cut is a [decision] that shrinking may omit. However, most tests are scripts whose assertions
+//! depend on their faults. For example, asserting that there is no leader is invalid if the preceding cut was omitted.
+//! Once a fault has been omitted, the test's own assertion failures are therefore *excused*: they end the run without
+//! failing it. Violations found by watchers always count, as do all failures in a test that uses `Setup::flexible`.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;

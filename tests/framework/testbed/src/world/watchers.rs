@@ -1,4 +1,4 @@
-//! Lets a test watch each value that a server publishes and each message, and records the values as events.
+//! Lets a test watch every message and every value that a server publishes, and records the values as events.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -48,9 +48,9 @@ impl Testbed {
         self.subscribe(watcher, finding_log::report);
     }
 
-    /// Registers a watcher that sees each request and each reply from now on, when it leaves and when it arrives. If the
-    /// watcher returns a warning, the run goes on, and any other finding ends the run. The finding gets the node that
-    /// sends or receives the message. `watcher` must not wait, and must own no testbed.
+    /// Registers a watcher that sees each request and each reply from now on, when it leaves and when it arrives. If
+    /// the watcher returns a warning, the run continues, and any other finding ends the run. The finding gets the node
+    /// that sends or receives the message. `watcher` must not wait, and must own no testbed.
     pub fn watch_messages(&self, watcher: impl FnMut(&ObservedMessage<'_>) -> Option<Finding> + Send + 'static) {
         if self.watching() == Watching::Nothing {
             return;

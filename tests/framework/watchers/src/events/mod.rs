@@ -1,41 +1,44 @@
 //! Writes Raft-specific events, such as term changes and commits, into the event log of a run.
 //!
-//! labsim and labrpc record what threads, machines and messages do. The recorder adds the contents of messages, and
-//! the changes of each server's state since its last view. The crate `story` reads these events.
+//! labsim and labrpc record thread, machine and message events. This module adds the contents of each message, and the
+//! changes in each server's state since its previous view. The `story` crate reads these events.
 //!
-//! For one of Raft's messages, an event has its fields; for any other, it has `says`, the message
-//! as `Debug` prints it. A `send` also has `nth`, the number by which a scenario file names its call.
-//! The event of an AppendEntries request lists the `terms` of its entries and the `digest` of its first command, and
-//! its `send` has the `digests` of all commands. An InstallSnapshot request has the `digest` of its data.
-//! Further kinds, besides those of [`labsim::record`], of labrpc's messages and of the testbed:
+//! The event for a Raft message contains the message's fields. For any other message, the `says` field holds its
+//! `Debug` output. A `send` event also includes `nth`, the number that a scenario file uses to refer to the call. The
+//! event for an AppendEntries request lists the `terms` of its entries and the `digest` of its first command, and its
+//! `send` event includes the `digests` of all commands. The event for an InstallSnapshot request includes the `digest`
+//! of its data.
 //!
-//! | kind | fields | when |
+//! The following kinds of events are recorded in addition to those from [`labsim::record`], labrpc and the testbed:
+//!
+//! | kind | fields | recorded when |
 //! |---|---|---|
-//! | `boot` | all of a server's state; `first_members`, if the first configuration has fewer than all servers | it publishes its first view after a start |
-//! | `state` | all of a server's state, and `saved`, `saved_term`, `saved_vote` | now and then, so that a fold can begin in the middle |
+//! | `boot` | the server's full state, and `first_members` if only some servers are initial members | a server publishes its first view after starting |
+//! | `state` | the server's full state, `saved`, `saved_term`, `saved_vote` | periodically, so that a reader can reconstruct the state without starting from the beginning |
 //! | `term`, `role`, `vote` | `term`, `role`, `candidate` | the value has changed |
 //! | `truncate` | `from`, `to` | entries were removed |
 //! | `log_mismatch` | `last`, `expected` | the last index stopped agreeing with the published changes |
 //! | `append` | `from`, `terms`, `digests` | entries were added |
-//! | `snapshot` | `index`, `term` | its snapshot now ends there |
-//! | `members` | `index`, `configuration` in words; its `stage`, and its `old` and `new` servers | another configuration is the latest in its log |
-//! | `commit`, `applied` | `index` | it has risen |
+//! | `snapshot` | `index`, `term` | the last entry covered by the server's snapshot has changed |
+//! | `members` | `index`, `configuration` (as text), `stage`, `old`, `new` | the latest configuration in the log has changed |
+//! | `commit`, `applied` | `index` | the index has increased |
 //! | `progress` | `peers`, `next`, `matched` | a leader's knowledge of its peers has changed |
-//! | `saved` | `index`, `term`, `vote` | its disk may have its log up to there, and these two, as far as the record shows |
-//! | `deadline` | `due_us` | its election timer is set to that moment; null: it is off |
-//! | `apply` | `index`, `command`, `digest` | its service receives a command to execute |
+//! | `saved` | `index`, `term`, `vote` | the server may have saved this term, this vote and its log up to `index` |
+//! | `deadline` | `due_us` | the election timer is set, or is turned off (`due_us` is null) |
+//! | `apply` | `index`, `command`, `digest` | the service receives a command to execute |
 //! | `installed`, `compact` | `index`, `digest` | the tests' service has installed a snapshot, or passes one to Raft |
-//! | `probe` | `server`, `lacks`: `vote`, `entry` or null; `index`, `since_us` | a copy of a server without a view was restarted from its disk, to check the promise that it made at that time |
-//! | `call`, `return` | `server`, `command`, `digest`; `index`, `term` | a client offers a command; it is accepted or not |
-//! | `kill` | `server` | the test is over, and calls `Raft::kill` |
-//! | `diversion` | `call`, `leg`, `fate` in words | a scenario drops, delays or duplicates the message that has just left |
+//! | `probe` | `server`, `lacks` (`vote`, `entry` or null), `index`, `since_us` | a server that publishes no views is started from a copy of its disk, to check a promise made at `since_us` |
+//! | `call`, `return` | `server`, `command`, `digest`; `index`, `term` | a client submits a command; the server accepts or rejects it |
+//! | `kill` | `server` | the test finishes and calls `Raft::kill` |
+//! | `diversion` | `call`, `leg`, `fate` (as text) | a scenario drops, delays or duplicates the message that was just sent |
 //! | `recovery` | | the faults are over, and the final recovery check begins |
-//! | `clock` | `server`, `percent` | the server's clock runs at this speed from now on; a `due_us` is a time of that clock |
+//! | `clock` | `server`, `percent` | the speed of the server's clock changes (`due_us` is measured on that clock) |
 //!
-//! The field `server` is the number of a node. The servers in `vote`, `candidate`, `peers`, `old` and `new` are numbered
+//! The `server` field holds a node number. The servers in `vote`, `candidate`, `peers`, `old` and `new` are numbered
 //! within that node's group.
 //!
-//! Boundary: writes events, and only while a run is recorded. Judges nothing, and reads no record.
+//! Boundary: this module only writes events, and only while a run is being recorded. It does not check rules or read
+//! records.
 
 mod recorder;
 pub mod value_formatting;

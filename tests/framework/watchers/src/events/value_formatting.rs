@@ -1,4 +1,4 @@
-//! Formats the names of roles and servers, for both the writer and the readers of a record.
+//! Formats role and server names. It is used both when writing and when reading a record.
 
 use raft_interface::{RoleName, ServerId};
 pub use testbed::events::value_formatting::{from_json, intern};

@@ -1,13 +1,14 @@
 //! Models a server's log and Raft's majorities, for the rule checks, the event recorder and the failure reports.
 //!
-//! | file | has |
+//! | file | contents |
 //! |---|---|
-//! | `log.rs` | a mirror of a server's log |
-//! | `quorum.rs` | what a majority is, in any configuration |
+//! | `log.rs` | a copy of a server's log |
+//! | `quorum.rs` | majority calculations for any configuration |
 //!
-//! Of two logs, the one with the greater [`Log::last`] is more up to date (§5.4.1): that is the order of `EntryId`.
+//! The ordering of `EntryId` matches §5.4.1, so the log with the greater [`Log::last`] is the more up-to-date one.
 //!
-//! Boundary: data and arithmetic. It shares no code with the solution, which it helps to judge.
+//! Boundary: this module contains only data types and arithmetic. It shares no code with the solution that it helps to
+//! check.
 
 mod log;
 pub mod quorum;

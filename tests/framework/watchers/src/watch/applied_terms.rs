@@ -1,4 +1,4 @@
-//! Checks that a service receives each command with the term that the command has in the server's log (AllServers.1).
+//! Checks that each command is delivered to the service with the term of its log entry (AllServers.1).
 
 use std::time::Duration;
 

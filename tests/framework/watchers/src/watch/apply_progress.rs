@@ -1,7 +1,7 @@
 //! Checks that a server delivers committed entries to its service promptly (rule Stuck; Figure 2, AllServers.1).
 //!
-//! An applier may miss a notification that came a moment too early, and wait for the next one. With
-//! a client that never pauses, this goes unnoticed.
+//! An applier thread can miss a notification that arrives just before it starts waiting, and then sleep until the next
+//! one. A client that submits commands continuously would hide this bug.
 
 use std::time::Duration;
 

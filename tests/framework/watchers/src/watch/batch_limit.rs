@@ -1,4 +1,4 @@
-//! Checks that an AppendEntries has at most `Settings::batch_entries` entries (rule Economy).
+//! Checks that an AppendEntries request contains at most `Settings::batch_entries` entries (rule Economy).
 
 use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage};

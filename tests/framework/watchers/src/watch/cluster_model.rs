@@ -1,10 +1,10 @@
-//! Tracks what the rule checks know about a group's servers, from their published states, messages and disk syncs. The
-//! state of one server is in `server_model.rs`.
+//! Models the servers of a group, based on their published states, messages and disk syncs. `server_model.rs` defines
+//! the model of a single server.
 //!
-//! Watchers judge by this model. In doubt it always favours the server. A disk *may* have data that was
-//! synced after it was published, or in the same critical section that created it. A request is
-//! open from its arrival until its reply has left, and the reply may describe the server at any
-//! moment in between.
+//! The watchers base their checks on this model, which always gives the server the benefit of the doubt. Data *may* be
+//! on disk if the server synced after publishing it, or in the same critical section that created it. A request is
+//! pending from its arrival until the reply is sent, and the reply may reflect the server's state at any point in
+//! between.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,7 +19,7 @@ use super::server_map::PairMap;
 use super::server_model::Written;
 use super::{LastView, Log, MessageEvent, PendingRequest, RaftMessage, RequestSummary, Server, ViewDiff};
 
-/// The number of refused AppendEntries requests that the model remembers for each server.
+/// The number of rejected AppendEntries requests that the model remembers for each server.
 const REFUSED_KEPT: usize = 64;
 use testbed::topology::GroupLayout;
 
@@ -62,7 +62,7 @@ pub struct ClusterModel {
     unstored: BTreeSet<u64>,
     /// True once any server has published a view.
     pub(super) has_views: bool,
-    /// True once the run has gone on past a safety violation.
+    /// True once the run has continued after a safety violation.
     pub(super) has_violation: AtomicBool,
 }
 
@@ -112,8 +112,8 @@ impl ClusterModel {
         self.plays_script && self.judges_time()
     }
 
-    /// Returns true unless the run has gone on past a safety violation. Most watchers assume that all earlier events
-    /// were legal, and are not asked after a violation.
+    /// Returns true unless the run has continued after a safety violation. Most watchers assume that all earlier events
+    /// were legal, and are not called after a violation.
     pub(super) fn is_intact(&self) -> bool {
         !self.has_violation.load(Ordering::Relaxed)
     }

@@ -1,10 +1,10 @@
-//! Checks at each commit that no server without the entry can be elected any more. This catches a violation of
+//! Checks that once an entry is committed, no server that lacks it can be elected. This catches a violation of
 //! Figure3.LeaderCompleteness before it happens (§5.4, Figure 8).
 //!
-//! Durable: a majority has the entry on disk. Electable: no server that lacks it has a log that is
-//! at least as up to date as those of a majority. Both are judged by the possible contents of the
-//! disks, since a crash of all servers would leave only those. A wrong commit fails here at once,
-//! without the crash and the election that would reveal it.
+//! Two conditions must hold. First, a majority must have the entry on disk. Second, no server that lacks the entry may
+//! have a log that is up to date enough to win a majority of votes. Both are checked against what the disks may
+//! contain, since nothing else would survive a crash of all servers. An unsafe commit is thus reported immediately,
+//! without waiting for the crash and election that would expose it.
 
 use std::time::Duration;
 

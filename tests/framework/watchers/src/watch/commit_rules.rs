@@ -1,12 +1,12 @@
-//! Checks that a server commits only what it may, by the rules Leaders.4, AppendEntries.5 and
-//! Figure3.StateMachineSafety (§5.3, §5.4.2, Figure 8).
+//! Checks that a server commits entries only as permitted by Leaders.4, AppendEntries.5 and Figure3.StateMachineSafety
+//! (§5.3, §5.4.2, Figure 8).
 //!
-//! The first server that shows an index as committed must be a leader. At that index or after it,
-//! it must have an entry of its own term that a majority has confirmed to it in that term. All
-//! other servers must have the same entry when they commit the index. So a wrong commit is reported
-//! when it is made, and not when a server has applied another command.
+//! The first server to mark an index as committed must be a leader. It must have an entry from its own term, at or
+//! after that index, that a majority has acknowledged in that term. Every other server must have the same entry as the
+//! leader when it commits the index. An incorrect commit is thus reported when it happens, rather than later when
+//! servers apply different commands.
 //!
-//! Whether an entry that is committed could still be lost is in `commit_durability.rs`.
+//! `commit_durability.rs` checks whether a committed entry could still be lost.
 
 use std::time::Duration;
 
@@ -174,7 +174,7 @@ fn known_otherwise(model: &ClusterModel, me: ServerId, peer: ServerId, commit_in
     believed.filter(is_stored).unwrap_or(0)
 }
 
-/// Guesses which counting mistake made a leader commit without a majority, and returns its code and an explanation.
+/// Guesses which counting bug made a leader commit without a majority, and returns its code and an explanation.
 fn why_no_majority(model: &ClusterModel, me: ServerId, term: Term, index: Index) -> (Code, &'static str) {
     let server = model.server(me);
     let would_do = |counts: &dyn Fn(&PeerProgress) -> bool| {

@@ -1,9 +1,9 @@
 //! Tracks which membership configuration each server uses (§6).
 //!
-//! A view has only the digests of its entries. So the configurations are read from the commands that are offered and
-//! the entries that are sent, and are known again in each log by their digests.
+//! A view contains only digests of the log entries. Configurations are therefore decoded from submitted commands and
+//! from entries sent over the network, and are then recognized in each log by their digests.
 //!
-//! `membership.rs` judges the changes.
+//! `membership.rs` checks that the configuration changes are valid.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -128,9 +128,9 @@ impl ClusterModel {
         }
     }
 
-    /// Explains why server `me` has acted without a majority, if the cause is a mistake about membership (§6), such as
-    /// counting a non-voter. `own` is its configuration, and `agree` is true for the servers that it has counted.
-    /// Returns the broken rule and an explanation, or `None` if no such mistake fits.
+    /// Explains why server `me` has acted without a majority, if the cause is a membership bug (§6), such as counting a
+    /// non-voter. `own` is its configuration, and `agree` is true for the servers that it has counted. Returns the
+    /// broken rule and an explanation, or `None` if no such bug fits.
     pub(super) fn miscount(
         &self,
         me: ServerId,

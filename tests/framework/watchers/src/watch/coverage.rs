@@ -1,7 +1,7 @@
 //! Tracks which coverage goals a run reaches: situations, such as a split vote, that a test is meant to produce.
 //!
-//! A test of elections in which no vote was ever split has tested little. So a test lists its coverage goals, and a run
-//! of many seeds reports those that it never reached.
+//! An election test that never produces a split vote proves little. Each test therefore lists its coverage goals, and a
+//! sweep over many seeds reports any goals that were never reached.
 
 use std::collections::{BTreeMap, BTreeSet};
 

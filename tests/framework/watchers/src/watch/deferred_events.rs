@@ -1,9 +1,10 @@
 //! Stores the events of a server whose view is stale, until that server publishes its next view.
 //!
-//! A view shows the end of the last critical section. During the next section, a server may put a message or a committed
-//! entry on a queue, and another thread may forward it immediately. The last view cannot explain such an event. So the
-//! watchers that [read views](super::watcher::Watcher::reads_view) receive the event when the section has ended, as if the
-//! forwarding thread had been slower. All other watchers, including those that check the disk, receive it immediately.
+//! A view shows the server's state at the end of its last critical section. During the next section, a server may put a
+//! message or a committed entry on a queue, and another thread may forward it immediately. The last view cannot explain
+//! such an event. So the watchers that [read views](super::watcher::Watcher::reads_view) receive the event when the
+//! section has ended, as if the forwarding thread had been slower. All other watchers, including those that check the
+//! disk, receive it immediately.
 //!
 //! The exception is a message that may belong to a pre-vote, such as a vote request for a term that its sender has
 //! neither published nor saved. All watchers receive it when the section has ended, and none does if the sender crashes

@@ -1,6 +1,6 @@
 //! Passes the published views, messages and disk syncs of one Raft group to its watchers, which check the rules.
 //!
-//! Each event first updates the model of the cluster, and is then shown to one watcher after the other.
+//! Each event first updates the model of the cluster, and is then passed to each watcher in turn.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -96,7 +96,7 @@ pub struct Watchers {
     deferred: Vec<Vec<DeferredEvent>>,
     /// For each server, the views of its start that the watchers have not seen yet.
     startups: Vec<StartupViews>,
-    /// The watchers that get no views. Only a run that goes on past violations has them.
+    /// The watchers that do not receive views. They exist only in a run that continues after violations.
     witness: Option<Box<OutsideWitness>>,
     /// For each server, a warning about its apply thread that is not reported yet, because it has no source location.
     /// The location becomes known when the server next changes its applied index.
@@ -329,7 +329,7 @@ impl Watchers {
             return self.judge_view(moment, view);
         };
         let node = view.as_ref().map(|view| view.server.0);
-        // The slip is in the observer, and not in the critical section that has just ended.
+        // The bug is in the code that builds the view, not in the critical section that has just ended.
         let mut finding = Finding::new(Code::ImpossibleView).subject(mistake).by_omission();
         finding.node = node;
         finding.at = moment;
@@ -339,7 +339,7 @@ impl Watchers {
 
     /// Updates the model with a view (state) that a server has published, and runs the watchers on it.
     pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
-        // A call of the test goes on after a crash, and its syncs are void.
+        // A call made by the test keeps running after the server crashes, but its syncs have no effect.
         if self.model.server(view.server).is_down {
             return Ok(());
         }
@@ -535,7 +535,7 @@ fn record_and_check(observed: &ObservedMessage<'_>, contents: Option<&Contents>)
     testbed::check_calling_thread(observed);
 }
 
-/// Creates the watchers that get no views, if the current run goes on past its violations.
+/// Creates the watchers that get no views, if the current run continues after its violations.
 fn witness_of(servers: usize, first_members: usize) -> Option<Box<OutsideWitness>> {
     let is_needed = FindingLog::installed().is_some_and(|log| log.goes_on_until_harm());
     is_needed.then(|| Box::new(OutsideWitness::new(servers, first_members)))

@@ -31,12 +31,12 @@ struct Candidacy {
     term: Term,
     /// How long the server had not heard from a leader when it started this election.
     silence: Option<Duration>,
-    /// The votes that have reached the candidate, and the refusals that were sent.
+    /// The votes that have reached the candidate, and the rejections that were sent.
     ballots: BTreeMap<Ballot, BTreeSet<ServerId>>,
 }
 
-/// A server's answer to a RequestVote: granted, or refused for a reason that is inferred from the reply and the voter's
-/// last published state.
+/// A server's answer to a RequestVote: granted, or rejected for a reason that is inferred from the reply and the
+/// voter's last published state.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Ballot {
     Granted,

@@ -1,6 +1,6 @@
 //! Checks Election Safety (Figure 3, §5.2): at most one leader is elected in a term.
 //!
-//! Sees every election of a run, including those of leaders that no test has ever called.
+//! This watcher sees every election in a run, even if the test never contacts the winner.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,22 +1,23 @@
-//! Checks that a server starts an election when its election timeout has passed, neither earlier nor much later
-//! (Followers.2, §5.2). The timeout counts from the last event that should reset the timer: a reason to wait.
+//! Checks that a server starts an election when its election timeout expires, neither earlier nor much later
+//! (Followers.2, §5.2).
 //!
-//! The reasons to wait are: its start; a message from the leader of its term, even one that it
-//! refused because of a gap; a vote that it gave; its own candidacy. How long a deposed leader
-//! waits is not specified, so its first wait is not judged.
+//! The timeout is measured from the last event that should reset the timer, which this module calls a *reason to wait*.
+//! A server has a reason to wait when it starts, grants a vote, becomes a candidate, or receives a message from the
+//! leader of its term, even if it rejects that message because of a gap in its log. The paper does not specify how long
+//! a deposed leader waits, so its first timeout is not checked.
 //!
-//! The exact moment at which a server restarted its timer is not visible. It was after the message
-//! arrived, and before the reply left. The server gets the benefit of the doubt at both ends. The
-//! moment of its decision to become a candidate is not visible either: it may be shortly before the
-//! request for votes, so a message that arrived in between is no reason to wait.
+//! The watcher cannot see exactly when a server resets its timer, only that the reset happens between the arrival of
+//! the message and the reply. The server gets the benefit of the doubt at both ends of that interval. Similarly, a
+//! server may decide to become a candidate shortly before it sends its vote requests, so a message that arrives in
+//! between does not count as a reason to wait.
 //!
-//! A server may also become a candidate, and learn of a higher term before it has sent any request:
-//! its timer has restarted, and no message shows that. If the server publishes views, they show it.
-//! If not, a higher term that arrives when its timer may have fired counts as such a moment.
+//! A server may also become a candidate and then learn of a higher term before sending any request. This resets its
+//! timer without producing a message. If the server publishes views, they reveal the reset. Otherwise, the watcher
+//! allows for a reset whenever a higher term arrives after the timer could have expired.
 //!
-//! A call that is not in the paper may be a pre-vote (§9.6 of the thesis), which puts the candidacy off, or a chunk of a
-//! snapshot. So it may be a reason to wait, and need not be one. A call named TimeoutNow (§3.10) allows one early
-//! candidacy.
+//! An RPC that the paper does not define may be a pre-vote (§9.6 of the thesis), which delays the candidacy, or a
+//! snapshot chunk. The server is therefore allowed, but not required, to treat it as a reason to wait. An RPC named
+//! TimeoutNow (§3.10) permits one early election.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -81,8 +82,8 @@ struct ServerState {
     /// The time at which the server last moved to a higher term as a follower, and the source location where it took
     /// the lock for that. A late election may be blamed on a timer reset there.
     adopted: Option<(Duration, Section)>,
-    /// When the server last refused a request from the leader of an earlier term, and where it took the lock for that. A
-    /// late election may be blamed on a timer reset there too.
+    /// When the server last rejected a request from the leader of an earlier term, and where it took the lock for that.
+    /// A late election may be blamed on a timer reset there too.
     refused_leader: Option<(Duration, Section)>,
     /// The highest term in any message that the server has received.
     received: Term,
@@ -269,7 +270,7 @@ impl ServerState {
     /// Looks for an event after `since` at which a server that shows no timer may have restarted it without a reason, so
     /// that its election began at `moment`. Returns a clause for the report, and the source line of that event.
     fn suspected_reset(&self, since: Duration, moment: Duration) -> (String, Section) {
-        // A timer that was restarted later than this would not have rung yet.
+        // A timer that was restarted later than this would not have expired yet.
         let latest = (moment + EARLY).saturating_sub(student().election_timeout().start);
         let suspects =
             [(self.adopted, "adopted a higher term"), (self.refused_leader, "rejected a leader from an earlier term")];
@@ -381,12 +382,12 @@ mod tests {
         Waits(u64),
         /// S0 resets its election timer as a candidate. The fields are the time in milliseconds and its term.
         Moves(u64, Term),
-        /// S0 receives a RequestVote reply that refuses the vote. The fields are the time in milliseconds and the
+        /// S0 receives a RequestVote reply that rejects the vote. The fields are the time in milliseconds and the
         /// reply's term.
         Answer(u64, Term),
         /// S0 receives an AppendEntries and replies. The fields are the time, the request's term and the reply's term.
         Heard(u64, Term, Term),
-        /// S0 receives a RequestVote from S2, and refuses it. The fields are the time in milliseconds and the request's
+        /// S0 receives a RequestVote from S2, and rejects it. The fields are the time in milliseconds and the request's
         /// term.
         Other(u64, Term),
         /// S0 receives a RequestVote from S1, and replies. The fields are the time in milliseconds, the request's term,
@@ -498,7 +499,7 @@ mod tests {
     fn a_repeated_vote_may_restart_the_timer_or_not_2a() {
         for elected in [460, 960] {
             judged(&[Starts(0), Asked(200, 1, true), Asked(400, 1, true), Begins(elected, 2)]).unwrap();
-            // It refused another candidate meanwhile.
+            // It rejected another candidate meanwhile.
             let refused = Other(300, 1);
             judged(&[Starts(0), Asked(200, 1, true), refused, Asked(400, 1, true), Begins(elected, 2)]).unwrap();
         }
@@ -585,10 +586,10 @@ mod tests {
             (&[Starts(0), Begins(200, 1)], "too early, 200 ms after it started"),
             (&[Starts(0), Begins(600, 1)], "too late, 600 ms after it started"),
             (&[Starts(0), Begins(300, 1), Begins(400, 2)], "too early, 100 ms after it became a candidate"),
-            // The leader's request was refused, but it still counts as heard.
+            // The leader's request was rejected, but it still counts as heard.
             (&[Starts(0), Heard(200, 1, 1), Begins(300, 2)], "too early, 100 ms after it heard from its leader"),
             (&[Starts(0), Asked(200, 1, true), Begins(300, 2)], "too early, 100 ms after it granted a vote"),
-            // Neither a refusal nor a leader of an earlier term is a reason to wait longer.
+            // Neither a rejection nor a leader of an earlier term is a reason to wait longer.
             (
                 &[Starts(0), Shows(0, 0, false), Asked(400, 1, false), Begins(700, 2)],
                 "too late, 700 ms after it started",

@@ -1,4 +1,4 @@
-//! Lets a finding name an entry of a log.
+//! Lets a finding refer to a log entry.
 
 use raft_interface::EntryId;
 use testbed::check::Finding;

@@ -1,8 +1,8 @@
-//! Reports servers that each keep one election timeout, instead of drawing a new one for each election (§5.2).
+//! Reports servers that reuse one election timeout instead of choosing a new random timeout for each election (§5.2).
 //!
-//! The time between two elections of a server that receives nothing is its timeout. Equal timeouts alone prove little: a
-//! program that polls its deadline rarely has only a few possible values. So this check requires that the servers differ
-//! from each other, and that none ever differs from itself.
+//! If a server receives no messages, the time between two of its elections equals its timeout. Repeated values alone
+//! prove little, because a program that polls its deadline infrequently can produce only a few distinct values. This
+//! check therefore reports a problem only if the timeouts differ between servers but never vary on any one server.
 
 use std::time::Duration;
 

@@ -1,10 +1,10 @@
 //! Checks that a leader sends something to every peer within each election timeout, whether or not its earlier messages
 //! arrived (Leaders.1, §5.2).
 //!
-//! A leader that waits for a reply before it sends again leaves a follower without
-//! heartbeats when that reply is lost. The follower starts an election, and deposes it.
+//! If a leader waits for a reply before sending again, one lost reply leaves the follower without heartbeats. The
+//! follower then starts an election and deposes the leader.
 //!
-//! The first messages of a *new* leader are judged in `send_deadline.rs`.
+//! `send_deadline.rs` checks the first messages of a *new* leader.
 
 use std::time::Duration;
 

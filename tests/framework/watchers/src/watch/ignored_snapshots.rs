@@ -1,7 +1,7 @@
-//! Checks that a server drops the entries of a snapshot that its service has made (rule Economy, §7).
+//! Checks that a server discards the log entries covered by a snapshot from its service (rule Economy, §7).
 //!
-//! A Raft may ignore only some snapshots, such as those that end before its applied index. Its log then stays small under
-//! a quick service, and grows without bounds under a service that is behind.
+//! A buggy implementation might ignore only some snapshots, such as those that end before its applied index. Its log
+//! then stays small while the service keeps up, but grows without bound when the service lags behind.
 
 use std::time::Duration;
 

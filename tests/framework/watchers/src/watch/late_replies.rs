@@ -1,8 +1,9 @@
-//! Tells which replies a server has certainly seen.
+//! Determines which replies a server has definitely seen.
 //!
-//! A program may give up a call: one thread makes the call, and another waits for that thread's result with a timeout.
-//! A late reply then reaches the server's node, and none of its Raft code. So a reply counts as seen only if it comes
-//! sooner than any sensible timeout, or if the thread that has received it goes on to take the server's lock.
+//! A program can abandon a call by making it on one thread while another thread waits for the result with a timeout. A
+//! late reply then reaches the server's node but never its Raft code. A reply therefore counts as seen only if it
+//! arrives before any reasonable timeout could expire, or if the receiving thread subsequently acquires the server's
+//! lock.
 
 use std::time::Duration;
 

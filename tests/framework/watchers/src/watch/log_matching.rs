@@ -1,9 +1,9 @@
 //! Checks Figure3.LogMatching (§5.3): if two logs have an entry with the same index and term, they have the same
 //! command there, and the same entries before it.
 //!
-//! Leaders show their logs by the entries that they send. So it is enough that for one index and
-//! term no two AppendEntries have different commands, or entries of different terms before it. For
-//! all earlier entries the rest follows by induction, as in the paper's proof.
+//! Leaders reveal their logs through the entries that they send. It is therefore enough to check that all AppendEntries
+//! requests containing a given index and term agree on that entry's command and on the term of the preceding entry.
+//! Agreement on all earlier entries follows by induction, as in the paper's proof.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -46,7 +46,7 @@ impl Watcher for LogMatching {
                 .actual(before.index)
                 .subject(subject));
         }
-        // Most entries are sent again and again. They lie side by side in the table, where one search finds them all.
+        // Most entries are sent repeatedly. They are adjacent in the table, so a single lookup finds them all.
         let Some(first) = args.entries.first() else { return Ok(()) };
         let model = self.sent.range(EntryId { term: first.term, index: before.index + 1 }..);
         for (entry, (id, sent)) in args.entries.iter().zip(model) {

@@ -1,9 +1,10 @@
 //! Checks that a server adds, keeps and removes log entries only as Raft allows (§5.3, §7). The rules are
 //! AppendEntries.3 and .4, Leaders.2, InstallSnapshot.1, .6 and .7, SnapshotMatches, and Figure3.LeaderAppendOnly.
 //!
-//! Entries are replaced by a leader's where the two differ, and nowhere else. New entries come from a leader, or are
-//! the leader's own. A leader's own log only ever grows. When a snapshot is installed, the entries after it stay if the
-//! log had the snapshot's last entry, and are removed if it had another entry there.
+//! A server replaces entries only where they conflict with a leader's entries. New entries must come from a leader, or
+//! be created by the server while it is the leader. A leader only appends to its own log. When a snapshot is installed,
+//! the entries after it are kept if the log contains the snapshot's last entry, and removed if the log has a different
+//! entry at that index.
 
 use std::time::Duration;
 
@@ -116,7 +117,7 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
 }
 
 /// Returns the requests that may justify a change to the log of server `me`: those that it has not answered yet, and
-/// the AppendEntries that it has refused lately, whose entries it may have kept.
+/// the AppendEntries that it has rejected lately, whose entries it may have kept.
 fn sent(model: &ClusterModel, me: ServerId) -> impl Iterator<Item = &PendingRequest> {
     let server = model.server(me);
     server.open.iter().chain(&server.refused)
@@ -355,7 +356,7 @@ mod tests {
             let finding = adds(&cluster.model, &diff, &after, cluster.moment).err();
             assert_eq!(finding.and_then(rule_id), rule, "{sent:?}, then {after:?} after {before:?}");
         }
-        // Entries that came too early, and were refused, may have been kept.
+        // Entries that came too early, and were rejected, may have been kept.
         for (term, rule) in [(3, None), (4, Some("AppendEntries.4"))] {
             let mut cluster = Cluster::new(2);
             cluster.publish(&follows(3, &[1, 1]));

@@ -1,15 +1,14 @@
-//! Checks a leader's match index for each peer. It must be no higher than the peer has confirmed in this term
-//! (Leaders.3, StaleReply, §5.3), and must not fall during the term (Monotone; Figure 2, matchIndex).
+//! Checks a leader's match index for each peer. The index must not exceed what the peer has acknowledged in this term
+//! (Leaders.3, StaleReply, §5.3), and must not decrease during the term (Monotone; Figure 2, matchIndex).
 //!
-//! A leader may have learned in another way what is on a follower's disk. If the disk has the
-//! entries, the match index is no mistake, whatever the follower has confirmed.
+//! A leader may have some other way of learning what a follower has stored. If the entries are on the follower's disk,
+//! the match index is accepted regardless of what the follower has acknowledged.
 //!
-//! This finds a leader with a match index that is too high before it commits because of it: the
-//! index may be left over from an earlier term, or come from a reply to another request, or be a
-//! mere guess.
+//! This check catches a match index that is too high before it causes an incorrect commit. Such an index may be left
+//! over from an earlier term, taken from the reply to a different request, or guessed.
 //!
-//! A match index that claims only committed entries gets a warning. It adds no copy to an entry that is not committed
-//! yet, so no commit can follow from it.
+//! If the incorrect match index covers only committed entries, the finding is just a warning. Such an index does not
+//! increase the replica count of any uncommitted entry, so it cannot cause a commit.
 
 use std::time::Duration;
 

@@ -1,10 +1,10 @@
-//! Checks the steps of a membership change (§6), by the rules Membership.2, Membership.4, Membership.5 and
+//! Checks the stages of a membership change (§6) against the rules Membership.2, Membership.4, Membership.5 and
 //! Membership.7.
 //!
-//! A leader appends each configuration in its turn, and steps down when one without it is committed. A server that is
-//! no member yet begins no election.
+//! A leader must append the configurations in the correct order, and must step down once a configuration that excludes
+//! it is committed. A server that is not yet a member must not start an election.
 //!
-//! The watchers of votes and commits count the majorities, with `configuration_tracker.rs`.
+//! Majorities are checked by the vote and commit watchers, using `configuration_tracker.rs`.
 
 use std::time::Duration;
 

@@ -1,8 +1,7 @@
-//! Defines `MessageEvent`, the sending or delivery of a Raft message in the form that the watchers receive.
+//! Defines `MessageEvent`, which notifies the watchers that a Raft message was sent or delivered.
 //!
-//! A server that is watched in this way need not publish anything: its messages are enough for much
-//! of Figure 3. The messages of a term name their sender, so each promise needs only one look-up in
-//! a table.
+//! Messages alone are enough to check much of Figure 3, even if a server publishes no views. Each message identifies
+//! its term and its sender, so checking a property takes only one table lookup.
 
 use std::time::Duration;
 

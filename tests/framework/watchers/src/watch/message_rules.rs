@@ -1,19 +1,19 @@
-//! Checks that each message agrees with its sender's role, term and log. The rules are Candidates.1, Candidates.3,
-//! Leaders.1 (§5.2), RequestVote.1, AppendEntries.1 (§5.1), RequestVote.2, and AppendEntries.2 to .4 (§5.3, §5.4.1).
+//! Checks that each message is consistent with its sender's role, term and log. The rules are Candidates.1,
+//! Candidates.3, Leaders.1 (§5.2), RequestVote.1, AppendEntries.1 (§5.1), RequestVote.2, and AppendEntries.2 to .4
+//! (§5.3, §5.4.1).
 //!
-//! A server that asks for votes is a candidate in that term, and one that sends entries leads it. By the time the
-//! message leaves this may have changed, but it was true when the message was made. And a server that replies the
-//! leader of its term is no candidate in it.
+//! A server that requests votes must be a candidate in that term, and a server that sends entries must be that term's
+//! leader. This must hold when the message is built, although the role may change before it is sent. A server that
+//! replies to the leader of its term must no longer be a candidate in that term.
 //!
-//! A server that gives a vote, or accepts an AppendEntries, was in the term of the request at some
-//! moment. A vote belongs to the term of its request, even if the reply leaves in a later one.
+//! A server that grants a vote or accepts an AppendEntries request must have been in the request's term at some point.
+//! A vote belongs to the term of its request, even if the reply is sent in a later term.
 //!
-//! A candidate describes its own log correctly, and a leader sends entries of its own log.
+//! A candidate must describe its log accurately, and a leader must send only entries from its own log.
 //!
-//! A server that gives a vote claims that the candidate's log is at least as up to date as its own.
-//! A server that accepts an AppendEntries claims that it has the entry before the new ones, and
-//! each of the new ones, not another entry in its place. That must have been true at some moment
-//! between the request and the reply.
+//! By granting a vote, a server claims that the candidate's log is at least as up to date as its own. By accepting an
+//! AppendEntries request, it claims that its log contains all the new entries and the entry that precedes them. Each
+//! claim must have been true at some point between the request and the reply.
 
 use raft_interface::{EntryId, RoleName};
 

@@ -1,21 +1,23 @@
 //! Checks that the terms in a server's messages never decrease: Monotone and AllServers.2 (§5.1).
 //!
-//! A server that has sent a message in a term, or received one, never again sends a message in a lower term, restarts
-//! included. A message may be built a little before it leaves, because its thread has to wait. So some time is allowed.
-//! After a `wait-under-lock` warning, there is no deadline for adopting a received term.
+//! Once a server has sent or received a message in some term, it must never send a message with a lower term, even
+//! after a restart. The check allows a grace period, because a thread may be delayed between building a message and
+//! sending it. After a `wait-under-lock` warning, there is no deadline for adopting a received term.
 //!
-//! A server may ignore a candidate while it hears from a leader, or leads: then the candidate's term does not count as
-//! received (§6, "disruptive servers"). The paper allows this for the minimum election timeout; here a server may also
-//! do so until its own timeout has passed. It may read the request some time after it arrived, and lead by then.
+//! A server may ignore a candidate while it is the leader or is hearing from one (§6, "disruptive servers"). In that
+//! case, the candidate's term does not count as received. The paper allows this for the minimum election timeout, but
+//! this check allows it until the server's own timeout expires. The server may also have become the leader between a
+//! request's arrival and the time it is handled.
 //!
-//! In a program that sends pre-votes as a RequestVote, no such request counts as received. When it arrives, it may still
-//! be unknown whether it is a pre-vote, whose term nobody adopts.
+//! If a program sends pre-votes as RequestVote calls, no RequestVote term counts as received. Servers do not adopt the
+//! term of a pre-vote, and the watcher cannot always tell on arrival whether a request is one.
 //!
-//! A server that replies to a leader has adopted its term, or has a higher one. (A server may refuse a candidate
-//! without adopting its term: §6 again.)
+//! A server that replies to a leader must have adopted the leader's term, unless its own is higher. In contrast, §6
+//! allows a server to reject a candidate without adopting the candidate's term.
 //!
-//! A server that has followed a later term may send an old request again; `message_rules.rs` checks that it was a candidate or
-//! the leader then. And a reply to a request for votes may be dropped unread if that election is over.
+//! A server that has moved on to a later term may resend an old request. `message_rules.rs` checks that it was a
+//! candidate or the leader in that request's term. A server may also discard a RequestVote reply without reading it if
+//! the election is over.
 
 use std::time::Duration;
 

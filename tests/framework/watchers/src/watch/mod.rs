@@ -1,71 +1,76 @@
 //! Checks Raft's rules on every state that a server publishes, and on every message and disk sync. Each check is called
 //! a watcher.
 //!
-//! A test that polls sees a few moments only. A watcher sees the end of each critical section, and
-//! stops the run at the first violation of safety. So the report is about the cause, and not about a
-//! symptom seconds later.
+//! A test that polls sees only occasional samples of the state. A watcher sees the state at the end of every critical
+//! section, and stops the run at the first safety violation. The report therefore describes the cause rather than a
+//! symptom that appears seconds later.
 //!
-//! Each file has one rule, or a few that belong together. A watcher is a table that each event updates, so that it can be tested
-//! without a cluster.
+//! Each file checks one rule or a few related rules. A watcher is a plain data structure that is updated by events, so
+//! it can be tested without a cluster.
 //!
 //! | file | reports when | rules |
 //! |---|---|---|
-//! | `cluster_model.rs`, `server_model.rs`, `saved_state_estimate.rs`, `pending_requests.rs` | | each server's views, the possible data on its disk, and its open requests |
-//! | `dispatch.rs`, `watcher.rs` | | how each event reaches the watchers, and in which order |
-//! | `deferred_events.rs` | | which checks wait until a server's critical section has ended |
-//! | `pre_vote_detection.rs` | a server that is no candidate asks for votes | Candidates.1; which calls of RequestVote are real |
-//! | `configuration_tracker.rs` | | the configuration by which each server has to count |
-//! | `state_change_locations.rs` | | the source lines that have changed each server's state |
-//! | `timing_excuses.rs` | | which findings do not count for a server that was paused or stalled, or whose clock drifts |
-//! | `late_replies.rs` | | which replies a server has certainly seen |
-//! | `view_repair.rs` | a view has a value that no server can have | |
-//! | `startup_views.rs` | | which view of a starting server is the first that counts |
-//! | `outside_witness.rs` | messages alone show a violation, in a run that goes on past violations | Figure3.ElectionSafety, Figure3.LogMatching, OneVotePerTerm, Candidates.2 |
-//! | `without_views/` | a Raft without views contradicts its earlier messages, or would after a restart | AppendEntries.2, RequestVote.2, Leaders.4, InstallSnapshot.7, OneVotePerTerm, Figure3.LeaderCompleteness |
-//! | `findings.rs` | | how a finding names an entry |
-//! | `threads.rs` | | which threads of a Raft wait until they are woken |
+//! | `pre_vote_detection.rs` | a server requests votes without being a candidate | Candidates.1 |
+//! | `view_repair.rs` | a view contains an impossible value | |
+//! | `outside_witness.rs` | messages alone show a violation, in a run that continues after violations | Figure3.ElectionSafety, Figure3.LogMatching, OneVotePerTerm, Candidates.2 |
+//! | `without_views/` | a server without views contradicts its earlier messages, or would do so after a restart | AppendEntries.2, RequestVote.2, Leaders.4, InstallSnapshot.7, OneVotePerTerm, Figure3.LeaderCompleteness |
 //! | `election_safety.rs` | a term has two leaders | Figure3.ElectionSafety |
-//! | `log_matching.rs` | two entries of one index and term differ | Figure3.LogMatching |
-//! | `log_rules.rs` | entries are removed, kept or added that must not be | AppendEntries.3, AppendEntries.4, Leaders.2, InstallSnapshot.1, InstallSnapshot.6, InstallSnapshot.7, SnapshotMatches, Figure3.LeaderAppendOnly |
+//! | `log_matching.rs` | two entries with the same index and term differ | Figure3.LogMatching |
+//! | `log_rules.rs` | entries are incorrectly removed, kept or added | AppendEntries.3, AppendEntries.4, Leaders.2, InstallSnapshot.1, InstallSnapshot.6, InstallSnapshot.7, SnapshotMatches, Figure3.LeaderAppendOnly |
 //! | `leader_completeness.rs` | a new leader lacks a committed entry | Figure3.LeaderCompleteness |
 //! | `commit_durability.rs` | a server that lacks a committed entry could still be elected | Figure3.LeaderCompleteness, before it is broken |
-//! | `commit_rules.rs` | something is committed without the right to | Leaders.4, AppendEntries.5, Figure3.StateMachineSafety |
-//! | `match_index.rs` | a leader believes more than its followers have confirmed | Leaders.3, StaleReply |
+//! | `commit_rules.rs` | a server commits an entry that it is not allowed to commit | Leaders.4, AppendEntries.5, Figure3.StateMachineSafety |
+//! | `match_index.rs` | a match index exceeds what the follower has acknowledged | Leaders.3, StaleReply |
 //! | `message_rules.rs` | a message contains a claim that was never true | Candidates.1, Candidates.3, Leaders.1, Leaders.3, SnapshotMatches, RequestVote.1, RequestVote.2, AppendEntries.1 to .4 |
 //! | `persist_before_send.rs`, `recovery_check.rs` | a message promises data that is not on disk | PersistedBeforePromised, Persistent |
 //! | `restored_log.rs` | a server restarts with a log that it never had | Persistent |
-//! | `one_vote_per_term.rs` | a server votes twice, takes its vote back, or keeps it in a new term | OneVotePerTerm |
-//! | `vote_majority.rs` | a server leads with too few votes, or does not lead with enough | Candidates.2, StaleReply |
-//! | `membership.rs` | a step of a change of members comes out of turn, or a snapshot has a wrong configuration | Membership.2, Membership.4, Membership.5, Membership.7 |
-//! | `term_and_index_regression.rs`, `message_terms.rs` | something goes back | Monotone, InstallSnapshot.5, AllServers.2 |
-//! | `unjustified_refusals.rs` | a request is refused that must be granted | AppendEntries.2, RequestVote.2 |
+//! | `one_vote_per_term.rs` | a server votes twice, retracts its vote, or keeps it in a new term | OneVotePerTerm |
+//! | `vote_majority.rs` | a server becomes leader without a majority, or fails to do so with one | Candidates.2, StaleReply |
+//! | `membership.rs` | the stages of a membership change are out of order, or a snapshot has the wrong configuration | Membership.2, Membership.4, Membership.5, Membership.7 |
+//! | `term_and_index_regression.rs`, `message_terms.rs` | a term or index decreases | Monotone, InstallSnapshot.5, AllServers.2 |
+//! | `unjustified_refusals.rs` | a server rejects a request that it must accept | AppendEntries.2, RequestVote.2 |
 //! | `needless_step_down.rs` | a role changes in a way that is not allowed | Figure4 |
 //! | `heartbeats.rs` | a leader leaves a peer without heartbeats | Leaders.1 |
 //! | `overdue_elections.rs` | a server waits while its election timer is off | Followers.2, Candidates.4 |
-//! | `step_down.rs` | a higher term in a reply changes nothing | AllServers.2, Candidates.1 |
-//! | `send_deadline.rs` | a leader that is new, or has a new command, waits for the next heartbeat | Leaders.1, Economy |
-//! | `batch_limit.rs` | an AppendEntries has too many entries | Economy |
-//! | `slow_backtracking.rs` | a leader goes back by one entry for each refusal | Economy |
-//! | `ignored_snapshots.rs` | a server keeps the entries of its service's snapshot | Economy |
+//! | `step_down.rs` | a server ignores a higher term in a reply | AllServers.2, Candidates.1 |
+//! | `send_deadline.rs` | a leader is slow to send its first heartbeat or a new command | Leaders.1, Economy |
+//! | `batch_limit.rs` | an AppendEntries request contains too many entries | Economy |
+//! | `slow_backtracking.rs` | a leader backs up by only one entry per rejection | Economy |
+//! | `ignored_snapshots.rs` | a server keeps entries covered by its service's snapshot | Economy |
 //! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
 //! | `fixed_timeouts.rs` | each server keeps its first election timeout | Candidates.1 |
-//! | `state_machine_safety.rs` | a service receives a wrong command, or a wrong order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
-//! | `applied_terms.rs` | a service receives a command with another term than the log has | AllServers.1 |
-//! | `panic_diagnosis.rs` | (asked when a server has panicked) | AllServers.1 |
-//! | `apply_progress.rs` | a service receives no commands | Stuck |
-//! | `timeout_diagnosis.rs`, `progress_history.rs`, `election_history.rs` | (asked when a test has waited in vain) | NoLeader, NoProgress, with a reason |
+//! | `state_machine_safety.rs` | a service receives the wrong command, or receives commands out of order | ApplyOrder, SnapshotMatches, Figure3.StateMachineSafety |
+//! | `applied_terms.rs` | a service receives a command whose term differs from its log entry | AllServers.1 |
+//! | `panic_diagnosis.rs` | a server panics and the cause can be identified | AllServers.1 |
+//! | `apply_progress.rs` | a service does not receive committed commands | Stuck |
+//! | `timeout_diagnosis.rs`, `progress_history.rs`, `election_history.rs` | a test times out while waiting | NoLeader, NoProgress |
 //!
-//! After a warning the run goes on ([`FindingLog`]). If several promises are broken, the report has the one that broke first; if they broke at the
-//! same moment, the one that explains the others.
+//! The following files support the watchers:
 //!
-//! On OS threads two events may reach the watchers in another order than that of their times. So subtract times with
-//! `saturating_sub`.
+//! | file | purpose |
+//! |---|---|
+//! | `cluster_model.rs`, `server_model.rs` | track each server's views |
+//! | `saved_state_estimate.rs` | estimates what each server's disk may contain |
+//! | `pending_requests.rs` | tracks the requests that each server has not answered yet |
+//! | `dispatch.rs`, `watcher.rs` | pass each event to the watchers in a fixed order |
+//! | `deferred_events.rs` | postpones some checks until a server's critical section has ended |
+//! | `configuration_tracker.rs` | tracks the configuration that each server must use to count majorities |
+//! | `state_change_locations.rs` | records the source lines that changed each server's state |
+//! | `timing_excuses.rs` | suppresses findings caused by pauses, stalls or clock drift |
+//! | `late_replies.rs` | determines which replies a server has definitely seen |
+//! | `startup_views.rs` | determines which view to check first when a server starts |
+//! | `findings.rs` | lets a finding refer to a log entry |
+//! | `threads.rs` | lists a server's blocked Raft threads |
 //!
-//! Some watchers need views, but most need only messages and disks. A server that publishes
-//! nothing, or uses message types of its own, is judged by the rest.
+//! A warning does not end the run (see [`FindingLog`]). If several rules are broken, the earliest violation is
+//! reported. Among simultaneous violations, the one that explains the others is reported.
 //!
-//! Boundary: knows published views, messages and disks. Does not know which test is
-//! running.
+//! On OS threads, events may reach the watchers out of timestamp order, so use `saturating_sub` to subtract times.
+//!
+//! Some watchers need views, but most need only messages and disks. If a server publishes no views or uses its own
+//! message types, it is checked by the watchers that still apply.
+//!
+//! Boundary: the watchers observe published views, messages and disks. They do not depend on which test is running.
 
 #![expect(clippy::result_large_err, reason = "nearly every result is `Ok`, which writes none of those bytes")]
 

@@ -1,12 +1,12 @@
 //! Checks that a leader steps down only for a valid reason: Figure4 (§5.1).
 //!
-//! A leader becomes a follower when it discovers a server with a higher term, and in no other way:
-//! not when a follower refuses its entries, and not by its own election timer. One exception is
-//! allowed, because real systems have it: a leader that has not heard from a majority for a while
-//! may step down. And one whose removal is committed has to (Membership.5).
+//! A leader becomes a follower only when it discovers a higher term. It must not step down because a follower rejects
+//! its entries or because its own election timer expires. There are two exceptions. As in many real systems, a leader
+//! may step down if it has not heard from a majority for a while. A leader also has to step down once its removal from
+//! the cluster is committed (Membership.5).
 //!
-//! Followers and candidates are judged elsewhere: `election_timeout.rs` judges when they start an
-//! election, and `vote_majority.rs` whether they may win it.
+//! Followers and candidates are checked elsewhere: `election_timeout.rs` checks when they start an election, and
+//! `vote_majority.rs` checks whether they are entitled to win it.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -23,7 +23,7 @@ use testbed::check::{Code, Finding};
 const QUIET: Duration = Duration::from_millis(125);
 
 /// The time that a leader is given to handle a reply; a newer reply does not yet count as contact with that peer. A
-/// refusal counts at once, because it may be the reason why the leader steps down.
+/// rejection counts immediately, because it may be the reason why the leader steps down.
 const UNNOTICED: Duration = Duration::from_millis(10);
 
 /// The watcher that reports a leader that steps down without a reason.
@@ -137,7 +137,7 @@ mod tests {
     use crate::watch::test_fixtures::{Cluster, S0, S1, S2, ViewExt, append, id, no, view, yes};
 
     /// Plays a scenario in which S0, the leader of term 3 among three servers, changes to the state `then`, and returns
-    /// the rule that this breaks. If `answered` is `(delay, term)`, S1 first refuses a request with that term, after
+    /// the rule that this breaks. If `answered` is `(delay, term)`, S1 first rejects a request with that term, after
     /// that delay in ms. The change comes `later` ms after that.
     fn judged(answered: Option<(u64, Term)>, later: u64, then: &View) -> Option<&'static str> {
         let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());

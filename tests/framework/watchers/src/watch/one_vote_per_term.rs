@@ -1,12 +1,12 @@
 //! Checks that a server votes for at most one candidate in a term, even across restarts (OneVotePerTerm, §5.2).
 //!
-//! If a server takes back a vote within its term, it could give that vote to another candidate:
-//! that alone breaks the promise. `persist_before_send.rs` checks whether the vote survives a restart. A vote
-//! that no message has carried may be forgotten then. So may a vote for a candidate that has lost, once the
-//! term has its leader.
+//! Retracting a vote within a term is itself a violation, because the server could then vote for another candidate.
+//! `persist_before_send.rs` checks that votes survive a restart. A restarted server may forget a vote that it never
+//! sent in a message. It may also forget a vote for a losing candidate once the term has a leader.
 //!
-//! A vote that is given when the term has its leader already is *spare*: the leader's majority does not contain it. A
-//! second leader would need a voter of that majority, so a server that changes a spare vote gets only a warning.
+//! A vote granted after the term already has a leader is called *spare*, because it is not part of the leader's
+//! majority. A second leader would still need a vote from a member of that majority, so changing a spare vote causes
+//! only a warning.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -141,7 +141,7 @@ impl Vote {
 }
 
 /// Reports a server that fails to clear `voted_for` in a new term, unless the same candidate has asked for votes again.
-/// Such a server would refuse every other candidate.
+/// Such a server would reject every other candidate.
 ///
 /// # Errors
 ///

@@ -1,8 +1,8 @@
-//! Judges a run that goes on past a violation from its messages alone.
+//! Checks a run that continues after a violation, using only its messages.
 //!
-//! The other watchers mix views with messages, and most of them stop after a violation. The watchers here have a model
-//! of their own that never gets a view. So a bug in a view cannot cause their findings, and can hide only those
-//! about a vote.
+//! The regular watchers combine views with messages, and most of them stop after a violation. The watchers in this
+//! module use a separate model that never receives views. A bug in a view therefore cannot cause any of their findings,
+//! and the only findings that it can hide are those about votes.
 
 use std::time::Duration;
 

@@ -1,12 +1,12 @@
-//! Reports a follower or candidate whose election is overdue: Followers.2 and Candidates.4 (§5.2). It is overdue if the
-//! server hears from no leader, grants no vote, and still starts no election.
+//! Reports a follower or candidate whose election is overdue: Followers.2 and Candidates.4 (§5.2). An election is
+//! overdue if the server fails to start one even though it has neither heard from a leader nor granted a vote.
 //!
-//! The classic mistake: a leader switches its election timer off, and does not set it again when it
-//! steps down. This goes unnoticed while there is another leader. Once there is none, this server
-//! waits for ever, and the others lack a candidate.
+//! In the classic version of this bug, a leader turns off its election timer and does not restart it when stepping
+//! down. The bug goes unnoticed as long as there is another leader. Once that leader is gone, the server waits forever
+//! instead of becoming a candidate.
 //!
-//! Every reason to wait counts from its last moment, and threads and disks may be late, so a server
-//! that is only slow is not reported here. `election_timeout.rs` judges the exact time of an election.
+//! The check assumes that each timer reset happened as late as possible, and allows for thread and disk delays, so it
+//! does not report a server that is merely slow. `election_timeout.rs` checks the precise timing of elections.
 
 use std::ops::Range;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Explains an out-of-range panic of a server whose commit or applied index is below its snapshot (AllServers.1).
+//! Explains an out-of-range panic in a server whose commit or applied index is below its snapshot index (AllServers.1).
 
 use raft_interface::ServerId;
 

@@ -1,9 +1,9 @@
-//! Tracks the requests that have reached a server and are not answered yet, and summarises their contents.
+//! Tracks the requests that have reached a server and are not answered yet, and summarizes their contents.
 //!
-//! A request is open from its arrival until its reply has left. The reply may describe the server
-//! at any moment in between, so the facts that held at some moment are kept.
+//! A request is pending from its arrival until the reply is sent. The reply may reflect the server's state at any point
+//! in between, so each request records the conditions that held at any time while it was pending.
 //!
-//! Senders and receivers are in `cluster_model.rs`.
+//! `cluster_model.rs` tracks the senders and receivers.
 
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ pub struct PendingRequest {
     /// True if the server's log would have justified accepting the request at some moment while it was pending. That
     /// is, it had the `prev` entry, or was not more up to date than the candidate's.
     pub could_accept: bool,
-    /// True if the server was entitled to refuse this request at some moment before it replied. That is so if `prev`
+    /// True if the server was entitled to reject this request at some moment before it replied. That is so if `prev`
     /// was missing from its log or inside its snapshot, its log was more up to date than the candidate's, it was not a
     /// follower in the request's term, or it had voted for another candidate in that term.
     pub could_refuse: bool,

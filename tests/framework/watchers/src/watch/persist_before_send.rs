@@ -1,24 +1,27 @@
 //! Checks that a server saves its term, vote and entries to disk before it sends a message that relies on them
 //! (PersistedBeforePromised; Figure 2: "updated on stable storage before responding to RPCs").
 //!
-//! | message | promises |
+//! | message | what it promises is on disk |
 //! |---|---|
-//! | any message, in a term | that term |
-//! | a request for votes, a vote | that vote |
-//! | an AppendEntries that is accepted | the entries up to its last one |
-//! | a reply to an InstallSnapshot, if the server has synced since it installed the snapshot | the snapshot |
+//! | any message | the message's term |
+//! | a vote request or a granted vote | the sender's vote |
+//! | a successful AppendEntries reply | the log up to the request's last entry |
+//! | an InstallSnapshot reply, if the server has synced since it installed the snapshot | the snapshot |
 //!
-//! There are three checks. When a message leaves: if the server has changed since its disk was last synced, the promise
-//! cannot be on disk, unless the server has synced in a critical section that is not over. At a restart: each promise
-//! is noted, and the server must still have it when it starts again. From time to time: a server is started from a copy
-//! of the disk (`recovery_check.rs`). If a state is saved without one of its fields, or not read again, this finds it before
-//! any crash.
+//! These promises are checked at three points:
 //!
-//! A candidacy may be saved until the end of the critical section that begins it, at the cost of a warning. The
-//! candidate needs its lock to count a vote, so it cannot win before the save. If it crashes first, its pending calls
-//! end without replies. It then forgets its vote for itself, but no election has counted that vote.
+//! - When a message is sent. If the promised state changed after the last disk sync, it cannot be on disk, unless the
+//!   server has synced in a critical section that is still in progress.
+//! - When a server restarts. The restored state must include everything that the server promised.
+//! - Occasionally during the run, by starting a server from a copy of the disk (`recovery_check.rs`). This detects a
+//!   field that is not saved or not restored, without waiting for a crash.
 //!
-//! Wrong claims are judged in `message_rules.rs`.
+//! A candidate that sends its vote requests before saving gets only a warning, provided that it saves by the end of the
+//! critical section that starts the election. It needs its lock to count votes, so it cannot win before saving. If it
+//! crashes first, its pending calls end without replies. It then forgets that it voted for itself, but that vote was
+//! never counted in an election.
+//!
+//! `message_rules.rs` checks whether the claims in a message are true.
 
 use std::time::Duration;
 

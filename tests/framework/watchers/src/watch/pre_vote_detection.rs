@@ -1,14 +1,16 @@
-//! Recognises pre-votes (§9.6 of the thesis) that are sent as a RequestVote, with a flag that the tests cannot read.
+//! Detects pre-votes (§9.6 of the thesis) that are sent as RequestVote calls with a flag that the tests cannot read.
 //!
-//! Such a request asks for a term that its sender has not begun, and a yes to it is no vote. A watcher that took it for
-//! a real request would report votes that nobody has given. So the sender is warned, and the call counts as one that is
-//! not in the paper.
+//! A pre-vote request carries a term that its sender has not yet entered, and a positive reply is not a real vote. A
+//! watcher that mistook it for a real request would report votes that were never cast. Instead, the sender gets a
+//! warning, and the call is treated as an RPC that the paper does not define.
 //!
-//! A stale view cannot tell the two kinds apart: the current critical section may begin the candidacy, or grant the vote.
-//! Such a message is classified again at the next view (`deferred_events.rs`).
+//! If the sender's view is stale, a pre-vote cannot be distinguished from a real vote, because the current critical
+//! section may be starting the election or granting the vote. Such a message is classified again when the next view is
+//! published (`deferred_events.rs`).
 //!
-//! A thread may also send its pre-vote late, when its server has gone on. Then only the reply tells the two kinds apart.
-//! That benefit of the doubt is for programs that have sent a certain pre-vote in this run.
+//! A thread may also send a pre-vote late, after its server's state has changed. In that case, only the reply reveals
+//! that it was a pre-vote. A program gets this benefit of the doubt only if it has already sent an unambiguous pre-vote
+//! in the same run.
 
 use std::collections::BTreeSet;
 
@@ -75,7 +77,7 @@ impl PreVotes {
             RaftMessage::Vote(reply) if has_sent_some || self.doubtful.contains(&event.call) => {
                 let asked = model.asked(event.call).map_or(reply.term, |asked| asked.term());
                 let has_not_voted = own < asked || own == asked && voted_for != Some(event.to);
-                // A refusal promises nothing, and may be that of a pre-vote as well.
+                // A rejection promises nothing, and could equally be the reply to a pre-vote.
                 if reply.granted { has_not_voted } else { has_sent_some }
             }
             _ => false,

@@ -1,7 +1,7 @@
-//! Records a cluster's progress, so that a test's timeout can be explained. It keeps who has led, what each leader has
-//! sent to each peer, and since when each server's indexes have not moved.
+//! Records a cluster's progress, so that a test timeout can be explained. The history includes which servers have been
+//! leaders, what each leader sent to each peer, and when each server's indexes last changed.
 //!
-//! `timeout_diagnosis.rs` makes the explanation.
+//! `timeout_diagnosis.rs` builds the explanation.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
@@ -52,11 +52,11 @@ pub(super) struct Indexes {
     pub(super) lagging: Option<(Index, Duration)>,
 }
 
-/// A summary of consecutive AppendEntries of one term to a lagging follower, all of them refused or all accepted.
+/// A summary of consecutive AppendEntries of one term to a lagging follower, all of them rejected or all accepted.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CatchUp {
     pub(super) term: Term,
-    /// True if the lagging follower has refused these consecutive AppendEntries, as it does while the leader backs up,
+    /// True if the lagging follower has rejected these consecutive AppendEntries, as it does while the leader backs up,
     /// and false if it has accepted them.
     pub(super) refused: bool,
     pub(super) times: u32,

@@ -1,15 +1,15 @@
 //! Checks what a server has really saved, by starting a second server from a copy of its disk.
 //!
-//! Only a server can read the bytes on its disk. So a new server is started on a copy, in a simulation of its own,
-//! until a view shows what it has restored (`startup_views.rs`). It reaches no other server. Whatever it does not know then,
-//! it would not know after a crash either. So this finds a field that is never saved, or never read again, without any
-//! crash.
+//! Only the program under test can interpret the bytes on its disk. This check therefore starts an isolated server from
+//! a copy of the disk in a separate simulation, and runs it until a view shows what it has restored
+//! (`startup_views.rs`). Any state that is missing at that point would also be lost in a crash. This detects a field
+//! that is never saved or never restored, without crashing the original server.
 //!
-//! When a failed run is repeated, every promise and every sync is checked as long as that is cheap, and then one in a
-//! few. In any other run a few random promises are checked, and one sync: a start costs about as much as twenty calls,
-//! and more if there is a long log to read.
+//! Starting a server costs about as much as twenty RPCs, and more if its log is long. An ordinary run therefore checks
+//! only one sync and a few randomly chosen messages that rely on saved state. When a failed run is repeated, every such
+//! message and every sync is checked until a work limit is reached, after which they are sampled.
 //!
-//! `persist_before_send.rs` defines what a restarted server must know.
+//! `persist_before_send.rs` defines which state a restarted server must restore.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -54,7 +54,7 @@ const SYNCS_LOG2_MAX: u64 = 10;
 const TRIMS_MAX: u64 = 8;
 /// The limit on simulated time and on CPU time for a server started from a disk copy to publish its first view.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// The limit on simulator steps for a server started from a disk copy to publish its first view.
+/// The limit on simulator operations for a server started from a disk copy to publish its first view.
 const STEPS_MAX: u64 = 200_000;
 /// The simulated time that a server gets to restore its state in a thread, if it is still blank when `new` has returned.
 pub(super) const RESTORE_TIME: Duration = Duration::from_millis(20);

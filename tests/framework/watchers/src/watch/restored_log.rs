@@ -1,10 +1,10 @@
 //! Checks that a server restarts with a log that it once had (Persistent).
 //!
-//! A crash may take back whatever was not synced, so any earlier log is allowed, and any prefix of such a log. A crash
-//! may also come after a sync and before the view that would have shown it, and the first view after a restart may
-//! already have the entries of a new request. So the check does not compare whole logs. It asks of each entry whether
-//! the server can have had it, and after that very predecessor: by Log Matching (§5.3), an entry has the same
-//! predecessor in every log.
+//! A crash may lose any data that was not synced, so any earlier version of the log, or any prefix of one, is allowed.
+//! Comparing whole logs would not work, for two reasons: a server may crash after syncing a change but before
+//! publishing it, and its first view after a restart may already contain entries from a new request. Instead, the
+//! watcher checks that the server could have held each entry, and that the entry follows the correct predecessor. By
+//! Log Matching (§5.3), an entry has the same predecessor in every log.
 //!
 //! `persist_before_send.rs` checks the reverse, that a restart loses nothing that was promised.
 

@@ -1,9 +1,9 @@
-//! Checks that a leader sends its first heartbeats (Leaders.1) and each new command (Economy) at once, and does not
-//! wait for the next heartbeat.
+//! Checks that a leader sends its first heartbeats (Leaders.1) and each new command (Economy) immediately, without
+//! waiting for the next heartbeat.
 //!
-//! The thread that has something to send may first hand it to another thread, so some time is allowed. While more
-//! commands come, each with the lock held until it is on disk, that second thread may not get the lock. And a leader
-//! that sends one request at a time may keep a command for the next request, as long as the last one has no reply.
+//! The check allows a grace period, because one thread may hand the work to a separate sender thread. The sender may
+//! also be unable to acquire the lock while more commands keep arriving, if each is saved to disk under the lock.
+//! Finally, a leader that sends one request at a time may hold back a command while its previous request is unanswered.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -44,7 +44,7 @@ pub struct SendDeadline {
     has_overlapped: bool,
 }
 
-/// Something that a leader must tell its peers at once: that it is elected, or that it has new entries.
+/// Something that a leader must tell its peers immediately: that it is elected, or that it has new entries.
 #[derive(Clone, Copy, Debug)]
 struct News {
     leader: ServerId,
@@ -86,7 +86,7 @@ struct Sent {
 }
 
 impl Watcher for SendDeadline {
-    /// Forgets what a crashed server still had to send, even if its threads go on publishing its state.
+    /// Forgets what a crashed server still had to send, even if its threads keep publishing its state.
     fn crashes(&mut self, server: ServerId) {
         self.due.retain(|news| news.leader != server);
         self.ends.remove(server);
@@ -132,7 +132,8 @@ impl SendDeadline {
         while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
             let news = self.due.remove(at);
             let has_sent = |peer: &ServerId| {
-                // A call of its own may carry a piece of a snapshot. A member that it does not know is reported later.
+                // A custom RPC may be carrying a snapshot chunk. A member that the leader does not track is reported
+                // later.
                 let is_busy = model.other_calls.get((news.leader, *peer)).is_some_and(|since| *since + CALL > moment);
                 let is_unknown = || model.server(news.leader).progress.iter().all(|of| of.server != *peer);
                 if is_busy && news.entry.is_some() || model.has_changes() && is_unknown() {
@@ -140,7 +141,8 @@ impl SendDeadline {
                 }
                 let Some(sent) = self.sent.get((news.leader, *peer)) else { return false };
                 let has_news = news.entry.is_none_or(|entry| sent.last >= entry || sent.at >= news.since);
-                // Of two refusals that crossed, the second tells the leader nothing, and it need not react to that reply.
+                // If two overlapping requests are rejected, the second rejection tells the leader nothing new, so it
+                // does not have to react.
                 let is_stale =
                     sent.overlaps && model.server(news.leader).answers.get(peer) == Some(&(news.term, false));
                 let is_waiting = !sent.open.is_empty() || sent.heard + allowed >= moment;
@@ -234,7 +236,7 @@ impl SendDeadline {
             let finding = finding(Code::FirstHeartbeatLate, since).place(section);
             return finding.detail(format!(": a new leader must send heartbeats immediately{open}"));
         };
-        // A reply to a snapshot is no refusal, even if a request was refused before.
+        // A reply to a snapshot does not count as a rejection, even if an earlier request was rejected.
         if sent.may_be_refusal && model.server(leader).answers.get(&peer) == Some(&(term, false)) {
             let finding = finding(Code::RetryLate, sent.heard).place(sent.section);
             return finding.detail(": retry with an earlier entry immediately, not with the next heartbeat");
@@ -263,7 +265,7 @@ mod tests {
         Sends(ServerId, Index),
         /// A peer accepts the leader's last request.
         Answered(ServerId),
-        /// A peer refuses the leader's last request, because it lacks the entry before the new ones.
+        /// A peer rejects the leader's last request, because it lacks the entry before the new ones.
         Refused(ServerId),
         /// A peer replies to the leader's last request, which was an InstallSnapshot.
         Installed(ServerId),
@@ -395,7 +397,7 @@ mod tests {
         assert_eq!(broken.rule, Some("Economy"));
         assert!(broken.message.starts_with("S2 rejected an AppendEntries from S0 at 0.10"), "{}", broken.message);
         assert_eq!(refuses(vec![(130, Sends(S2, 0))]), None);
-        // It received a snapshot after the refusal, and has installed it.
+        // It received a snapshot after the rejection, and has installed it.
         let snapshot = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (2, Refused(S2)), (3, Sends(S2, 0))];
         let entry = [(99, Has(1)), (100, Sends(S1, 1)), (100, Installed(S2))];
         let events: Vec<_> = snapshot.into_iter().chain(entry).collect();
@@ -414,7 +416,8 @@ mod tests {
         assert_eq!(judged(&answered, 1000).and_then(|broken| broken.rule), Some("Economy"));
     }
 
-    /// Lets S0 call S2 in term 2 without a reply, win term 3, and send S1 a heartbeat at once and S2 after `millis`.
+    /// Lets S0 call S2 in term 2 without a reply, win term 3, and send S1 a heartbeat immediately and S2 after
+    /// `millis`.
     fn first_heartbeat_after(millis: u64, slack_ms: u64) -> Option<Violation> {
         let mut cluster = Cluster::new(3);
         cluster.model.allow(Duration::from_millis(slack_ms));

@@ -48,7 +48,7 @@ pub struct Server {
     pub snapshots: Vec<EntryId>,
     /// The requests that the server has received and not yet replied to.
     pub open: Vec<PendingRequest>,
-    /// The latest AppendEntries requests that the server has refused in its term. They are remembered because a
+    /// The latest AppendEntries requests that the server has rejected in its term. They are remembered because a
     /// follower may buffer such entries, and append them once they fit its log.
     pub refused: VecDeque<PendingRequest>,
     /// The last reply to an AppendEntries that came from each peer: the term of the request, and
@@ -179,7 +179,7 @@ impl Server {
         others.map(|((asked, _), index)| (*asked, *index)).max_by_key(|(_, index)| *index)
     }
 
-    /// Updates each request that the server has not answered yet with the replies (accept, refuse) that its current
+    /// Updates each request that the server has not answered yet with the replies (accept, reject) that its current
     /// state would justify. The actual reply is later checked against these.
     pub(super) fn update_open(&mut self) {
         let (log, views) = (&self.log, self.views);

@@ -1,8 +1,9 @@
-//! Checks that a leader goes back by more than one entry for each refusal (rule Economy, end of §5.3).
+//! Checks that a leader backs up by more than one entry per rejection (rule Economy, end of §5.3).
 //!
-//! Only steps within one term of the leader's log and one term of the follower's log count. A leader that skips a term
-//! at each refusal is thus never reported, however short the terms are. The handouts ask for skipping from 2C on, so a
-//! run without disks is not judged. Neither is a follower that does not publish its log.
+//! Backtracking counts only while it stays within a single term in the leader's log and a single term in the follower's
+//! log. A leader that skips a whole term per rejection is thus never reported, however short the terms are. The
+//! handouts require this optimization starting with 2C, so runs without disks are not checked. Followers that do not
+//! publish their logs are also excluded.
 
 use std::time::Duration;
 
@@ -13,7 +14,7 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary};
 use testbed::check::{Code, Finding};
 
-/// A leader is reported when a follower has refused this many neighbouring entries in a row.
+/// A leader is reported when a follower has rejected this many adjacent entries in a row.
 const REFUSALS_MAX: u64 = 50;
 
 /// The watcher that reports a leader that searches a follower's log entry by entry.
@@ -23,12 +24,12 @@ pub(super) struct Backtracking {
     searches: PairMap<Search>,
 }
 
-/// A series of refused requests, each of which begins one entry before the last.
+/// A series of rejected requests, each of which begins one entry before the last.
 #[derive(Clone, Copy, Debug, Default)]
 struct Search {
     /// The term in which the leader sends the requests.
     term: Term,
-    /// The `prev` of the last refused request.
+    /// The `prev` of the last rejected request.
     prev: EntryId,
     /// The term of the follower's entry at that index, or `None` if its log is shorter.
     conflict: Option<Term>,
@@ -70,7 +71,7 @@ mod tests {
     use super::*;
     use crate::watch::test_fixtures::{Cluster, S0, S1, append, id, no, view};
 
-    /// Returns true if S0 is reported when S1, whose entries have the terms `log`, refuses requests with these `prevs`.
+    /// Returns true if S0 is reported when S1, whose entries have the terms `log`, rejects requests with these `prevs`.
     fn is_reported(log: &[Term], prevs: impl Iterator<Item = EntryId>, is_volatile: bool) -> bool {
         let (mut cluster, mut watcher) = (Cluster::new(2), Backtracking::default());
         cluster.model.is_volatile = is_volatile;

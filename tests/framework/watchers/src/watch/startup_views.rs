@@ -1,9 +1,10 @@
 //! Holds back the views that a server publishes before it has restored its state from its disk.
 //!
-//! The watchers take a server's first view for the contents of its disk. But `Raft::new` may take its lock before it
-//! reads the disk, restore the state in several critical sections, or leave that to a thread. So the views of a start are
-//! merged into one view, which is judged when `new` has returned. A view that is still blank then, although the disk is
-//! not empty, is held until a view has a state or until the server takes part in the protocol.
+//! The watchers assume that a server's first view reflects the contents of its disk. However, `Raft::new` may acquire
+//! its lock before reading the disk, restore the state over several critical sections, or restore it on another thread.
+//! The views published during startup are therefore merged into one, which is checked after `new` returns. If that view
+//! is still blank although the disk is not empty, it is held back until the server publishes a non-blank view or takes
+//! part in the protocol.
 
 use labsim::disk::Image;
 use raft_interface::{RoleName, View};

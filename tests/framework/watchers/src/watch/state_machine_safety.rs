@@ -1,9 +1,9 @@
 //! Checks that all services receive the same commands in order, and snapshots that match them. The rules are
 //! ApplyOrder, Figure3.StateMachineSafety and SnapshotMatches (§5.3, §5.4.3, §7).
 //!
-//! The first server that applies an index decides, as far as can be seen from outside, what is
-//! committed there. Every other server must apply the same command, always, restarts included. Each
-//! must apply in order, and a snapshot must be the result of exactly those commands.
+//! To an outside observer, the first server to apply an index determines which command is committed there. Every other
+//! server must apply the same command at that index, even after a restart. Each server must apply commands in order,
+//! and a snapshot must reflect exactly the commands that it covers.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

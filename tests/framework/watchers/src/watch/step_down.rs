@@ -1,12 +1,12 @@
 //! Checks that a server that finds a higher term in a reply soon becomes a follower: AllServers.2 (§5.1).
 //!
-//! `message_terms.rs` catches a server that sends a message in a term that is over. A server may also send
-//! nothing more, or learn the term from a leader a moment later. It has still broken the rule: it
-//! remained candidate or leader of a term that it knew to be over. The thread that receives the
-//! answer may first hand it to another thread, so some time is allowed.
+//! `message_terms.rs` catches a server that sends a message with an outdated term. It cannot catch one that stays
+//! silent, or that learns the new term from a leader shortly afterward. Such a server has still broken the rule,
+//! because it remained a candidate or leader in a term that it knew was over. The check allows a grace period, because
+//! the thread that receives the reply may hand it to another thread.
 //!
-//! If the server's role or term has changed since it sent the request, it may drop the reply
-//! unread: it learns the term from the next one. It is not blamed for a reply that it may never have seen
+//! If the server's role or term has changed since it sent the request, it may discard the reply without reading it, and
+//! learn the new term from the next reply. A server is not blamed for a reply that it may never have seen
 //! (`late_replies.rs`).
 
 use std::collections::VecDeque;

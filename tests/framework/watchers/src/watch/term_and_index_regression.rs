@@ -1,8 +1,9 @@
-//! Checks that a server's term, commit index, applied index and snapshot never go back between restarts (Monotone;
-//! Figure 2, State). `persist_before_send.rs` checks them after a restart, and `message_terms.rs` checks the terms in messages.
+//! Checks that a server's term, commit index, applied index and snapshot index never decrease between restarts
+//! (Monotone; Figure 2, State). `persist_before_send.rs` checks them after a restart, and `message_terms.rs` checks the
+//! terms in messages.
 //!
-//! A server may go back because it installs a snapshot that ends before its last committed entry.
-//! That breaks InstallSnapshot.5 (Figure 13), which discards the snapshot with the "smaller index".
+//! One possible cause of a decrease is installing a snapshot that ends before the server's last committed entry. This
+//! violates InstallSnapshot.5 (Figure 13), which says to discard the snapshot with the "smaller index".
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Gives the watchers' unit tests a scripted cluster, and builders of server states (`View`) and messages.
+//! Fixtures for the watchers' unit tests: a scripted cluster, and builders for server states (`View`) and messages.
 
 use std::time::Duration;
 

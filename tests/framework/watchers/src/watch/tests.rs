@@ -1,4 +1,5 @@
-//! Tests all watchers together: which findings are only warnings, and that checking stays correct after one.
+//! Tests all the watchers together, covering which findings are only warnings and whether the checks remain correct
+//! after a warning.
 
 mod stale_views;
 mod without_views;
@@ -640,7 +641,7 @@ fn a_vote_that_the_views_take_for_a_pre_vote_still_counts_for_the_witness() {
     assert_eq!((violations.iter().find(is_certain), end), (None, None));
 }
 
-/// A slip in a view is the student's to mend, so no view may end a run with a panic of the tests.
+/// A bug in a view must be reported to the student, so no view may cause the test framework to panic.
 #[test]
 fn no_view_makes_the_watchers_panic() {
     for seed in 0..400 {

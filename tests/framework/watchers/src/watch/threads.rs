@@ -1,4 +1,4 @@
-//! Lists the blocked threads of a server's Raft, so that a failure report can show which one may be stuck.
+//! Lists a server's blocked Raft threads, so that a failure report can show which one may be stuck.
 
 use labsim::node::NodeId;
 use labsim::watch::{WaitReason, WaitingThread, waiting_thread_infos};

@@ -1,7 +1,8 @@
-//! Explains what a cluster was doing while a test's wait timed out, for the failures NoLeader and NoProgress.
+//! Explains what a cluster was doing when a test timed out with a NoLeader or NoProgress failure.
 //!
-//! This is the only diagnosis of such a wait, and needs no record. It has only facts that views and messages prove. A
-//! recorded run adds a table of the servers, and the steps to which the diagnosis points.
+//! All such timeouts are diagnosed here, whether or not the run is recorded. The diagnosis states only facts that are
+//! proven by views and messages. For a recorded run, the report adds a table of the servers and the events that the
+//! diagnosis refers to.
 
 use std::time::Duration;
 
@@ -11,12 +12,12 @@ use super::progress_history::{CatchUp, Indexes, Liveness};
 use super::{ClusterModel, LastView, at, of_term};
 use testbed::check::Rule;
 
-/// If this many leaders are elected while a test waits in vain, the diagnosis blames unstable elections.
+/// If this many leaders are elected during a wait that times out, the diagnosis blames unstable elections.
 const LEADERS_MANY: usize = 3;
 /// How long a leader must have led before a timeout is blamed on it, and not on the elections. It should also commit
 /// something within this time.
 const LASTING: Duration = Duration::from_secs(3);
-/// If a follower refuses this many AppendEntries, the diagnosis of a timeout blames log repair, not the earlier
+/// If a follower rejects this many AppendEntries, the diagnosis of a timeout blames log repair, not the earlier
 /// elections.
 const REFUSALS_MANY: u32 = 5;
 /// The time after which a leader that has sent a server nothing counts as silent. It is two missed heartbeats.
@@ -129,7 +130,7 @@ impl Liveness {
     }
 
     /// Returns true if a test's timeout should be blamed on the current leader, and not on earlier elections. That is
-    /// so if it has led long enough to make progress, or if a follower keeps refusing its entries.
+    /// so if it has led long enough to make progress, or if a follower keeps rejecting its entries.
     fn has_had_time(&self, (leader, term): (ServerId, Term), now: Duration) -> bool {
         let is_refused = |((from, _), catch_up): ((ServerId, ServerId), &CatchUp)| {
             (from, catch_up.term) == (leader, term) && catch_up.refused && catch_up.times >= REFUSALS_MANY

@@ -1,7 +1,7 @@
-//! Decides which findings do not count because their server was paused or stalled, or because its clock has drifted.
+//! Decides which findings to ignore because the server was paused or stalled, or because its clock drifted.
 //!
-//! A paused server misses every deadline, and afterwards finds its timers expired and its messages old. It must stay safe
-//! all the same, so safety violations always count. A safety check that rests on a deadline asks `was_paused` itself.
+//! A paused server misses its deadlines, and resumes with expired timers and outdated messages. It must still behave
+//! safely, so safety violations are never ignored. A safety check that depends on a deadline calls `was_paused` itself.
 //!
 //! A server with a stalled thread or service counts as paused here.
 

@@ -1,18 +1,19 @@
-//! Reports servers that refuse entries or votes without a reason: AppendEntries.2, RequestVote.2 (§5.3, §5.4.1).
+//! Reports servers that reject entries or vote requests without a valid reason: AppendEntries.2, RequestVote.2 (§5.3,
+//! §5.4.1).
 //!
-//! A follower refuses an AppendEntries if its log lacks the entry before the new ones, and a candidate if its own log
-//! is more up to date or its vote is given. A server that refuses more than that is safe, but it never receives the
-//! entries, or no leader can be elected.
+//! A follower rejects an AppendEntries request if its log lacks the entry that precedes the new ones. It rejects a
+//! candidate if its own log is more up to date or it has already voted. Rejecting other requests is safe, but can
+//! prevent the follower from ever catching up or the cluster from electing a leader.
 //!
-//! A refusal is wrong only if no view between the request and the reply justifies it. A server may
-//! have reasons that are not visible, and may refuse a request because it is old. So only several
-//! refusals in a row are reported, each of a request that left after the last refusal.
+//! A rejection is unjustified only if no view between the request and the reply explains it. Even then, the server may
+//! have a reason that the watcher cannot see, or may consider the request outdated. A server is therefore reported only
+//! after several consecutive rejections, where each request was sent after the previous rejection.
 //!
-//! Not judged: a server that refuses entries before its snapshot, or refuses requests while it
-//! installs one; a vote that is withheld while the server hears from a leader (§6), or soon after a
-//! start.
+//! The check ignores rejections of entries that precede the server's snapshot, and rejections while a snapshot is being
+//! installed. It also ignores votes that are withheld while the server is hearing from a leader (§6) or shortly after
+//! it starts.
 //!
-//! Requests that were wrongly accepted are judged in `message_rules.rs`.
+//! `message_rules.rs` reports requests that were wrongly accepted.
 
 use std::time::Duration;
 
@@ -25,18 +26,18 @@ use super::{ClusterModel, MessageEvent, PendingRequest, RaftMessage, RequestSumm
 use crate::student::student;
 use testbed::check::{Code, Finding};
 
-/// A server is reported when it wrongly refuses this many AppendEntries in a row.
+/// A server is reported when it wrongly rejects this many AppendEntries in a row.
 const APPENDS_MAX: u32 = 3;
 /// A server is reported when it wrongly withholds this many votes in a row.
 const VOTES_MAX: u32 = 2;
 
-/// The watcher that counts each server's unjustified refusals of entries and votes.
+/// The watcher that counts each server's unjustified rejections of entries and votes.
 #[derive(Debug, Default)]
 pub(super) struct Refusals {
     servers: ServerMap<Refuses>,
 }
 
-/// Counts how many AppendEntries and votes in a row one server has refused without a valid reason, since it last
+/// Counts how many AppendEntries and votes in a row one server has rejected without a valid reason, since it last
 /// started.
 #[derive(Debug, Default)]
 struct Refuses {
@@ -46,20 +47,20 @@ struct Refuses {
     heard: Duration,
 }
 
-/// A series of consecutive unjustified refusals by one server.
+/// A series of consecutive unjustified rejections by one server.
 #[derive(Clone, Copy, Debug, Default)]
 struct Streak {
     count: u32,
-    /// The term of the refused AppendEntries requests.
+    /// The term of the rejected AppendEntries requests.
     term: Term,
     first: Duration,
     last: Duration,
 }
 
 impl Streak {
-    /// Counts an unjustified refusal, at `moment`, of an AppendEntries of `term`, and returns the number of such
-    /// refusals in a row. A request that was `sent` before the previous refusal does not count, and a different term
-    /// starts a new count.
+    /// Counts an unjustified rejection, at `moment`, of an AppendEntries of `term`, and returns the number of such
+    /// rejections in a row. A request that was `sent` before the previous rejection does not count, and a different
+    /// term starts a new count.
     fn add(&mut self, term: Term, sent: Duration, moment: Duration) -> u32 {
         if self.count == 0 || self.term != term {
             *self = Self { count: 1, term, first: moment, last: moment };
@@ -109,7 +110,7 @@ impl Refuses {
         if model.slack.is_none() || open.could_refuse || !is_free || is_sticky || term != event.term() {
             return Ok(());
         }
-        // A candidate asks once in each term, so every refusal is of another request.
+        // A candidate asks once per term, so each rejection answers a different request.
         self.votes.count += 1;
         if self.votes.count < VOTES_MAX {
             self.votes.first = event.at;
@@ -177,7 +178,7 @@ mod tests {
     };
     use raft_interface::{RequestVoteReply, RoleName};
 
-    /// Returns how many AppendEntries S1 has to refuse before it is reported. S1 is in the state `shown`, and S0 sends
+    /// Returns how many AppendEntries S1 has to reject before it is reported. S1 is in the state `shown`, and S0 sends
     /// the requests in term 3, with `prev` as the entry before the new ones.
     fn refusals_of(prev: raft_interface::EntryId, shown: &View) -> Option<u32> {
         let (mut cluster, mut watcher) = (Cluster::new(2), Refusals::default());
@@ -240,7 +241,7 @@ mod tests {
         assert!(!judged("snnnn"), "it is installing a snapshot");
     }
 
-    /// Returns true if the watcher reports S1 for refusing its vote to S0 and then to S2. S1 is in the state `shown`,
+    /// Returns true if the watcher reports S1 for rejecting its vote to S0 and then to S2. S1 is in the state `shown`,
     /// the candidates' logs end with `last`, and they ask `millis` ms after S1 heard from a leader.
     fn withholds(shown: &View, last: raft_interface::EntryId, millis: u64) -> bool {
         let (mut cluster, mut watcher) = (Cluster::new(3), Refusals::default());

@@ -1,8 +1,8 @@
-//! Replaces the values in a view that no server can have, before any watcher reads them.
+//! Replaces impossible values in a view before any watcher reads them.
 //!
-//! The watchers count with a view's indexes, and look servers up by its ids. A view with ids from 1, or with `u64::MAX` for
-//! "none", is a slip of a Raft that may well be correct. So the tests say which field is wrong, and go on with the value
-//! that was most likely meant.
+//! The watchers do arithmetic on a view's indexes and use its IDs to look up servers. A view that numbers servers from
+//! 1, or uses `u64::MAX` to mean "none", is wrong even though the Raft implementation behind it may be correct. The
+//! tests therefore report the invalid field, and continue with the value that was most likely intended.
 
 use raft_interface::{EntryId, Index, ServerId, View};
 

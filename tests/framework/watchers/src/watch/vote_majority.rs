@@ -1,13 +1,14 @@
 //! Checks that the leader of a term was granted the votes of a majority in that term (Candidates.2 and StaleReply,
 //! §5.2).
 //!
-//! A vote counts as given when it leaves. If it is lost, the candidate does not have it. So this
-//! check finds leaders for which too few servers voted, but not those that led without having
-//! received enough votes. If the votes of another term that arrived while it was a candidate would
-//! complete the majority, then the leader has counted those: StaleReply.
+//! A vote counts as granted when the reply is sent, even if the reply is then lost. This check therefore detects a
+//! leader that too few servers voted for, but not one that took over before enough votes had reached it. If the
+//! candidate received votes from another term that would complete its majority, the watcher concludes that it counted
+//! them, and reports StaleReply.
 //!
-//! A candidate with the votes of a majority must also lead. If it starts another election after a timeout, it demands
-//! more votes than it needs. Only the votes that it has certainly seen count for that (`late_replies.rs`).
+//! Conversely, a candidate that receives votes from a majority must become the leader. If it times out and starts
+//! another election instead, its vote threshold is too high. This check counts only the votes that the candidate has
+//! definitely seen (`late_replies.rs`).
 //!
 //! `one_vote_per_term.rs` checks that a server votes only once.
 

@@ -1,10 +1,10 @@
-//! Defines `Watcher`, the trait of the checkers that each follow a run's events and check one rule of the paper.
+//! Defines the `Watcher` trait. Each watcher follows the events of a run and checks one rule from the paper.
 //!
-//! A watcher keeps the table that it needs and implements the events that it judges by; the others do nothing.
-//! `all_watchers!` lists the watchers. If one event breaks several rules, the order of that list decides which is
-//! reported: the one that explains the others.
+//! A watcher keeps its own state, and overrides the methods for the events that it needs. The remaining methods do
+//! nothing. `all_watchers!` lists the watchers. If one event breaks several rules, the order of that list determines
+//! which violation is reported, so that a cause takes precedence over its consequences.
 //!
-//! Knowledge about the servers, without judgement, is in `cluster_model.rs`.
+//! `cluster_model.rs` holds the shared information about the servers, and performs no checks itself.
 
 use std::fmt::Debug;
 use std::time::Duration;
@@ -22,8 +22,8 @@ use testbed::check::Finding;
 
 /// A checker that receives each event of a run, and returns a `Finding` if the event breaks its rule.
 ///
-/// The run goes on after a warning. So a watcher brings its tables up to date before it returns one, and returns a
-/// finding of another class first if the event has both.
+/// The run continues after a warning, so a watcher must update its state before returning one. If an event causes both
+/// a warning and a more severe finding, the watcher returns the more severe one.
 ///
 /// `model` has what the servers have shown so far, this event included, unless a method's comment
 /// differs.
@@ -81,7 +81,7 @@ pub(crate) trait Watcher: Debug + Send {
     /// Called when a server sends or receives a message of an RPC that is not in the paper, such as a pre-vote.
     fn other_call(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
-    /// Called when a leader that transfers leadership tells `server` to start an election at once (§3.10 of the
+    /// Called when a leader that transfers leadership tells `server` to start an election immediately (§3.10 of the
     /// thesis).
     fn timeout_now(&mut self, _server: ServerId) {}
 
@@ -130,10 +130,10 @@ macro_rules! all_watchers {
     };
 }
 
-// The watchers are asked in this order. They judge a server's role, what it forgot, its log, its messages, its beliefs
-// about others, and the commits that follow from them; and at the end, what came too late. A watcher without a
-// condition is also asked in a run that goes on past a violation, where it tells how near the run comes to harm. The
-// harm itself is left to `outside_witness.rs`.
+// The watchers are called in this order. They check a server's role, any state that it lost, its log, its messages, its
+// information about its peers, the resulting commits, and finally its deadlines. A watcher without a condition is also
+// called when a run continues after a violation, to show how close the run comes to harm. Harm itself is detected by
+// `outside_witness.rs`.
 all_watchers! {
     senders: message_rules::Senders where is_intact,
     monotone: term_and_index_regression::Monotone where is_intact,

@@ -1,4 +1,4 @@
-//! Builds the adversary's fault scenarios in which single servers or all servers crash.
+//! Builds the adversary's fault scenarios in which individual servers or the whole cluster crash.
 
 use super::super::director::{Director, LEADER_LIMIT_MS, NEXT_LIMIT_MS};
 use super::super::rng::Rng;

@@ -1,8 +1,9 @@
 //! Defines the adversary's fault scenarios. Each is a function that builds a script of faults with random parameters.
 //!
-//! To add one, write its function, list it in [`ScenarioKind`], and put it at the end of a bag in `recipes.rs`.
+//! To add a scenario, write its function, list it in [`ScenarioKind`], and append it to a recipe's `bag` in
+//! `recipes.rs`.
 //!
-//! What scenarios have in common is in `scenario.rs`.
+//! `scenario.rs` contains the code that all scenarios share.
 
 mod crashes;
 mod elections;

@@ -192,7 +192,7 @@ pub(super) fn overlap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
 }
 
 /// Builds an adversary scenario in which a stale reply to InstallSnapshot must be ignored (StaleReply). A follower
-/// refuses the snapshot because its own term is higher, and its reply is delayed until the sender leads again. The
+/// rejects the snapshot because its own term is higher, and its reply is delayed until the sender leads again. The
 /// leader's term is then at least as high, so the reply looks like a success although nothing was installed.
 pub(super) fn refused_snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     const TRIES: u32 = 3;

@@ -1,4 +1,5 @@
-//! Records the number by which a step of a scenario file names a message, as in `when S0 sends AppendEntries number 17`.
+//! Records the sequence numbers that scenario files use to refer to messages, as in
+//! `when S0 sends AppendEntries number 17`.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
-//! Sets the time that the requests of a script's clients take, and slows down retries that keep failing.
+//! Sets the latency of client requests in a script, and slows down retries that keep failing.
 //!
 //! Servers reject a client for as long as the cluster has no leader, or as long as `read at` or `write at` pins the
-//! client to a follower. At full speed, those retries would be most of a run's messages. They must not stop altogether,
-//! because a server may be elected at any time.
+//! client to a follower. At full speed, those retries would account for most of a run's messages. They must not stop
+//! altogether, because a server may be elected at any time.
 
 use std::ops::Range;
 

@@ -1,4 +1,4 @@
-//! Starts the cluster that the settings of a script describe, with the limits that they give to the programs.
+//! Starts the cluster described by a script's settings, and applies the script's limits to the programs under test.
 
 use raft_config::{Extensions, Limits};
 use scenario_file::{Part, Script, Setting};

@@ -1,6 +1,8 @@
-//! Makes the steps of a script decisions that shrinking can leave out, and lists the steps that a shrunk run keeps.
+//! Registers each step of a script as a decision that shrinking can omit, and lists the steps that remain in a shrunk
+//! run.
 //!
-//! A decision is named by the step's position in the script, so leaving out one step does not rename the others.
+//! A decision is identified by the step's position in the script, so omitting one step does not change the IDs of the
+//! others.
 
 use super::super::script_state::Position;
 use labsim::decision::{self, Kept, Kind, Name};

@@ -1,4 +1,4 @@
-//! Injects the faults of a script that take no time, on whichever thread has triggered them, and schedules the repairs.
+//! Injects a script's instantaneous faults on the thread that triggered them, and schedules their repairs.
 
 use labrpc::Diversion;
 use labsim::node::Node;

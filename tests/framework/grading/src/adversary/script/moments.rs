@@ -1,4 +1,4 @@
-//! Recognises the moments that the steps of a script wait for, among the messages, writes and changes of all servers.
+//! Detects the events that a script's steps wait for, by observing every server's messages, writes and state changes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -197,7 +197,8 @@ impl Injector {
 }
 
 impl ScriptState {
-    /// Counts an event that a step waits for. Returns true if its party has now caused it as often as the step demands.
+    /// Counts an event that a step is waiting for. Returns true if the same party has now caused it as many times as
+    /// the step requires.
     fn is_last_occurrence(&mut self, step: usize, context: Context) -> bool {
         let times = self.script.steps[step].moment().map_or(1, |moment| moment.times);
         let count = self.occurrences.entry((step, context.it)).or_default();

@@ -1,4 +1,4 @@
-//! Goes through the steps of a script, waits as they say, and takes the actions that take time.
+//! Runs the steps of a script in order, including the waits and the actions that take time.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -92,7 +92,7 @@ impl<'a> Player<'a> {
         self
     }
 
-    /// Plays one step. Returns `None` if it has waited for a leader in vain.
+    /// Runs one step. Returns `None` if the step timed out waiting for a leader.
     fn play_step(&mut self, position: usize, step: &Step) -> Option<()> {
         match step {
             Step::Wait(duration) if keeps_wait(position, step) => {
@@ -139,7 +139,7 @@ impl<'a> Player<'a> {
         loop {
             let left_ms = deadline.saturating_sub(labsim::elapsed()).as_millis() as u64;
             let found = self.director.wait_for(awaited, left_ms, |director| {
-                // A test to which steps are added makes its own demands.
+                // When the script only adds steps to an existing test, that test has its own progress requirements.
                 if self.network.is_some() {
                     self.stalemates.sample(director);
                 }
@@ -172,7 +172,8 @@ impl<'a> Player<'a> {
         found
     }
 
-    /// Waits for a leader with links to a majority. Fails the run if a majority has reached each other all the time in vain.
+    /// Waits for a leader that is connected to a majority. Fails the run if none appears even though a majority stayed
+    /// connected throughout the wait.
     fn expect_leader(&mut self, at: Position) {
         let (lab, since) = (self.lab, labsim::elapsed());
         let mut majority = connected_majority(lab);
@@ -193,7 +194,8 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Offers commands to a server. If the call of `start` may stall, it gets a thread of its own, so that the script goes on.
+    /// Submits commands to a server. If the call to `start` may stall, it runs on its own thread so that the script can
+    /// continue.
     fn give(&mut self, server: usize, count: usize, bytes: Option<usize>) {
         if !self.lab.may_stall(server) {
             return self.director.offer(server, count, bytes);

@@ -1,4 +1,4 @@
-//! Says which servers reach each other under the present faults. It takes no step of the simulator.
+//! Determines which servers can reach each other under the current faults, without performing any simulator operations.
 
 use labsim::links;
 use labsim::time::Duration;

@@ -1,9 +1,10 @@
-//! Notices that a majority of the servers reach each other while a fault lasts, and still elect nobody.
+//! Detects stalemates, in which a majority of the servers can reach each other during a fault but fail to elect a
+//! leader.
 //!
-//! Plain Raft promises little under a partial cut. It may lose its leaders again and again. A leader that can send but not
-//! receive keeps its followers from campaigning, and such a candidate collects their votes for ever. So a stalemate ends
-//! with any election. It gets a warning only if one member of the majority keeps refusing another, and none votes for an
-//! outsider.
+//! Basic Raft guarantees little progress under a partial partition. The cluster may lose its leader repeatedly. A
+//! leader that can send but not receive keeps its followers from campaigning, and a candidate in the same position can
+//! use up their votes forever. For this reason, any successful election ends a stalemate. A warning is reported only if
+//! one member of the majority keeps denying its vote to another, and no member votes for a server outside the majority.
 
 use std::cmp::Reverse;
 
@@ -20,12 +21,13 @@ use crate::harness::for_declared_timeouts;
 /// How long a majority may stay without a leader, in milliseconds. That is ten of the usual election timeouts.
 pub(super) const STALEMATE_LIMIT_MS: u64 = 5000;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
-/// For how long a server has to refuse a candidate to be named, in milliseconds. A few refusals are part of any election.
+/// How long a server must keep rejecting a candidate before it is reported, in milliseconds. A few rejections are
+/// normal in any election.
 const REFUSING_MS: u64 = 4000;
-/// The time without a refusal after which a script no longer waits for a verdict, in milliseconds.
+/// A script stops waiting for a verdict after this many milliseconds without a rejection.
 const REFUSAL_GAP_MS: u64 = 1500;
 
-/// Samples the links of a cluster while a script waits. It takes no step of the simulator.
+/// Samples a cluster's links while a script waits, without performing any simulator operations.
 #[derive(Default)]
 pub(super) struct StalemateWatcher {
     next_sample: Duration,
@@ -79,8 +81,8 @@ impl Stalemate {
         labsim::elapsed() >= self.since + declared(STALEMATE_LIMIT_MS)
     }
 
-    /// Returns each voter and candidate of the majority between which a vote was refused. Returns none if a member of the
-    /// majority has voted for an outsider.
+    /// Returns each pair of servers in the majority where the voter has rejected the candidate. The result is empty if
+    /// any member has voted for a server outside the majority.
     fn refusals(&self, director: &Director<'_>) -> Vec<((usize, usize), Ballots)> {
         let mut all = director.injector.with_script(|state| Vec::from_iter(state.ballots.clone()));
         all.retain(|((voter, _), _)| self.majority.contains(voter));
@@ -90,7 +92,7 @@ impl Stalemate {
         all
     }
 
-    /// Reports the servers that have kept refusing a candidate, and returns true if there are any.
+    /// Reports the servers that have kept rejecting a candidate, and returns true if there are any.
     fn warn(&self, director: &Director<'_>) -> bool {
         let (lab, mut refusals) = (director.lab, self.refusals(director));
         refusals.retain(|(_, ballots)| ballots.last_refusal - ballots.first_refusal >= declared(REFUSING_MS));

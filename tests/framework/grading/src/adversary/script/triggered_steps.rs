@@ -1,4 +1,4 @@
-//! Takes the actions of the steps whose moment has come, or leaves them to the player's thread.
+//! Performs the actions of steps that have been triggered, or queues them for the thread that runs the script.
 
 use std::sync::Arc;
 

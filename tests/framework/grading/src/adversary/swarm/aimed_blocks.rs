@@ -1,12 +1,13 @@
-//! Generates the blocks that aim at a kind of mistake. The seed still draws their servers, times and faults.
+//! Generates script blocks that each target one kind of bug. Their servers, times and faults are still chosen at
+//! random.
 //!
-//! | block | the kind of mistake |
+//! | block | targeted bug |
 //! |---|---|
-//! | stall | a thread reads in one critical section, and acts in the next as if nothing had changed |
-//! | sections | the same, in a critical section that runs rarely or rarely has work to do |
-//! | replay | a restarted leader serves reads before it has applied its log again |
-//! | links | a server takes what it can reach for what the others can reach |
-//! | interruption | a save, a snapshot or a call takes several steps, and the program expects no fault between them |
+//! | stall | a thread reads state in one critical section, and acts on it in the next as if nothing had changed |
+//! | sections | the same bug, but in a critical section that rarely runs or rarely has work to do |
+//! | replay | a restarted leader serves reads before it has reapplied its log |
+//! | links | a server assumes that its peers can reach the same servers that it can |
+//! | interruption | a save, a snapshot or a call takes several steps, and the program assumes no fault occurs between them |
 
 use labsim::time::Duration;
 use scenario_file::{

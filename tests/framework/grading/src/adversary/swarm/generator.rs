@@ -1,4 +1,4 @@
-//! Draws the features of a swarm test's script, and the blocks that combine those features freely.
+//! Randomly selects the features of a swarm test's script, and generates blocks of steps that combine them.
 
 use labsim::shared_sort;
 use labsim::time::Duration;
@@ -198,7 +198,8 @@ impl Generator {
         servers.into_iter().map(Target::Server).collect()
     }
 
-    /// Adds one block: a leader, steps that lie in wait, a few faults with calls between them, and the repairs.
+    /// Adds one block, which waits for a leader, sets up triggers, injects a few faults with calls in between, and then
+    /// repairs the faults.
     pub(super) fn block(&mut self, is_last: bool) {
         self.leaders = 0;
         self.wait_for_leader();
@@ -226,7 +227,7 @@ impl Generator {
             self.act(Action::Isolate(self.last_leader(), None));
             self.succeed_leader();
         }
-        // Most mistakes show only across a change of leader, so most blocks end with such a change.
+        // Most bugs appear only after a leader change, so most blocks end with one.
         if self.leaders == leaders_before && self.rng.chance(0.8) {
             self.act(Action::Isolate(self.last_leader(), None));
             self.succeed_leader();
@@ -262,7 +263,7 @@ impl Generator {
         self.act(Action::Network(network));
     }
 
-    /// Adds a step that waits for its moment while the block goes on.
+    /// Adds a step that waits for its event while the rest of the block continues.
     fn ambush(&mut self) {
         if self.diverts && self.rng.chance(0.6) {
             let (is_request, time) = (self.rng.chance(0.5), self.time());
@@ -468,8 +469,8 @@ impl Generator {
             let time = Duration::from_millis(self.rng.from(1, 40));
             return self.push(Step::Wait(time));
         }
-        // Silence is a fault too: some mistakes show only while no new command comes.
-        // A leader that commits a command also keeps an earlier leader with a long tail from being elected again.
+        // Sometimes submit nothing, because some bugs appear only while no new commands arrive. A leader that commits a
+        // command also keeps an earlier leader with a long tail from being elected again.
         if self.rng.chance(if self.has_long_tails { 0.3 } else { 0.8 }) {
             let to = if self.rng.chance(0.8) { self.last_leader() } else { earlier };
             self.give(to);

@@ -1,15 +1,15 @@
-//! Generates a random script for a lab part, in search of the mistakes for which nobody has written a scenario.
+//! Generates a random script for a lab part, to find bugs that no hand-written scenario covers.
 //!
-//! This is swarm testing (Groce and others, 2012). A seed first draws which *features* are on: a few kinds of faults,
-//! of moments and of client calls, and the limits that the programs are given. With few features on, each feature occurs
-//! often, and none hides the effect of another. The script then has several *blocks*. Each block combines moments with
-//! actions, a few steps deep, and ends with the repair of all faults.
+//! This technique is called swarm testing (Groce et al., 2012). The seed first determines which *features* are enabled:
+//! a few kinds of faults, trigger events and client calls, plus the limits given to the programs. With only a few
+//! features enabled, each one occurs often and none masks the effect of another. The script consists of several
+//! *blocks*. Each block combines events and actions in a short sequence of steps, and ends by repairing all faults.
 //!
-//! A few further blocks come from `aimed_blocks.rs`. They aim at situations that take too many steps to come by
-//! chance: a stalled thread whose server changes, a single failed link, and a fault in the middle of a longer exchange.
+//! `aimed_blocks.rs` adds a few blocks that target situations too complex to arise by chance: a server's state changing
+//! while one of its threads is stalled, a single link failing, and a fault interrupting a long exchange.
 //!
-//! A script uses only the features of its own part and of the parts that this part requires. Clocks never drift here,
-//! because a Raft may read under a lease.
+//! A script uses only the features of its lab part and that part's prerequisites. Clocks never drift in these scripts,
+//! because an implementation may use leases to serve reads.
 
 mod aimed_blocks;
 mod generator;

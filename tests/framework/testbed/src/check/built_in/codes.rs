@@ -1,6 +1,7 @@
-//! Lists the built-in codes: each problem with its code, rule, severity, exit code and message template.
+//! Lists the built-in finding codes, each with its rule, severity class, exit code and message template.
 //!
-//! The pages of rules have the reason for each class. `finding_formatter.rs` explains the marks in the texts.
+//! The rule documentation explains why each code has the severity that it does. `finding_formatter.rs` describes the
+//! template syntax.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,12 +13,12 @@ use crate::check::{Kind, Rule};
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Class {
-    /// A violation of safety, which ends the run. Such a mistake can cause two leaders, a lost or changed
-    /// committed entry, a wrong apply or a wrong answer, even if the rest of the program is correct.
+    /// A violation of safety, which ends the run. Such a bug can cause two leaders, a lost or changed committed entry,
+    /// a wrong apply or a wrong answer, even if the rest of the program is correct.
     Safety,
     /// A missed goal of the test, a panic, a deadlock or an exceeded limit. It ends the run.
     Failure,
-    /// A finding that is neither a safety violation nor a failure. The run goes on.
+    /// A finding that is neither a safety violation nor a failure. The run continues.
     Warning,
 }
 

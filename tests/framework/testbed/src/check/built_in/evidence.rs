@@ -1,7 +1,9 @@
-//! Says which findings rest on the view that a Raft publishes, and what the interface demands of that view.
+//! Specifies which findings depend on the view that a Raft server publishes, and what the interface requires of that
+//! view.
 //!
-//! The tests see messages, disks and applied commands for themselves. A view is the program's own account of its state,
-//! and may have a slip that the program has not. So a report names this evidence, and such a finding is never harm.
+//! The tests observe messages, disks and applied commands directly. A view, in contrast, is the program's own
+//! description of its state, and can be wrong even if the rest of the program is correct. Reports therefore point out
+//! when a finding depends on a view, and such a finding never counts as harm.
 
 use crate::check::{Code, Finding};
 
@@ -14,7 +16,8 @@ const DISK: &str = "the term, vote and log are current at each unlock and comple
 const TIMER: &str = "`role`, `term` and `election_deadline` are current at each unlock";
 
 impl Code {
-    /// Returns what the interface demands of the fields of a view that this check reads, or `None` if it needs no view.
+    /// Returns the interface's requirement for the view fields that this check reads, or `None` if the check does not
+    /// use a view.
     pub(crate) fn demand_on_view(self) -> Option<&'static str> {
         use Code::*;
         Some(match self {
@@ -111,7 +114,7 @@ impl Code {
 }
 
 impl Finding {
-    /// Returns the demand of the interface that the view may have missed, if this finding rests on a view.
+    /// If this finding depends on a view, returns the interface requirement that the view may have violated.
     pub fn demand_on_view(&self) -> Option<&'static str> {
         self.code.demand_on_view().filter(|_| self.rests_on_view)
     }

@@ -1,6 +1,7 @@
-//! Tells the findings that are harm, which a user of the cluster would see, from violations that can only lead to harm.
+//! Distinguishes *harm*, which a user of the cluster would notice, from violations that could merely lead to harm.
 //!
-//! Harm is judged without any view: from what services apply, what clients are answered, `status`, messages and disks.
+//! Harm is detected without using views. The evidence comes from applied commands, replies to clients, `status`,
+//! messages and disks.
 
 use course_config::layout;
 use serde::{Deserialize, Serialize};
@@ -40,7 +41,7 @@ impl Harm {
         }
     }
 
-    /// Returns the harm of a run that has gone on past `violation`, and has ended with `end`.
+    /// Returns the harm found by a run that continued after `violation` and ended with `end`.
     ///
     /// An assertion may notice the damage before a user does, and must not hide it. So a panic or a hang on any server is
     /// harm if the violation has certainly damaged the cluster's state. An unsaved term or a second vote has not: the
@@ -57,8 +58,9 @@ impl Harm {
         Self::of(end).or((stops && !is_of_tests && is_damaged).then_some(Self::StoppedServer))
     }
 
-    /// Returns true if `finding` breaks a safety rule of Raft, and is no harm itself. Such a finding limits the points of
-    /// its part only when harm is found too. The rules of other labs, and those of a test's own, limit them at once.
+    /// Returns true if `finding` breaks one of Raft's safety rules but is not itself harm. Such a finding caps the
+    /// part's score only if harm is also found. Breaking a rule defined by another lab or by a test caps the score
+    /// without that condition.
     pub fn is_needed_for(finding: &Finding) -> bool {
         let is_of_raft = finding.code.rule().is_some_and(Rule::is_of_raft);
         finding.class() == Class::Safety && is_of_raft && Self::of(finding).is_none()

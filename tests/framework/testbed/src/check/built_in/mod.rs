@@ -1,7 +1,8 @@
-//! Has the codes and the rules that are variants of the public enums `Code` and `Rule`, with all their properties.
+//! Defines the built-in codes and rules, which are the variants of the public `Code` and `Rule` enums, and their
+//! properties.
 //!
-//! Programs match on these variants, so the variants stay. The lists do not grow for a new lab, which registers a
-//! [`CodeDefinition`](super::CodeDefinition) instead.
+//! User code matches on these variants, so they must not be removed. A new lab registers a
+//! [`CodeDefinition`](super::CodeDefinition) instead of adding a variant.
 
 pub(crate) mod codes;
 mod evidence;

@@ -1,4 +1,4 @@
-//! Lists the built-in rules, each with its place in the Raft paper. The pages of rules say what each rule means.
+//! Lists the built-in rules and where each appears in the Raft paper. The rule documentation explains what they mean.
 
 use serde::{Deserialize, Serialize};
 
@@ -145,8 +145,8 @@ impl Rule {
         RuleId::from(self).summary()
     }
 
-    /// Returns the mistakes that commonly break the rule, if its page lists any. They are general hints,
-    /// not a diagnosis of a given program.
+    /// Returns the bugs that commonly break the rule, if its page lists any. They are general hints, not a diagnosis of
+    /// a given program.
     pub fn common_mistakes(self) -> Option<String> {
         RuleId::from(self).common_mistakes()
     }

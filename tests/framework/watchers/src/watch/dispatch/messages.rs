@@ -1,4 +1,4 @@
-//! Passes messages and applied commands to the watchers, immediately or when the view of their server is current.
+//! Passes messages and applied commands to the watchers, either immediately or once the server's view is up to date.
 //!
 //! `deferred_events.rs` explains why some checks have to wait.
 

@@ -1,4 +1,4 @@
-//! Tests the events that leave a server during a critical section.
+//! Tests how the watchers handle events that a server emits in the middle of a critical section.
 
 use super::*;
 

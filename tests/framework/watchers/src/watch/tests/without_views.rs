@@ -1,4 +1,4 @@
-//! Tests what the messages of a Raft without views reveal. `cargo lab bugs --no-view` tests the probes of its disk.
+//! Tests the message-based checks for servers that publish no views. `cargo lab bugs --no-view` tests the disk probes.
 
 use super::*;
 

@@ -1,7 +1,8 @@
-//! Checks a Raft that publishes no views, so that hiding its state does not hide its bugs.
+//! Checks Raft servers that publish no views, so that hiding their state does not hide their bugs.
 //!
-//! Messages give two bounds on a server's log. It contains at most what was delivered to it (`deliveries.rs`), and at least
-//! what it has acknowledged (`promises.rs`). Its disk is checked by asking a restarted copy for votes (`vote_probe.rs`).
+//! Messages give an upper and a lower bound on a server's log. The log contains at most the entries delivered to the
+//! server (`deliveries.rs`), and at least the entries that the server has acknowledged (`promises.rs`). The disk is
+//! checked by restarting a copy of the server and requesting its vote (`vote_probe.rs`).
 
 mod deliveries;
 mod promises;

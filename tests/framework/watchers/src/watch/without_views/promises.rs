@@ -1,4 +1,5 @@
-//! Checks that a server's votes respect its earlier vote and the entries that it has acknowledged, even after a restart.
+//! Checks that a server's votes are consistent with its earlier vote and the entries that it has acknowledged, even
+//! after a restart.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

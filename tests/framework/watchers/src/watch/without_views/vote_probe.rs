@@ -1,7 +1,8 @@
-//! Restarts a copy of a server from its disk, and asks it for votes that it must reject.
+//! Restarts a copy of a server from its disk, and sends it vote requests that it must reject.
 //!
-//! Only the program can read its disk, but a vote reveals the saved vote and the end of the saved log. The copy runs in a
-//! separate simulation. A rejection proves nothing, so a Raft that ignores candidates after a restart passes.
+//! Only the program under test can interpret its disk, but granting a vote reveals information about the saved vote and
+//! the last saved log entry. The copy runs in a separate simulation. A rejection proves nothing, so an implementation
+//! that ignores candidates after a restart passes this check.
 
 use std::sync::Arc;
 use std::time::Duration;
