@@ -28,7 +28,7 @@
 //! | `vote_majority.rs` | a server becomes leader without a majority, or fails to do so with one | Candidates.2, StaleReply |
 //! | `membership.rs` | the stages of a membership change are out of order, or a snapshot has the wrong configuration | Membership.2, Membership.4, Membership.5, Membership.7 |
 //! | `term_and_index_regression.rs`, `message_terms.rs` | a term or index decreases | Monotone, InstallSnapshot.5, AllServers.2 |
-//! | `unjustified_refusals.rs` | a server rejects a request that it must accept | AppendEntries.2, RequestVote.2 |
+//! | `unjustified_rejections.rs` | a server rejects a request that it must accept | AppendEntries.2, RequestVote.2 |
 //! | `needless_step_down.rs` | a role changes in a way that is not allowed | Figure4 |
 //! | `heartbeats.rs` | a leader leaves a peer without heartbeats | Leaders.1 |
 //! | `overdue_elections.rs` | a server waits while its election timer is off | Followers.2, Candidates.4 |
@@ -128,7 +128,7 @@ mod tests;
 pub mod threads;
 mod timeout_diagnosis;
 mod timing_excuses;
-mod unjustified_refusals;
+mod unjustified_rejections;
 mod view_repair;
 mod vote_majority;
 pub(crate) mod watcher;

@@ -16,7 +16,7 @@ use super::{
     Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, applied_terms, batch_limit,
     commit_durability, fixed_timeouts, heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index,
     membership, message_rules, needless_step_down, overdue_elections, restored_log, slow_backtracking,
-    term_and_index_regression, unjustified_refusals, without_views,
+    term_and_index_regression, unjustified_rejections, without_views,
 };
 use testbed::check::Finding;
 
@@ -154,7 +154,7 @@ all_watchers! {
     match_index: match_index::MatchIndex where is_intact,
     committed: Committed where is_intact,
     commit_safety: commit_durability::Electable,
-    refusals: unjustified_refusals::Refusals where is_intact,
+    refusals: unjustified_rejections::Refusals where is_intact,
     role_transitions: needless_step_down::RoleTransitions where judges_time,
     heartbeats: heartbeats::Heartbeats where judges_time,
     step_down: StepDown where judges_time,
