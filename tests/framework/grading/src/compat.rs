@@ -36,4 +36,9 @@ impl Lab {
     ) -> Self {
         Self::with_service(testbed, name, setup, constructor)
     }
+
+    /// The former name of [`check_soft_limit`](Self::check_soft_limit).
+    pub fn thrift(&self, most: u64, usual: u64, what: &str) {
+        self.check_soft_limit(most, usual, what);
+    }
 }

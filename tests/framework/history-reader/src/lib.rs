@@ -255,7 +255,7 @@ fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
                 return Err(format!("expected PROCESS :TYPE :F VALUE, as on the other lines, found {}", quoted(line)));
             }
             // An error may have several lines. A log has lines of other writers too.
-            if is_log == Some(false) && !(has_error && may_go_on(line)) {
+            if is_log == Some(false) && !(has_error && may_be_continuation(line)) {
                 return Err(unexpected(line));
             }
             other.get_or_insert((number, line));
@@ -289,7 +289,7 @@ fn is_map(line: &str) -> bool {
 
 /// Returns true if a line may be the continuation of an operation's multi-line error message, and so may be skipped. A
 /// line that resembles an operation may not.
-fn may_go_on(line: &str) -> bool {
+fn may_be_continuation(line: &str) -> bool {
     let mut words = line.split_whitespace();
     let process = words.next().filter(|word| word.parse::<i64>().is_ok());
     let kind = process.and(words.next()).unwrap_or_default().trim_start_matches(':').to_lowercase();

@@ -54,9 +54,9 @@ pub(super) fn on_the_key_of(history: &[Operation], get: usize) -> Vec<usize> {
 pub(super) fn stray_write(history: &[Operation], get: usize, rest: &str) -> Option<usize> {
     let fit = |(index, write): (usize, &Operation)| {
         let piece = Piece::of(write).filter(|piece| !piece.text.is_empty() && rest.starts_with(piece.text))?;
-        let is_refused = write.outcome == Outcome::Failed && write.call.key() == history[get].call.key();
-        let is_stray = is_refused || write.call.key() != history[get].call.key();
-        (is_stray && !history[get].precedes(write)).then_some((piece.text.len(), is_refused, index))
+        let is_rejected = write.outcome == Outcome::Failed && write.call.key() == history[get].call.key();
+        let is_stray = is_rejected || write.call.key() != history[get].call.key();
+        (is_stray && !history[get].precedes(write)).then_some((piece.text.len(), is_rejected, index))
     };
     history.iter().enumerate().filter_map(fit).max().map(|(.., index)| index)
 }

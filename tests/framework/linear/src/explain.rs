@@ -136,7 +136,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
         let written = if evidence.object.model == Model::Mutex { "acquired" } else { "written" };
         if writers.is_empty() {
             let nobody = if evidence.object.model == Model::Mutex { "nobody had acquired" } else { "nobody wrote" };
-            let is_refused = |write: &Operation| {
+            let is_rejected = |write: &Operation| {
                 let is_its_value =
                     matches!(write.call.plain(), Call::Write(new) | Call::CompareAndSet { new, .. } if **new == *value);
                 let read = evidence.operation(bad);
@@ -145,8 +145,8 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
                     && write.call.key() == read.call.key()
                     && !read.precedes(write)
             };
-            let refused = evidence.history.iter().rposition(is_refused);
-            let source = refused.map_or_else(String::new, |write| evidence.describe_stray(write));
+            let rejected = evidence.history.iter().rposition(is_rejected);
+            let source = rejected.map_or_else(String::new, |write| evidence.describe_stray(write));
             return Some((BreachKind::FromNowhere, None, format!("{claim}, which {nobody}{source}")));
         }
         if writers.iter().all(|writer| evidence.is_to_come(*writer)) {

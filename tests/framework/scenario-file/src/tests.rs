@@ -92,7 +92,7 @@ fn the_part_follows_from_the_steps() {
 }
 
 #[test]
-fn a_mistake_gets_its_line_and_a_next_step() {
+fn an_error_reports_its_line_and_a_fix() {
     for (text, line, hint) in [
         ("# Nothing.\n", 0, "begin with a line such as"),
         (&"heal\n".repeat(20_000), 0, "at most 64 KiB"),
@@ -162,7 +162,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 2000, rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_text_is_refused_at_one_of_its_lines_or_survives_printing(text in damaged()) {
+    fn a_text_is_rejected_at_one_of_its_lines_or_survives_printing(text in damaged()) {
         match text.parse::<Script>() {
             Ok(script) => {
                 let again = parse(&script.to_string());

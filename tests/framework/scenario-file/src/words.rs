@@ -220,8 +220,8 @@ pub(crate) fn nearest<'k>(
     let likeness = |phrase: &str| {
         let (text, phrase) = (written(phrase).to_lowercase(), phrase.to_lowercase());
         // A single typo changes a short word too much for the similarity score to find a match.
-        let is_slip = phrase.len() >= 3 && strsim::osa_distance(&text, &phrase) == 1;
-        strsim::jaro_winkler(&text, &phrase).max(if is_slip { ALIKE } else { 0.0 })
+        let is_typo = phrase.len() >= 3 && strsim::osa_distance(&text, &phrase) == 1;
+        strsim::jaro_winkler(&text, &phrase).max(if is_typo { ALIKE } else { 0.0 })
     };
     let nearest = known.into_iter().map(|phrase| (likeness(phrase), phrase)).max_by(|a, b| a.0.total_cmp(&b.0));
     nearest.filter(|(likeness, _)| *likeness >= ALIKE).map(|(_, phrase)| phrase)

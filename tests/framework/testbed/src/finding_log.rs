@@ -139,7 +139,7 @@ impl FindingLog {
     pub fn admit(&self, finding: Finding) -> Result<(), Finding> {
         let code = finding.definition();
         let is_warning = code.class() == Class::Warning;
-        let goes_on = match self.strictness {
+        let continues = match self.strictness {
             Strictness::Lenient => is_warning,
             Strictness::Only(_) | Strictness::OnlyRegistered(_) => {
                 is_warning && self.strictness.fatal_code() != Some(code)
@@ -149,7 +149,7 @@ impl FindingLog {
             Strictness::UntilHarm if finding.class() == Class::Failure => finding.kind == Kind::PromisedBeforePersisted,
             Strictness::UntilHarm => Harm::of(&finding).is_none(),
         };
-        if !goes_on {
+        if !continues {
             return Err(finding);
         }
         let (warnings, signature) = (&mut self.entries.lock().warnings, finding.signature());

@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn too_many_overlapping_calls_are_refused() {
+    fn too_many_overlapping_calls_are_rejected() {
         let history = history_of((0..30).map(|client| (client, 1)).chain([(0, 9)]));
         assert_eq!(check_within(2000, Register(0), &history), Verdict::Undecided(0));
     }

@@ -110,7 +110,7 @@ fn a_chance_hits_some_messages() {
 }
 
 #[test]
-fn a_watcher_warns_and_the_run_goes_on_unless_it_is_strict() {
+fn a_watcher_warns_and_the_run_continues_unless_it_is_strict() {
     let test = |server: &Group| {
         server.watch_values(|_, _, count: &Count| count.0.is_multiple_of(2).then(|| EVEN.finding("it is even")));
         assert_eq!(replies(server, 4), [1, 2, 3, 4]);

@@ -124,7 +124,11 @@ fn snapshot_rsm(testbed: &Testbed) {
     let commands = ledger.highest().max(100) * cluster.count();
     let per_hundred = (100 * ledger.snapshots_taken() / commands) as u64;
     drop(ledger);
-    cluster.thrift(per_hundred, SNAPSHOTS_MAX, "snapshots per 100 commands, although ten commands fit in the log");
+    cluster.check_soft_limit(
+        per_hundred,
+        SNAPSHOTS_MAX,
+        "snapshots per 100 commands, although ten commands fit in the log",
+    );
 
     outage(&cluster);
     cluster.settle();

@@ -279,11 +279,11 @@ impl<'a> Director<'a> {
     /// Submits `count` commands to `server` in small batches with pauses between them, so that the services have time
     /// to take snapshots in between.
     pub(super) fn give_slowly(&mut self, server: usize, count: usize) {
-        const AT_ONCE: usize = 5;
+        const BATCH_SIZE: usize = 5;
         const PAUSE_MS: u64 = 20;
 
-        for given in (0..count).step_by(AT_ONCE) {
-            self.give(server, AT_ONCE.min(count - given));
+        for given in (0..count).step_by(BATCH_SIZE) {
+            self.give(server, BATCH_SIZE.min(count - given));
             self.pass(PAUSE_MS);
         }
     }

@@ -38,7 +38,7 @@ const ASK_AGAIN_MS: u64 = 300;
 /// its decisions from theirs. It is larger than any scenario's number.
 const HEAL_ROUND: u64 = 0xfe;
 
-/// Notes that the run's faults are over, and that its heal test begins.
+/// Records that fault injection is over and the final recovery check is starting.
 pub(super) fn begin_recovery(lab: &Lab) {
     lab.begin_round(HEAL_ROUND);
     lab.note_fault(format!("{:.3}s heal test", labsim::elapsed().as_secs_f64()));

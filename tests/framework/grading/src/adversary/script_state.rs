@@ -48,9 +48,9 @@ pub(super) struct Call {
 #[derive(Clone, Copy, Default, Debug)]
 pub(super) struct Ballots {
     pub(super) has_granted: bool,
-    pub(super) refusals: u64,
-    pub(super) first_refusal: Duration,
-    pub(super) last_refusal: Duration,
+    pub(super) rejections: u64,
+    pub(super) first_rejection: Duration,
+    pub(super) last_rejection: Duration,
 }
 
 impl Ballots {
@@ -59,10 +59,10 @@ impl Ballots {
         if is_granted {
             return;
         }
-        self.refusals += 1;
-        self.last_refusal = labsim::elapsed();
-        if self.refusals == 1 {
-            self.first_refusal = self.last_refusal;
+        self.rejections += 1;
+        self.last_rejection = labsim::elapsed();
+        if self.rejections == 1 {
+            self.first_rejection = self.last_rejection;
         }
     }
 }

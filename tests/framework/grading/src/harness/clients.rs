@@ -155,7 +155,7 @@ impl RaftGroup {
             }
             let message = format!("client {} received no answer to {call} for {} s", number, ANSWER_TIME.as_secs());
             self.blame_clerk(number, begun, &message);
-            self.end(self.waited_in_vain(false, since, &self.connected(), &message, Some(called_at)))
+            self.end(self.timeout_finding(false, since, &self.connected(), &message, Some(called_at)))
         })
     }
 

@@ -68,12 +68,12 @@ pub fn advice(what: &str) -> Option<String> {
 impl RaftGroup {
     /// Records an efficiency measurement, `most`, and warns if it exceeds the soft limit `usual`. `what` is its label,
     /// such as `bytes written`, which the warning prints after the number. Over several runs, the highest value counts.
-    pub fn thrift(&self, most: u64, usual: u64, what: &str) {
-        self.thrift_with(most, usual, what, || advice(what));
+    pub fn check_soft_limit(&self, most: u64, usual: u64, what: &str) {
+        self.check_soft_limit_with(most, usual, what, || advice(what));
     }
 
     /// Like [`check_soft_limit`](Self::check_soft_limit), but with advice that is specific to this run.
-    fn thrift_with(&self, most: u64, usual: u64, what: &str, advice: impl FnOnce() -> Option<String>) {
+    fn check_soft_limit_with(&self, most: u64, usual: u64, what: &str, advice: impl FnOnce() -> Option<String>) {
         let spent = ResourceUsage { most, allowed: usual, is_usual: true };
         self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
         // The watchers have warned of a long batch, with its line.
@@ -92,11 +92,11 @@ impl RaftGroup {
         let goals = self.shared.coverage.lock().seen().clone();
         goals.into_iter().for_each(|goal| self.artifacts().sights.lock().see(goal));
         let excess = self.shared.watchers.lock().excess_entries();
-        self.thrift(excess, 0, EXCESS);
+        self.check_soft_limit(excess, 0, EXCESS);
         let is_disturbed = self.is_disturbed();
         if !is_disturbed {
             let leaders = self.shared.coverage.lock().leaders();
-            self.thrift_with(leaders, LEADERS, measurement_labels::LEADERS, || {
+            self.check_soft_limit_with(leaders, LEADERS, measurement_labels::LEADERS, || {
                 let lost = if self.is_reliable() { 0 } else { LOST_HEARTBEATS };
                 let silence = student().heartbeat_interval().saturating_mul(lost + 1);
                 leader_advice(&self.findings().warnings(), student().election_timeout(), silence)
@@ -105,7 +105,7 @@ impl RaftGroup {
         let Service::KeyValue { max_raft_state } = self.service() else { return };
         if let Some(mean) = self.shared.clients.mean_of_several().filter(|_| self.is_reliable() && !is_disturbed) {
             let millis = u64::try_from(mean.as_millis()).unwrap_or(u64::MAX);
-            self.thrift(millis, CALL_MS, measurement_labels::CALL_MS);
+            self.check_soft_limit(millis, CALL_MS, measurement_labels::CALL_MS);
         }
         let (commands, snapshots) = self.shared.watchers.lock().commands_and_snapshots();
         // The usual figures are those of the key-value service. Another service has commands of other sizes.
@@ -113,8 +113,8 @@ impl RaftGroup {
         if max_raft_state.is_some() && commands > 0 && is_usual {
             let written = (0..self.count()).map(|server| self.counted_disk_bytes(server)).max().unwrap_or(0);
             let per_hundred = snapshots * 100 / commands;
-            self.thrift(per_hundred, SNAPSHOTS, measurement_labels::SNAPSHOTS);
-            self.thrift_with(written / commands, DISK_BYTES, measurement_labels::DISK_BYTES, || {
+            self.check_soft_limit(per_hundred, SNAPSHOTS, measurement_labels::SNAPSHOTS);
+            self.check_soft_limit_with(written / commands, DISK_BYTES, measurement_labels::DISK_BYTES, || {
                 let largest = (0..self.count()).map(|server| self.snapshot_bytes(server)).max().unwrap_or(0);
                 disk_advice(per_hundred, largest, self.shared.clients.stored_bytes())
             });

@@ -23,12 +23,12 @@ impl RaftGroup {
     /// Ends the run because something did not happen in time. `rule` is `NoLeader` or `NoProgress`, and `message` says
     /// what the test waited for. The report adds what `servers` did from the time `since` on.
     pub fn fail_waiting(&self, rule: &'static str, since: Duration, servers: &[usize], message: &str) -> ! {
-        self.end(self.waited_in_vain(rule == Rule::NoLeader.id(), since, servers, message, None))
+        self.end(self.timeout_finding(rule == Rule::NoLeader.id(), since, servers, message, None))
     }
 
     /// Builds the finding for a wait that has timed out, with a diagnosis of why the servers made no progress, for
     /// [`fail_waiting`](Self::fail_waiting). `called_at` is the start time of a client's unanswered call, if any.
-    pub(super) fn waited_in_vain(
+    pub(super) fn timeout_finding(
         &self,
         for_leader: bool,
         since: Duration,

@@ -26,7 +26,7 @@ pub(super) struct Workspace {
     /// The steps of the selected lab parts.
     pub(super) steps: Vec<HandoutStep>,
     pub(super) root: PathBuf,
-    mistake: Option<String>,
+    error: Option<String>,
 }
 
 /// Returns the workspace that contains the working directory, or else the one in which this program was built.
@@ -34,9 +34,9 @@ pub(super) fn workspace() -> &'static Workspace {
     static WORKSPACE: LazyLock<Workspace> = LazyLock::new(|| {
         let around = workspace_around(&std::env::current_dir().unwrap_or_default());
         let built_in = || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
-        let workspace = Workspace::read(&around.clone().unwrap_or_else(built_in)).unwrap_or_else(|mistake| {
+        let workspace = Workspace::read(&around.clone().unwrap_or_else(built_in)).unwrap_or_else(|error| {
             let course = Course::default();
-            Workspace { mistake: Some(mistake), ..Workspace::with_parts(&course, course.parts.iter(), None) }
+            Workspace { error: Some(error), ..Workspace::with_parts(&course, course.parts.iter(), None) }
         });
         Workspace { handout: around.and(workspace.handout), ..workspace }
     });
@@ -49,7 +49,7 @@ pub(super) fn workspace() -> &'static Workspace {
 ///
 /// Fails if any of these is invalid. The message names the file, describes the error and suggests a fix.
 pub fn check_course() -> Result<(), String> {
-    workspace().mistake.clone().map_or_else(RuleBook::check_all, Err)
+    workspace().error.clone().map_or_else(RuleBook::check_all, Err)
 }
 
 /// Returns this workspace's course. If the configuration is invalid, which [`check_course`] reports, this may be the
@@ -151,20 +151,18 @@ impl Workspace {
     }
 
     fn new(root: &Path, course: Course, metadata: &Metadata) -> Result<Self, String> {
-        let in_manifest = |mistake: String| format!("{}: {mistake}", root.join("Cargo.toml").display());
+        let in_manifest = |error: String| format!("{}: {error}", root.join("Cargo.toml").display());
         let is_linked = |part: &&course_config::Part| LinkedLab::of_part(&part.name).is_some();
         let chosen = match &metadata.parts {
-            Some(names) => {
-                course.select(names).map_err(|mistake| in_manifest(format!("invalid `parts`: {mistake}")))?
-            }
+            Some(names) => course.select(names).map_err(|error| in_manifest(format!("invalid `parts`: {error}")))?,
             None => course.parts.iter().filter(is_linked).collect(),
         };
         let lacking = chosen.iter().find(|part| !is_linked(part)).map(|course_config::Part { name, .. }| {
             let advice = "remove it from `parts`, commit, and then run: lab starter . --update --add";
             in_manifest(format!("the crates for part {name} are missing from this workspace; {advice} {name}"))
         });
-        let mistake = lacking.or_else(|| course.parts.iter().find_map(|part| check_names(root, &course, part).err()));
-        Ok(Self { root: root.to_owned(), mistake, ..Self::with_parts(&course, chosen.into_iter(), metadata.handout) })
+        let error = lacking.or_else(|| course.parts.iter().find_map(|part| check_names(root, &course, part).err()));
+        Ok(Self { root: root.to_owned(), error, ..Self::with_parts(&course, chosen.into_iter(), metadata.handout) })
     }
 
     fn with_parts<'a>(
@@ -184,7 +182,7 @@ impl Workspace {
             let of_part = compiled_steps().filter(|step| step.test.part.name == part.name);
             steps.extend(of_part.map(|step| HandoutStep { test: LabTest { part, ..step.test }, ..*step }));
         }
-        Self { course: course.clone(), handout, parts, tests, steps, root: PathBuf::new(), mistake: None }
+        Self { course: course.clone(), handout, parts, tests, steps, root: PathBuf::new(), error: None }
     }
 }
 
@@ -193,7 +191,7 @@ fn check_names(root: &Path, course: &Course, part: &course_config::Part) -> Resu
     let name = &part.name;
     let lab = course.lab_of(name);
     let manifest = lab.map_or(COURSE_FILE.to_owned(), |lab| format!("{}/{LAB_FILE}", lab.folder));
-    let in_file = |file: &str, mistake: String| Err(format!("{}: {mistake}", root.join(file).display()));
+    let in_file = |file: &str, error: String| Err(format!("{}: {error}", root.join(file).display()));
     let known: Vec<&str> = compiled_tests().filter(|test| test.part.name == name).map(|test| test.name).collect();
     if LinkedLab::of_part(name).is_none() {
         return match lab {
@@ -220,8 +218,8 @@ fn check_names(root: &Path, course: &Course, part: &course_config::Part) -> Resu
     // In labs 1 to 4 an instructor may have added a test that no file lists. It runs without points.
     let is_further_lab = lab.is_some_and(|lab| Path::new(&lab.folder).starts_with(LABS));
     if let Some(test) = known.iter().find(|test| is_further_lab && !own.tests.contains_key(**test)) {
-        let mistake = format!("add `{test} = POINTS` to the tests of part {name}, and run `cargo lab generate`");
-        return in_file(&manifest, mistake);
+        let error = format!("add `{test} = POINTS` to the tests of part {name}, and run `cargo lab generate`");
+        return in_file(&manifest, error);
     }
     let steps = Vec::from_iter(compiled_steps().filter(|step| step.test.part.name == name).map(|step| step.test.name));
     if let Some(step) = own.steps.iter().find(|step| !steps.contains(&step.as_str())) {
@@ -259,7 +257,7 @@ mod tests {
         change(&mut course);
         metadata.parts = Some(parts.iter().map(|part| (*part).to_owned()).collect());
         let workspace = Workspace::new(Path::new(""), course, &metadata)?;
-        workspace.mistake.clone().map_or(Ok(workspace), Err)
+        workspace.error.clone().map_or(Ok(workspace), Err)
     }
 
     #[test]
@@ -305,15 +303,13 @@ mod tests {
     }
 
     #[test]
-    fn unknown_names_are_refused() {
-        let mistake = |parts, change: fn(&mut Course)| workspace_with(parts, change).err().expect("it is refused");
-        assert!(
-            mistake(&["2f"], |_| ()).starts_with("Cargo.toml: invalid `parts`: tests/course.toml has no part `2f`")
-        );
-        assert!(mistake(&["2a"], |course| course.parts[1].name = "9z".to_owned()).contains("there is no part `9z`"));
-        let misplaced = mistake(&["2a"], |course| _ = course.parts[0].tests.insert("basic_3a".to_owned(), 1));
+    fn unknown_names_are_rejected() {
+        let error = |parts, change: fn(&mut Course)| workspace_with(parts, change).err().expect("it is refused");
+        assert!(error(&["2f"], |_| ()).starts_with("Cargo.toml: invalid `parts`: tests/course.toml has no part `2f`"));
+        assert!(error(&["2a"], |course| course.parts[1].name = "9z".to_owned()).contains("there is no part `9z`"));
+        let misplaced = error(&["2a"], |course| _ = course.parts[0].tests.insert("basic_3a".to_owned(), 1));
         assert!(misplaced.starts_with("tests/course.toml: part 2a has no test `basic_3a`"), "{misplaced}");
-        assert!(mistake(&["2c"], |_| ()).ends_with("lab starter . --update --add 2c"));
+        assert!(error(&["2c"], |_| ()).ends_with("lab starter . --update --add 2c"));
     }
 
     #[test]
@@ -321,8 +317,8 @@ mod tests {
         let text =
             "version = 1\nlinked = 'l'\npart = [{ name = '2a', title = 't', crate = 'c', page = 'p', tests = {} }]";
         let lab = course_config::Lab::parse("labs/mine", text.as_bytes()).unwrap();
-        let mistake = workspace_with(&["2a"], |course| course.labs = vec![lab]).err().expect("it is refused");
-        assert!(mistake.starts_with("labs/mine/lab.toml: add `initial_election_2a = POINTS`"), "{mistake}");
+        let error = workspace_with(&["2a"], |course| course.labs = vec![lab]).err().expect("it is refused");
+        assert!(error.starts_with("labs/mine/lab.toml: add `initial_election_2a = POINTS`"), "{error}");
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use crate::{decode, read};
 
-fn refused(text: &str) -> String {
+fn rejected(text: &str) -> String {
     read(text, true).expect_err(text).to_string()
 }
 
@@ -87,17 +87,17 @@ fn a_wrong_line_is_named_with_what_was_expected() {
     ];
     for (parts, message) in rows {
         let text = parts.concat();
-        assert!(refused(&text).contains(message), "{text}: {}", refused(&text));
+        assert!(rejected(&text).contains(message), "{text}: {}", rejected(&text));
     }
-    assert_eq!(refused(" \n\n"), "is empty: expected a history");
+    assert_eq!(rejected(" \n\n"), "is empty: expected a history");
 }
 
 /// A value that is nested too deeply is rejected with an error before the parser overflows its stack.
 #[test]
-fn a_value_that_is_nested_too_deeply_is_refused() {
+fn a_value_that_is_nested_too_deeply_is_rejected() {
     for (open, close) in [("[", "]"), ("{:a ", "}"), ("#a ", ""), ("#_ ", ""), ("^", "")] {
         let form = |depth| format!("0 :invoke :write [{}1 1 {}]", open.repeat(depth), close.repeat(depth));
-        assert_eq!(refused(&form(1_000_000)), "line 1: brackets are nested more than 200 levels deep");
+        assert_eq!(rejected(&form(1_000_000)), "line 1: brackets are nested more than 200 levels deep");
     }
     let deep = format!("0 :invoke :write {}{}", "[".repeat(190), "]".repeat(190));
     assert!(read(&deep, true).is_ok());

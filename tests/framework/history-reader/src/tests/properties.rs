@@ -232,19 +232,19 @@ fn older_records_are_read_as_far_as_they_go() {
         returned_at: 40_000_000,
     };
     assert_eq!(read(&record(0, put), true).expect("it is right").operations, [expected]);
-    let refused = |text: String| read(&text, true).expect_err("it lacks something").to_string();
+    let rejected = |text: String| read(&text, true).expect_err("it lacks something").to_string();
     assert_eq!(
-        refused(record(3, put)),
+        rejected(record(3, put)),
         "line 3: the record is missing earlier calls; record the run again: cargo lab replay a --seed 5 --ndjson FILE"
     );
     let cut = "Append(\\\"k\\\", \\\"xx..xx\\\" (90 characters))";
     assert!(
-        refused(record(0, cut)).starts_with("line 3: the record contains a truncated value in "),
+        rejected(record(0, cut)).starts_with("line 3: the record contains a truncated value in "),
         "{}",
-        refused(record(0, cut))
+        rejected(record(0, cut))
     );
     let newer = record(0, put).replace("version\":1", "version\":3");
-    assert!(refused(newer).starts_with("line 1: expected a record of version 2 or older, found version 3"));
+    assert!(rejected(newer).starts_with("line 1: expected a record of version 2 or older, found version 3"));
 }
 
 /// A line that may be a malformed operation is an error, and is not silently skipped.
@@ -267,11 +267,11 @@ fn no_operation_is_skipped() {
         (failed, "about 2 :invoke :write 2"),
         ("about 2 :invoke :write 2\n", "2 :ok :write 2"),
     ] {
-        let refused = read(&format!("{before}{line}\n{read_all}"), false).expect_err(line);
-        assert_eq!(refused.line, 1 + before.lines().count() as u64, "{refused}");
+        let rejected = read(&format!("{before}{line}\n{read_all}"), false).expect_err(line);
+        assert_eq!(rejected.line, 1 + before.lines().count() as u64, "{rejected}");
     }
-    let goes_on = read(&format!("{failed}    at java.lang.Thread.run\n{read_all}"), false);
-    assert_eq!(goes_on.expect("an error may have several lines").operations.len(), 2);
+    let multiline = read(&format!("{failed}    at java.lang.Thread.run\n{read_all}"), false);
+    assert_eq!(multiline.expect("an error may have several lines").operations.len(), 2);
     let logged = "INFO jepsen.util - 0 :invoke :write 1\n";
     let printed_again =
         format!("{logged}{}INFO jepsen.core - done\n0\t:invoke\t:write\t1\n", logged.replace("invoke", "ok"));
@@ -282,7 +282,7 @@ fn no_operation_is_skipped() {
 
 /// A saved run whose file is cut off is rejected, because checking a part of a run proves little about the whole.
 #[test]
-fn a_record_that_is_cut_off_is_refused() {
+fn a_record_that_is_cut_off_is_rejected() {
     let header = r#"{"version":1,"fingerprint":"d5","rerun":"cargo lab replay a --seed 5","dropped":0,"events":4}"#;
     let event = |number: u32| format!(r#"{{"number":{number},"at_us":1.5,"kind":"send","fields":{{}}}}"#);
     let record = |numbers: &[u32]| {
@@ -303,7 +303,7 @@ fn a_record_that_is_cut_off_is_refused() {
 
 /// A saved run is rejected if a result does not fit its call, as may happen in a file that was edited by hand.
 #[test]
-fn a_result_that_does_not_fit_its_call_is_refused() {
+fn a_result_that_does_not_fit_its_call_is_rejected() {
     for (call, outcome, at, message) in [
         (r#"Get(\"k\")"#, "Done", 2, "expected a valid outcome for Get(\"k\"), found Done"),
         (r#"Put(\"k\", \"a\")"#, "Value(None)", 2, "expected a valid outcome for Put(\"k\", \"a\"), found Value(None)"),

@@ -536,7 +536,7 @@ fn an_answer_that_fits_into_no_order_names_its_write() {
 }
 
 #[test]
-fn a_value_of_a_refused_call_or_of_another_key_names_that_call() {
+fn a_value_of_a_rejected_call_or_of_another_key_names_that_call() {
     for (lines, end) in [
         (["1 0..1 put k x -> no", "0 2..3 get k -> x"], "Put(\"k\", \"x\") at 0.000s..0.001s, which was rejected"),
         (["1 0..1 write 2 -> no", "0 2..3 read -> 2"], "Write(2) at 0.000s..0.001s, which was rejected"),

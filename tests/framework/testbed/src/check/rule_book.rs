@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn every_list_of_common_mistakes_is_found() {
+    fn every_list_of_common_bugs_is_found() {
         for rule in RuleId::all() {
             let text = rule.text().to_lowercase();
             let has_list = text.contains("common bug") || text.contains("common mistake");
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_taken_name_or_an_unexplained_rule_is_refused() {
+    fn a_taken_name_or_an_unexplained_rule_is_rejected() {
         const LATE: CodeDefinition = CodeDefinition::warning("late", "Prompt", "");
         let book = RuleBook::new("mine", "## Prompt\n\nIt is prompt.", &[LATE]);
         assert_eq!(book.check(&[LATE], &["Prompt"]), Ok(()));

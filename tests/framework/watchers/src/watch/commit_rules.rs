@@ -100,9 +100,9 @@ fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Inde
     let (before, now) = (model.in_force_before(me), model.in_force(me));
     // In one critical section it may commit a configuration, append the next, and count again.
     judge_by(before, moment, model, me, index).or_else(|broken| {
-        let may_go_on =
+        let may_count_again =
             before.index <= model.highest_commit() || judge_by(before, moment, model, me, before.index).is_ok();
-        if before != now && may_go_on { judge_by(now, moment, model, me, index) } else { Err(broken) }
+        if before != now && may_count_again { judge_by(now, moment, model, me, index) } else { Err(broken) }
     })
 }
 
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_count_is_named_by_its_mistake_2b() {
+    fn a_wrong_count_is_reported_with_its_cause_2b() {
         let mut cluster = cluster(3, 0);
         cluster.confirm(S0, S2, 1, id(1, 3)); // In an earlier term.
         let leads = view(S0, 2, &[1, 2, 2]).leads().commits(3);

@@ -325,12 +325,12 @@ impl Watchers {
         owner: Option<ServerId>,
         view: &View,
     ) -> Result<(), Finding> {
-        let Some(Repair { view, mistake }) = repair(view, owner, self.model.count()) else {
+        let Some(Repair { view, error }) = repair(view, owner, self.model.count()) else {
             return self.judge_view(moment, view);
         };
         let node = view.as_ref().map(|view| view.server.0);
         // The bug is in the code that builds the view, not in the critical section that has just ended.
-        let mut finding = Finding::new(Code::ImpossibleView).subject(mistake).by_omission();
+        let mut finding = Finding::new(Code::ImpossibleView).subject(error).by_omission();
         finding.node = node;
         finding.at = moment;
         self.warn(finding)?;

@@ -44,7 +44,7 @@ enum Ballot {
     VotedFor(ServerId),
     VotedForItself,
     NewerLog,
-    Refused,
+    Rejected,
 }
 
 impl Candidacies {
@@ -69,7 +69,7 @@ impl Candidacies {
                     Some(candidate) if candidate == from => Ballot::VotedForItself,
                     Some(candidate) => Ballot::VotedFor(candidate),
                     None if voter.log.last() > last => Ballot::NewerLog,
-                    None => Ballot::Refused,
+                    None => Ballot::Rejected,
                 };
                 if let Some(candidacy) = self.recent(model, to, term) {
                     candidacy.ballots.entry(ballot).or_default().insert(from);
@@ -141,8 +141,8 @@ fn interval(all: &[&Candidacy], server: ServerId) -> Option<Duration> {
 }
 
 impl Candidacy {
-    /// Describes an election, as in `S3 asked for votes in term 60: S1 votes for it; S4 refuses it, having a more
-    /// up-to-date log`.
+    /// Describes an election, as in
+    /// `S3 requested votes in term 60: S1 voted for it; S4 refused (more up-to-date log)`.
     fn words(&self) -> String {
         let part = |(ballot, voters): (&Ballot, &BTreeSet<ServerId>)| {
             let who = listed(&Vec::from_iter(voters.iter().copied()));
@@ -153,7 +153,7 @@ impl Candidacy {
                 Ballot::VotedForItself if voters.len() == 1 => " (already voted for itself)".to_owned(),
                 Ballot::VotedForItself => " (already voted for themselves)".to_owned(),
                 Ballot::NewerLog => " (more up-to-date log)".to_owned(),
-                Ballot::Refused => String::new(),
+                Ballot::Rejected => String::new(),
             };
             format!("{who} refused{reason}")
         };

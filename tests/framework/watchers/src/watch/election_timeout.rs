@@ -84,7 +84,7 @@ struct ServerState {
     adopted: Option<(Duration, Section)>,
     /// When the server last rejected a request from the leader of an earlier term, and where it took the lock for that.
     /// A late election may be blamed on a timer reset there too.
-    refused_leader: Option<(Duration, Section)>,
+    rejected_leader: Option<(Duration, Section)>,
     /// The highest term in any message that the server has received.
     received: Term,
     /// The highest term in any message that the server has sent or received.
@@ -180,7 +180,7 @@ impl Watcher for ElectionTimeout {
         state.voted = vote.or(state.voted);
         // A reply in a higher term goes to a leader that has been deposed. A vote was given in the term of its request.
         let Some((since, _)) = arrived.filter(|(_, term)| vote.is_some() || *term >= event.term()) else {
-            state.refused_leader = Some((event.at, last_section()));
+            state.rejected_leader = Some((event.at, last_section()));
             return Ok(());
         };
         match state.reasons.back_mut() {
@@ -273,7 +273,7 @@ impl ServerState {
         // A timer that was restarted later than this would not have expired yet.
         let latest = (moment + EARLY).saturating_sub(student().election_timeout().start);
         let suspects =
-            [(self.adopted, "adopted a higher term"), (self.refused_leader, "rejected a leader from an earlier term")];
+            [(self.adopted, "adopted a higher term"), (self.rejected_leader, "rejected a leader from an earlier term")];
         let suspects = suspects.into_iter().filter_map(|(reset, what)| Some((reset?, what)));
         match suspects.filter(|((when, _), _)| since < *when && *when <= latest).max_by_key(|((when, _), _)| *when) {
             Some(((when, place), what)) => {
@@ -500,8 +500,8 @@ mod tests {
         for elected in [460, 960] {
             judged(&[Starts(0), Asked(200, 1, true), Asked(400, 1, true), Begins(elected, 2)]).unwrap();
             // It rejected another candidate meanwhile.
-            let refused = Other(300, 1);
-            judged(&[Starts(0), Asked(200, 1, true), refused, Asked(400, 1, true), Begins(elected, 2)]).unwrap();
+            let rejected = Other(300, 1);
+            judged(&[Starts(0), Asked(200, 1, true), rejected, Asked(400, 1, true), Begins(elected, 2)]).unwrap();
         }
         // The vote was given before the server restarted, and perhaps never left.
         judged(&[Starts(0), Restarts(100, 1, 1), Asked(200, 1, true), Begins(360, 2)]).unwrap();
@@ -604,9 +604,9 @@ mod tests {
     }
 
     #[test]
-    fn a_late_election_names_the_refused_leader_only_if_the_time_fits_2a() {
-        let message = |refused| {
-            let steps = [Starts(0), Shows(0, 0, false), Heard(refused, 1, 2), Begins(700, 3)];
+    fn a_late_election_names_the_rejected_leader_only_if_the_time_fits_2a() {
+        let message = |rejected| {
+            let steps = [Starts(0), Shows(0, 0, false), Heard(rejected, 1, 2), Begins(700, 3)];
             judged(&steps).expect_err("700 ms are too many").message
         };
         assert!(message(400).contains("it rejected a leader from an earlier term at 0.400s"), "{}", message(400));

@@ -342,7 +342,7 @@ mod tests {
             (Some((id(1, 1), [1])), follows(2, &[1, 1]), follows(3, &[1, 1]), None),
             (None, follows(3, &[1, 1]), follows(3, &[1, 1, 3]), Some("Leaders.2")),
             (None, follows(3, &[1, 1]).leads(), follows(3, &[1, 1, 3]).leads(), None),
-            (None, follows(3, &[1, 1]).leads(), follows(4, &[1, 1, 3]), None), // Deposed at once.
+            (None, follows(3, &[1, 1]).leads(), follows(4, &[1, 1, 3]), None), // Deposed immediately.
             (None, follows(3, &[1, 1]).leads(), follows(3, &[1, 1, 2]).leads(), Some("Leaders.2")),
         ];
         for (sent, before, after, rule) in rows {

@@ -72,9 +72,9 @@ impl Watcher for MatchIndex {
                     ),
                 ),
                 _ => {
-                    let refused =
+                    let rejected =
                         if last_answer == Some((term, false)) { "; its last reply was a rejection" } else { "" };
-                    (Code::MatchIndexTooHigh, format!("{peer} had acknowledged {has} in this term{refused}"))
+                    (Code::MatchIndexTooHigh, format!("{peer} had acknowledged {has} in this term{rejected}"))
                 }
             };
             let finding = |code| finding(code).expected(confirmed).detail(format!("; {why}"));
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_match_index_set_by_a_refusal_is_no_stale_reply_2b() {
+    fn a_match_index_set_by_a_rejection_is_no_stale_reply_2b() {
         let mut cluster = Cluster::new(3);
         cluster.publish(&view(S0, 1, &[1, 1]).leads());
         cluster.confirm(S0, S1, 1, id(1, 2));

@@ -295,10 +295,10 @@ mod tests {
             let call = cluster.ask(S1, S0, RaftMessage::AppendEntries(&append(asked, S1, id(0, 0), &[])));
             let reply = AppendEntriesReply { term: answered, ..Default::default() };
             let says = cluster.message_event(call, S0, S1, true, RaftMessage::Appended(&reply));
-            let refuses = RequestVoteReply { term: answered, granted: false };
+            let rejects = RequestVoteReply { term: answered, granted: false };
             let asks = cluster.ask(S1, S0, RaftMessage::RequestVote(&request_vote(asked, S1, id(0, 0))));
             Terms::default()
-                .hear(&cluster.model, &cluster.message_event(asks, S0, S1, true, RaftMessage::Vote(&refuses)))
+                .hear(&cluster.model, &cluster.message_event(asks, S0, S1, true, RaftMessage::Vote(&rejects)))
                 .unwrap();
             let broken = Terms::default().hear(&cluster.model, &says).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule, "{asked} {answered}");
@@ -310,8 +310,8 @@ mod tests {
     fn a_sent_term_survives_a_restart_2a() {
         let hears = |messages: [(bool, MessageEvent<'_>); 3]| {
             let mut watcher = Terms::default();
-            let judge = |(is_next_life, event): (bool, MessageEvent<'_>)| {
-                if is_next_life {
+            let judge = |(is_next_incarnation, event): (bool, MessageEvent<'_>)| {
+                if is_next_incarnation {
                     watcher.begin_life(&ClusterModel::new(2), S0, Duration::ZERO);
                 }
                 watcher.hear(&ClusterModel::new(2), &event).err().and_then(|broken| broken.rule)
@@ -371,7 +371,7 @@ mod tests {
     /// A server that has moved on to term 5 may resend its RequestVote of term 3, but may not reply in term 3.
     #[test]
     fn an_old_request_may_be_sent_again_2a() {
-        let (asks, refusal) = (request_vote(3, S0, id(0, 0)), vote(3));
+        let (asks, rejection) = (request_vote(3, S0, id(0, 0)), vote(3));
         let mut cluster = Cluster::new(2);
         cluster.publish(&View { role: RoleName::Candidate, ..view(S0, 3, &[]) });
         let mut watcher = Terms::default();
@@ -389,7 +389,7 @@ mod tests {
         );
         cluster.publish(&view(S0, 5, &[]));
         assert_eq!(hear(&cluster, 1000, RaftMessage::RequestVote(&asks)), None);
-        assert_eq!(hear(&cluster, 1000, RaftMessage::Vote(&refusal)), Some("Monotone"), "an answer is never old");
+        assert_eq!(hear(&cluster, 1000, RaftMessage::Vote(&rejection)), Some("Monotone"), "an answer is never old");
     }
 
     /// A server may ignore the higher term in a RequestVote reply only if that election is over.
@@ -402,9 +402,9 @@ mod tests {
             let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
             cluster.publish(&campaigns(now));
             let mut watcher = Terms::default();
-            let refusal = RequestVoteReply { term: 7, granted: false };
+            let rejection = RequestVoteReply { term: 7, granted: false };
             watcher
-                .hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Vote(&refusal)))
+                .hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Vote(&rejection)))
                 .unwrap();
             cluster.publish(&campaigns(4));
             cluster.moment += Duration::from_secs(1);

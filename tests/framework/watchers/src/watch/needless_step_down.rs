@@ -51,8 +51,8 @@ struct Answers {
 }
 
 impl Answers {
-    fn add(&mut self, at: Duration, is_refusal: bool) {
-        self.noticed = if is_refusal { Some(at) } else { self.noticed_by(at) };
+    fn add(&mut self, at: Duration, is_rejection: bool) {
+        self.noticed = if is_rejection { Some(at) } else { self.noticed_by(at) };
         self.recent.retain(|earlier| Some(*earlier) > self.noticed);
         self.recent.push_back(at);
     }
@@ -121,8 +121,8 @@ impl Watcher for RoleTransitions {
         let term = model.server(event.to).last_view.map(|last_view| last_view.term);
         let is_of_its_term = model.asked(event.call).is_none_or(|asked| Some(asked.term()) == term);
         if event.answers_a_leader() && is_of_its_term {
-            let is_refusal = matches!(event.payload, RaftMessage::Appended(reply) if !reply.success);
-            heard.answers.or_default(event.from).add(event.at, is_refusal);
+            let is_rejection = matches!(event.payload, RaftMessage::Appended(reply) if !reply.success);
+            heard.answers.or_default(event.from).add(event.at, is_rejection);
         }
         Ok(())
     }
@@ -204,9 +204,9 @@ mod tests {
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
         cluster.moment += Duration::from_secs(1);
         for (peer, rule) in [(S1, None), (S2, Some("Figure4"))] {
-            let refusal = no(3);
+            let rejection = no(3);
             watcher
-                .hear(&cluster.model, &cluster.message_event(1, peer, S0, false, RaftMessage::Appended(&refusal)))
+                .hear(&cluster.model, &cluster.message_event(1, peer, S0, false, RaftMessage::Appended(&rejection)))
                 .unwrap();
             let diff = ViewDiff { before: cluster.model.server(S0).last_view, ..ViewDiff::default() };
             let broken = watcher.observe(&cluster.model, &diff, &view(S0, 3, &[]), cluster.moment).err();

@@ -242,7 +242,7 @@ mod tests {
     fn votes_in_messages_count_2a() {
         let mut watcher = OneVotePerTerm::default();
         let granted = RequestVoteReply { term: 4, granted: true };
-        let refused = RequestVoteReply { term: 4, granted: false };
+        let rejected = RequestVoteReply { term: 4, granted: false };
         let mut hear = |to, leaves, reply: &RequestVoteReply| {
             watcher
                 .hear(&ClusterModel::new(3), &message_event(1, to, leaves, RaftMessage::Vote(reply)))
@@ -251,7 +251,7 @@ mod tests {
         };
         assert_eq!(hear(2, true, &granted), None);
         assert_eq!(hear(2, false, &granted), None, "it arrives");
-        assert_eq!(hear(3, true, &refused), None);
+        assert_eq!(hear(3, true, &rejected), None);
         assert_eq!(hear(3, true, &granted), Some("OneVotePerTerm"));
         let asks = RequestVoteArgs { term: 4, candidate: ServerId(1), last: EntryId::default() };
         let broken = watcher

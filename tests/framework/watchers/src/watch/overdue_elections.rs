@@ -219,10 +219,10 @@ mod tests {
     fn a_leaders_message_and_a_granted_vote_are_reasons_to_wait_2a() {
         let end = u64::try_from((student().election_timeout().end + LATE).as_millis()).unwrap();
         let (heartbeat, asks) = (append(1, S0, id(0, 0), &[]), request_vote(1, S0, id(0, 0)));
-        let (refused, granted) = (RequestVoteReply { term: 1, granted: false }, vote(1));
-        let (refuses, in_another) = (no(1), no(2));
+        let (rejected, granted) = (RequestVoteReply { term: 1, granted: false }, vote(1));
+        let (rejects, in_another) = (no(1), no(2));
         let rule = |last, millis| judged(&[view(S1, 1, &[])], Some(last), millis).and_then(|broken| broken.rule);
-        for answered in [RaftMessage::Appended(&refuses), RaftMessage::Vote(&granted)] {
+        for answered in [RaftMessage::Appended(&rejects), RaftMessage::Vote(&granted)] {
             let asked = if let RaftMessage::Vote(_) = answered {
                 RaftMessage::RequestVote(&asks)
             } else {
@@ -232,7 +232,7 @@ mod tests {
             assert_eq!(rule((asked, answered), end + 1), Some("Followers.2"));
         }
         assert_eq!(
-            rule((RaftMessage::RequestVote(&asks), RaftMessage::Vote(&refused)), end - 400),
+            rule((RaftMessage::RequestVote(&asks), RaftMessage::Vote(&rejected)), end - 400),
             Some("Followers.2")
         );
         let of_old_leader = (RaftMessage::AppendEntries(&heartbeat), RaftMessage::Appended(&in_another));

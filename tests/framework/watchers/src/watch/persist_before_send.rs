@@ -485,14 +485,14 @@ mod tests {
     /// state. The remaining entries must survive the next restart.
     #[test]
     fn a_leader_may_remove_entries_right_after_a_restart_2c() {
-        let begins = |is_asked: bool, lives: &[&View]| {
+        let begins = |is_asked: bool, incarnations: &[&View]| {
             let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
             cluster.save(&view(S1, 4, &[1, 1, 1]));
             let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(4, S0, id(1, 3), &[])));
             persisted
                 .hear(&cluster.model, &cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&yes(4))))
                 .unwrap();
-            lives.iter().find_map(|first| {
+            incarnations.iter().find_map(|first| {
                 persisted.begin_life(&cluster.model, S1, cluster.moment);
                 cluster.model.begin_life(S1);
                 if is_asked && cluster.model.server(S1).log.last() == id(1, 3) {
@@ -513,7 +513,7 @@ mod tests {
     /// them from its disk at a leader's request, before it could publish that change.
     #[test]
     fn a_leader_may_remove_entries_right_before_a_restart_2c() {
-        let begins = |is_synced: bool, base: EntryId, lives: &[Option<&View>]| {
+        let begins = |is_synced: bool, base: EntryId, incarnations: &[Option<&View>]| {
             let (mut cluster, mut persisted) = (Cluster::new(2), Persisted::default());
             cluster.save(&view(S1, 4, &[1, 1, 1]).with_snapshot(base));
             let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(4, S0, id(1, 3), &[])));
@@ -524,7 +524,7 @@ mod tests {
             if is_synced {
                 cluster.sync(S1);
             }
-            lives.iter().find_map(|first| {
+            incarnations.iter().find_map(|first| {
                 persisted.begin_life(&cluster.model, S1, cluster.moment);
                 cluster.model.begin_life(S1);
                 let broken = rule(persisted.begins(&cluster.model, (*first)?, cluster.moment));

@@ -58,7 +58,7 @@ pub(super) struct CatchUp {
     pub(super) term: Term,
     /// True if the lagging follower has rejected these consecutive AppendEntries, as it does while the leader backs up,
     /// and false if it has accepted them.
-    pub(super) refused: bool,
+    pub(super) rejected: bool,
     pub(super) times: u32,
     /// The `prev` entry of the first of these consecutive AppendEntries, which is where the follower's catching up
     /// began.
@@ -137,23 +137,23 @@ impl Liveness {
             self.catch_ups.remove(both);
             return;
         };
-        let refused = !reply.success;
-        if refused && reply.term > term {
+        let rejected = !reply.success;
+        if rejected && reply.term > term {
             return; // Its receiver is asked to step down.
         }
-        if !refused && last.index >= model.server(event.to).log.last().index {
+        if !rejected && last.index >= model.server(event.to).log.last().index {
             self.catch_ups.remove(both);
             return;
         }
         let new =
-            CatchUp { term, refused, times: 0, first: prev, last: prev, since: at, until: at, pause: Duration::ZERO };
+            CatchUp { term, rejected, times: 0, first: prev, last: prev, since: at, until: at, pause: Duration::ZERO };
         let catch_up = self.catch_ups.or_insert_with(both, || new);
-        if catch_up.term < term || (catch_up.term == term && catch_up.refused != refused) {
+        if catch_up.term < term || (catch_up.term == term && catch_up.rejected != rejected) {
             *catch_up = new;
         }
         if catch_up.term == term {
             catch_up.times += 1;
-            (catch_up.last, catch_up.until) = (if refused { prev } else { last }, at);
+            (catch_up.last, catch_up.until) = (if rejected { prev } else { last }, at);
         }
     }
 }

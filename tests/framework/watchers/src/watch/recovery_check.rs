@@ -55,7 +55,7 @@ const TRIMS_MAX: u64 = 8;
 /// The limit on simulated time and on CPU time for a server started from a disk copy to publish its first view.
 const PATIENCE: Duration = Duration::from_secs(2);
 /// The limit on simulator operations for a server started from a disk copy to publish its first view.
-const STEPS_MAX: u64 = 200_000;
+const OPERATIONS_MAX: u64 = 200_000;
 /// The simulated time that a server gets to restore its state in a thread, if it is still blank when `new` has returned.
 pub(super) const RESTORE_TIME: Duration = Duration::from_millis(20);
 
@@ -326,7 +326,7 @@ fn forbid_changes(node: Node) {
 
 /// Returns the limits of a simulation that restarts a copy of a server.
 pub(super) fn trial_config() -> Config {
-    Config { cpu_limit: PATIENCE, step_limit: STEPS_MAX, ..Config::seed(0) }.time_limit(PATIENCE)
+    Config { cpu_limit: PATIENCE, step_limit: OPERATIONS_MAX, ..Config::seed(0) }.time_limit(PATIENCE)
 }
 
 /// Starts server `me` from the disk copy `image` in a separate simulation, and returns the state that it recovers.

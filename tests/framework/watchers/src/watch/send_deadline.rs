@@ -76,7 +76,7 @@ struct Sent {
     /// When the peer's last reply arrived.
     heard: Duration,
     /// True if the peer's last reply was to an AppendEntries, and came so soon that the leader must have seen it.
-    may_be_refusal: bool,
+    may_be_rejection: bool,
     /// The AppendEntries requests that may be lost: they have no reply, and their entries were not sent again. Each
     /// item has the call id, the index of the first entry, and the send time.
     unanswered: Vec<(u64, Index, Duration)>,
@@ -189,7 +189,7 @@ impl SendDeadline {
                     }
                     sent.unanswered.retain(|(call, ..)| *call != event.call);
                     sent.heard = event.at;
-                    sent.may_be_refusal = matches!(event.payload, RaftMessage::Appended(_)) && !is_late(model, event);
+                    sent.may_be_rejection = matches!(event.payload, RaftMessage::Appended(_)) && !is_late(model, event);
                 }
                 return;
             }
@@ -237,7 +237,7 @@ impl SendDeadline {
             return finding.detail(format!(": a new leader must send heartbeats immediately{open}"));
         };
         // A reply to a snapshot does not count as a rejection, even if an earlier request was rejected.
-        if sent.may_be_refusal && model.server(leader).answers.get(&peer) == Some(&(term, false)) {
+        if sent.may_be_rejection && model.server(leader).answers.get(&peer) == Some(&(term, false)) {
             let finding = finding(Code::RetryLate, sent.heard).place(sent.section);
             return finding.detail(": retry with an earlier entry immediately, not with the next heartbeat");
         }
@@ -266,7 +266,7 @@ mod tests {
         /// A peer accepts the leader's last request.
         Answered(ServerId),
         /// A peer rejects the leader's last request, because it lacks the entry before the new ones.
-        Refused(ServerId),
+        Rejected(ServerId),
         /// A peer replies to the leader's last request, which was an InstallSnapshot.
         Installed(ServerId),
         /// The leader appends entries until its log has this many.
@@ -274,7 +274,7 @@ mod tests {
         Follows,
         Crashes,
     }
-    use Event::{Answered, Crashes, Follows, Has, Installed, Refused, Sends};
+    use Event::{Answered, Crashes, Follows, Has, Installed, Rejected, Sends};
 
     fn judged(events: &[(u64, Event)], until: u64) -> Option<Violation> {
         let mut cluster = Cluster::new(3);
@@ -299,9 +299,9 @@ mod tests {
                         &cluster.message_event(call, S0, peer, true, RaftMessage::AppendEntries(&heartbeat)),
                     );
                 }
-                Answered(peer) | Refused(peer) => {
+                Answered(peer) | Rejected(peer) => {
                     let open = watcher.sent.get((S0, peer)).unwrap().open.back().expect("it was asked").0;
-                    let reply = if matches!(event, Refused(_)) { no(3) } else { yes(3) };
+                    let reply = if matches!(event, Rejected(_)) { no(3) } else { yes(3) };
                     watcher.note_message(
                         &cluster.model,
                         &cluster.message_event(open, peer, S0, false, RaftMessage::Appended(&reply)),
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_leader_sends_heartbeats_at_once_2a() {
+    fn a_new_leader_sends_heartbeats_immediately_2a() {
         let broken = judged(&[(1, Sends(S1, 0))], 100).expect("S2 was sent nothing");
         assert_eq!(broken.rule, Some("Leaders.1"));
         assert!(broken.message.contains("it had sent nothing to S2"), "{}", broken.message);
@@ -359,17 +359,17 @@ mod tests {
     }
 
     #[test]
-    fn a_leader_need_not_react_to_a_refusal_that_crossed_another_2b() {
-        let refuses = |times| {
+    fn a_leader_need_not_react_to_a_rejection_that_crossed_another_2b() {
+        let rejects = |times| {
             let begin = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (2, Answered(S2))];
-            let (asks, refusals) = ((0..times).map(|_| (80, Sends(S2, 0))), (0..times).map(|_| (90, Refused(S2))));
+            let (asks, rejections) = ((0..times).map(|_| (80, Sends(S2, 0))), (0..times).map(|_| (90, Rejected(S2))));
             let command = [(100, Has(1)), (101, Sends(S1, 1))];
-            judged(&Vec::from_iter(begin.into_iter().chain(asks).chain(refusals).chain(command)), 200)
+            judged(&Vec::from_iter(begin.into_iter().chain(asks).chain(rejections).chain(command)), 200)
         };
         assert!(
-            refuses(1).is_some_and(|violation| violation.message.contains("retry with an earlier entry immediately"))
+            rejects(1).is_some_and(|violation| violation.message.contains("retry with an earlier entry immediately"))
         );
-        assert_eq!(refuses(2), None);
+        assert_eq!(rejects(2), None);
     }
 
     /// A leader may send entries late while new commands keep arriving, because handling them may keep its sending
@@ -388,17 +388,17 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_followed_by_another_request_at_once_2b() {
-        let refuses = |rest: Vec<(u64, Event)>| {
+    fn a_rejection_is_followed_by_another_request_immediately_2b() {
+        let rejects = |rest: Vec<(u64, Event)>| {
             let first = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (99, Has(1)), (100, Sends(S1, 1))];
-            judged(&first.into_iter().chain([(100, Refused(S2))]).chain(rest).collect::<Vec<_>>(), 190)
+            judged(&first.into_iter().chain([(100, Rejected(S2))]).chain(rest).collect::<Vec<_>>(), 190)
         };
-        let broken = refuses(vec![]).expect("S2 is sent nothing");
+        let broken = rejects(vec![]).expect("S2 is sent nothing");
         assert_eq!(broken.rule, Some("Economy"));
         assert!(broken.message.starts_with("S2 rejected an AppendEntries from S0 at 0.10"), "{}", broken.message);
-        assert_eq!(refuses(vec![(130, Sends(S2, 0))]), None);
+        assert_eq!(rejects(vec![(130, Sends(S2, 0))]), None);
         // It received a snapshot after the rejection, and has installed it.
-        let snapshot = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (2, Refused(S2)), (3, Sends(S2, 0))];
+        let snapshot = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (2, Rejected(S2)), (3, Sends(S2, 0))];
         let entry = [(99, Has(1)), (100, Sends(S1, 1)), (100, Installed(S2))];
         let events: Vec<_> = snapshot.into_iter().chain(entry).collect();
         let broken = judged(&events, 190).expect("S2 is sent no entry");

@@ -15,7 +15,7 @@ use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary};
 use testbed::check::{Code, Finding};
 
 /// A leader is reported when a follower has rejected this many adjacent entries in a row.
-const REFUSALS_MAX: u64 = 50;
+const REJECTIONS_MAX: u64 = 50;
 
 /// The watcher that reports a leader that searches a follower's log entry by entry.
 #[derive(Debug, Default)]
@@ -33,7 +33,7 @@ struct Search {
     prev: EntryId,
     /// The term of the follower's entry at that index, or `None` if its log is shorter.
     conflict: Option<Term>,
-    refusals: u64,
+    rejections: u64,
     since: Duration,
 }
 
@@ -53,15 +53,15 @@ impl Watcher for Backtracking {
         }
         let is_neighbour = search.prev == EntryId { index: prev.index + 1, ..prev };
         *search = if is_neighbour && (search.term, search.conflict) == (term, conflict) {
-            Search { prev, refusals: search.refusals + 1, ..*search }
+            Search { prev, rejections: search.rejections + 1, ..*search }
         } else {
-            Search { term, prev, conflict, refusals: 1, since: event.at }
+            Search { term, prev, conflict, rejections: 1, since: event.at }
         };
-        if search.refusals != REFUSALS_MAX {
+        if search.rejections != REJECTIONS_MAX {
             return Ok(());
         }
         let finding = Finding::of(Code::SlowBacktracking, event.to, event.at).peer(event.from).term(term);
-        let finding = finding.actual(REFUSALS_MAX).since(search.since).evidence([search.since, event.at]);
+        let finding = finding.actual(REJECTIONS_MAX).since(search.since).evidence([search.since, event.at]);
         Err(finding.by_omission().detail(": skip the whole conflicting term after a rejection"))
     }
 }
@@ -78,8 +78,8 @@ mod tests {
         cluster.publish(&view(S1, 200, log));
         prevs.into_iter().any(|prev| {
             let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(200, S0, prev, &[])));
-            let refusal = no(200);
-            let event = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&refusal));
+            let rejection = no(200);
+            let event = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&rejection));
             watcher.hear(&cluster.model, &event).is_err()
         })
     }
@@ -87,10 +87,10 @@ mod tests {
     #[test]
     fn only_a_long_search_entry_by_entry_within_one_term_is_reported() {
         let back = |count: u64| (1..=count).rev().map(|index| id(1, index));
-        assert!(is_reported(&[2; 120], back(REFUSALS_MAX), false));
-        assert!(is_reported(&[], back(REFUSALS_MAX), false), "the follower's log is short");
+        assert!(is_reported(&[2; 120], back(REJECTIONS_MAX), false));
+        assert!(is_reported(&[], back(REJECTIONS_MAX), false), "the follower's log is short");
         assert!(is_reported(&[2; 120], back(60).flat_map(|prev| [prev, prev]), false), "each request comes twice");
-        assert!(!is_reported(&[2; 120], back(REFUSALS_MAX - 1), false));
+        assert!(!is_reported(&[2; 120], back(REJECTIONS_MAX - 1), false));
         assert!(!is_reported(&[2; 120], back(120).step_by(2), false));
         assert!(!is_reported(&[2; 120], back(120), true), "part 2B allows it");
         assert!(!is_reported(&Vec::from_iter(2..122), back(120), false), "the follower's terms have one entry each");

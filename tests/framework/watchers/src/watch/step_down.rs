@@ -180,9 +180,9 @@ mod tests {
 
     #[test]
     fn a_server_follows_a_higher_term_in_an_answer_2a() {
-        let (asks, refusal) = (request_vote(3, S0, id(0, 0)), RequestVoteReply { term: 7, granted: false });
+        let (asks, rejection) = (request_vote(3, S0, id(0, 0)), RequestVoteReply { term: 7, granted: false });
         let of_votes =
-            |views, millis| judged(RaftMessage::RequestVote(&asks), views, RaftMessage::Vote(&refusal), millis);
+            |views, millis| judged(RaftMessage::RequestVote(&asks), views, RaftMessage::Vote(&rejection), millis);
         let stubborn = [campaigns(3), campaigns(3), campaigns(3)];
         let message = of_votes(stubborn.clone(), 1000).expect("the time is over");
         assert!(
@@ -204,10 +204,10 @@ mod tests {
             "so may one to a server that is no longer a candidate"
         );
 
-        let (heartbeat, refusal) = (append(3, S0, id(0, 0), &[]), no(7));
+        let (heartbeat, rejection) = (append(3, S0, id(0, 0), &[]), no(7));
         let leads = view(S0, 3, &[]).leads();
         let of_leaders = |views, millis| {
-            judged(RaftMessage::AppendEntries(&heartbeat), views, RaftMessage::Appended(&refusal), millis)
+            judged(RaftMessage::AppendEntries(&heartbeat), views, RaftMessage::Appended(&rejection), millis)
         };
         let message = of_leaders([leads.clone(), leads.clone(), leads.clone()], 1000).expect("the time is over");
         assert!(message.starts_with("S0 was still the leader of term 3 at "), "{message}");
@@ -257,8 +257,10 @@ mod tests {
         cluster.publish(&campaigns(3));
         let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&request_vote(3, S0, id(0, 0))));
         let mut watcher = StepDown::default();
-        let refusal = RequestVoteReply { term: 7, granted: false };
-        watcher.hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Vote(&refusal))).unwrap();
+        let rejection = RequestVoteReply { term: 7, granted: false };
+        watcher
+            .hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Vote(&rejection)))
+            .unwrap();
         watcher.crashes(S0);
         watcher.check_due(&cluster.model, cluster.moment + Duration::from_secs(1)).unwrap();
     }
@@ -273,8 +275,8 @@ mod tests {
                 cluster.publish(&leads);
                 let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, id(0, 0), &[])));
                 cluster.moment += Duration::from_millis(250);
-                let refusal = no(7);
-                let reply = cluster.message_event(call, S1, S0, false, RaftMessage::Appended(&refusal));
+                let rejection = no(7);
+                let reply = cluster.message_event(call, S1, S0, false, RaftMessage::Appended(&rejection));
                 watcher.hear(&cluster.model, &reply).unwrap();
                 if takes_lock {
                     watcher.repeats(&cluster.model, &leads, cluster.moment).unwrap();

@@ -225,8 +225,8 @@ fn a_view_before_the_restore_is_not_taken_for_the_disk() {
             play.watchers.written(S1, false);
             play.watchers.model.synced(S1);
             play.show(view(S1, 1, &[]))?;
-            let refusal = RequestVoteReply { term: 1, granted: false };
-            play.travel(7, S1, S0, RaftMessage::Vote(&refusal))?;
+            let rejection = RequestVoteReply { term: 1, granted: false };
+            play.travel(7, S1, S0, RaftMessage::Vote(&rejection))?;
             play.watchers.crashes(S1);
             play.watchers.begin_life(labsim::elapsed(), S1);
             play.watchers.begin_construction(S1, true);

@@ -19,7 +19,7 @@ const LEADERS_MANY: usize = 3;
 const LASTING: Duration = Duration::from_secs(3);
 /// If a follower rejects this many AppendEntries, the diagnosis of a timeout blames log repair, not the earlier
 /// elections.
-const REFUSALS_MANY: u32 = 5;
+const REJECTIONS_MANY: u32 = 5;
 /// The time after which a leader that has sent a server nothing counts as silent. It is two missed heartbeats.
 const SILENT: Duration = Duration::from_millis(250);
 /// The time after which an applied index that does not advance, or a request without a reply, counts as stalled.
@@ -132,10 +132,10 @@ impl Liveness {
     /// Returns true if a test's timeout should be blamed on the current leader, and not on earlier elections. That is
     /// so if it has led long enough to make progress, or if a follower keeps rejecting its entries.
     fn has_had_time(&self, (leader, term): (ServerId, Term), now: Duration) -> bool {
-        let is_refused = |((from, _), catch_up): ((ServerId, ServerId), &CatchUp)| {
-            (from, catch_up.term) == (leader, term) && catch_up.refused && catch_up.times >= REFUSALS_MANY
+        let is_rejected = |((from, _), catch_up): ((ServerId, ServerId), &CatchUp)| {
+            (from, catch_up.term) == (leader, term) && catch_up.rejected && catch_up.times >= REJECTIONS_MANY
         };
-        self.led.get(&term).is_some_and(|(since, _)| now >= *since + LASTING) || self.catch_ups.iter().any(is_refused)
+        self.led.get(&term).is_some_and(|(since, _)| now >= *since + LASTING) || self.catch_ups.iter().any(is_rejected)
     }
 
     /// Returns the server in `among` that leads the highest term, and that term. It judges by the states that the
@@ -325,10 +325,10 @@ fn silent_timers(model: &ClusterModel, now: Duration, among: &[ServerId]) -> Vec
 
 impl CatchUp {
     fn words(&self, model: &ClusterModel, leader: ServerId, peer: ServerId) -> String {
-        let Self { refused, times, first, last, since, pause, .. } = *self;
+        let Self { rejected, times, first, last, since, pause, .. } = *self;
         let (log, other, since) = (&model.server(leader).log, &model.server(peer).log, at(since));
         let next = format!("the leader waited up to {} ms after each reply", pause.as_millis());
-        if !refused {
+        if !rejected {
             let (taken, left) = (last.index - first.index, log.last().index - last.index);
             return format!(
                 "{peer} has accepted {taken} entries in {times} AppendEntries since {since}, with {left} \
@@ -601,7 +601,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_election_has_its_votes_and_refusals_2a() {
+    fn the_last_election_has_its_votes_and_rejections_2a() {
         let mut run = Run::new();
         run.shows(&view(S2, 2, &[1, 1]));
         for (call, voter) in [(1, S1), (2, S2)] {

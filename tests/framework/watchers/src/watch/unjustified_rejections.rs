@@ -33,14 +33,14 @@ const VOTES_MAX: u32 = 2;
 
 /// The watcher that counts each server's unjustified rejections of entries and votes.
 #[derive(Debug, Default)]
-pub(super) struct Refusals {
-    servers: ServerMap<Refuses>,
+pub(super) struct Rejections {
+    servers: ServerMap<Rejects>,
 }
 
 /// Counts how many AppendEntries and votes in a row one server has rejected without a valid reason, since it last
 /// started.
 #[derive(Debug, Default)]
-struct Refuses {
+struct Rejects {
     appends: Streak,
     votes: Streak,
     /// When the server last heard from a leader, was the leader itself, or started.
@@ -71,8 +71,8 @@ impl Streak {
     }
 }
 
-impl Refuses {
-    fn refuses_entries(
+impl Rejects {
+    fn rejects_entries(
         &mut self,
         model: &ClusterModel,
         event: &MessageEvent<'_>,
@@ -97,7 +97,7 @@ impl Refuses {
         Err(finding.subject(show_entry(prev)).detail(in_snapshot).evidence([first, event.at]))
     }
 
-    fn refuses_vote(
+    fn rejects_vote(
         &mut self,
         model: &ClusterModel,
         event: &MessageEvent<'_>,
@@ -127,13 +127,13 @@ impl Refuses {
     }
 }
 
-impl Watcher for Refusals {
+impl Watcher for Rejections {
     fn reads_view(&self) -> bool {
         true
     }
 
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
-        self.servers.insert(server, Refuses { heard: moment, ..Refuses::default() });
+        self.servers.insert(server, Rejects { heard: moment, ..Rejects::default() });
     }
 
     fn observe(
@@ -156,13 +156,13 @@ impl Watcher for Refusals {
             }
             return Ok(());
         }
-        let refuses = self.servers.or_default(event.from);
+        let rejects = self.servers.or_default(event.from);
         let open = model.open(event.from, event.call).filter(|_| model.server(event.from).last_view.is_some());
         match (event.payload, open) {
-            (RaftMessage::Appended(reply), _) if reply.success => refuses.appends = Streak::default(),
-            (RaftMessage::Vote(reply), _) if reply.granted => refuses.votes = Streak::default(),
-            (RaftMessage::Appended(_), Some(open)) => return refuses.refuses_entries(model, event, open),
-            (RaftMessage::Vote(_), Some(open)) => return refuses.refuses_vote(model, event, open),
+            (RaftMessage::Appended(reply), _) if reply.success => rejects.appends = Streak::default(),
+            (RaftMessage::Vote(reply), _) if reply.granted => rejects.votes = Streak::default(),
+            (RaftMessage::Appended(_), Some(open)) => return rejects.rejects_entries(model, event, open),
+            (RaftMessage::Vote(_), Some(open)) => return rejects.rejects_vote(model, event, open),
             _ => {}
         }
         Ok(())
@@ -180,26 +180,26 @@ mod tests {
 
     /// Returns how many AppendEntries S1 has to reject before it is reported. S1 is in the state `shown`, and S0 sends
     /// the requests in term 3, with `prev` as the entry before the new ones.
-    fn refusals_of(prev: raft_interface::EntryId, shown: &View) -> Option<u32> {
-        let (mut cluster, mut watcher) = (Cluster::new(2), Refusals::default());
+    fn rejections_until_reported(prev: raft_interface::EntryId, shown: &View) -> Option<u32> {
+        let (mut cluster, mut watcher) = (Cluster::new(2), Rejections::default());
         cluster.publish(shown);
-        let (asked, refusal) = (append(3, S0, prev, &[3]), no(3));
+        let (asked, rejection) = (append(3, S0, prev, &[3]), no(3));
         for count in 1..9 {
             cluster.moment += Duration::from_millis(100);
             let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&asked));
             cluster.moment += Duration::from_millis(1);
-            let refuses = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&refusal));
-            if let Err(broken) = watcher.hear(&cluster.model, &refuses) {
+            let rejects = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&rejection));
+            if let Err(broken) = watcher.hear(&cluster.model, &rejects) {
                 assert_eq!(broken.rule, Some("AppendEntries.2"));
                 return Some(count);
             }
-            cluster.model.close(&refuses);
+            cluster.model.close(&rejects);
         }
         None
     }
 
     #[test]
-    fn a_server_that_has_the_entry_before_does_not_refuse_2b() {
+    fn a_server_that_has_the_entry_before_does_not_reject_2b() {
         let shown = view(S1, 3, &[1, 2, 2]).with_snapshot(id(1, 1));
         for (prev, expected) in [
             (id(2, 3), Some(APPENDS_MAX)),
@@ -208,16 +208,16 @@ mod tests {
             (id(3, 3), None),              // It has another one there.
             (id(3, 4), None),
         ] {
-            assert_eq!(refusals_of(prev, &shown), expected, "{prev:?}");
+            assert_eq!(rejections_until_reported(prev, &shown), expected, "{prev:?}");
         }
-        assert_eq!(refusals_of(id(2, 3), &view(S1, 4, &[1, 2, 2])), None, "the leader's term is over");
+        assert_eq!(rejections_until_reported(id(2, 3), &view(S1, 4, &[1, 2, 2])), None, "the leader's term is over");
     }
 
     #[test]
-    fn only_refusals_of_new_requests_in_a_row_count_2b() {
+    fn only_rejections_of_new_requests_in_a_row_count_2b() {
         let (asked, shown) = (append(3, S0, id(1, 1), &[]), view(S1, 3, &[1, 1]));
         let judged = |steps: &str| {
-            let (mut cluster, mut watcher) = (Cluster::new(2), Refusals::default());
+            let (mut cluster, mut watcher) = (Cluster::new(2), Rejections::default());
             cluster.publish(&shown);
             let old: Vec<u64> = (0..9).map(|_| cluster.ask(S0, S1, RaftMessage::AppendEntries(&asked))).collect();
             steps.chars().enumerate().any(|(at, step)| {
@@ -244,7 +244,7 @@ mod tests {
     /// Returns true if the watcher reports S1 for rejecting its vote to S0 and then to S2. S1 is in the state `shown`,
     /// the candidates' logs end with `last`, and they ask `millis` ms after S1 heard from a leader.
     fn withholds(shown: &View, last: raft_interface::EntryId, millis: u64) -> bool {
-        let (mut cluster, mut watcher) = (Cluster::new(3), Refusals::default());
+        let (mut cluster, mut watcher) = (Cluster::new(3), Rejections::default());
         cluster.publish(shown);
         let heartbeat = append(1, S0, id(0, 0), &[]);
         watcher
@@ -254,10 +254,10 @@ mod tests {
         [(S0, 4), (S2, 5)].into_iter().any(|(candidate, term)| {
             let call = cluster.ask(candidate, S1, RaftMessage::RequestVote(&request_vote(term, candidate, last)));
             cluster.publish(&View { term: term.max(shown.term), ..shown.clone() });
-            let refusal = RequestVoteReply { term, granted: false };
-            let refuses = cluster.message_event(call, S1, candidate, true, RaftMessage::Vote(&refusal));
-            let judged = watcher.hear(&cluster.model, &refuses);
-            cluster.model.close(&refuses);
+            let rejection = RequestVoteReply { term, granted: false };
+            let rejects = cluster.message_event(call, S1, candidate, true, RaftMessage::Vote(&rejection));
+            let judged = watcher.hear(&cluster.model, &rejects);
+            cluster.model.close(&rejects);
             judged.is_err()
         })
     }
@@ -276,7 +276,7 @@ mod tests {
 
     #[test]
     fn a_granted_vote_resets_the_count_2b() {
-        let (mut cluster, mut watcher) = (Cluster::new(2), Refusals::default());
+        let (mut cluster, mut watcher) = (Cluster::new(2), Rejections::default());
         cluster.moment = Duration::from_secs(5);
         let mut answers = |term, granted| {
             let call = cluster.ask(S0, S1, RaftMessage::RequestVote(&request_vote(term, S0, id(0, 0))));

@@ -16,7 +16,7 @@ pub(super) struct Repair {
     /// The view with possible values, or `None` if nothing says which server has published it.
     pub(super) view: Option<View>,
     /// The first field that was wrong, with its value and what it should be.
-    pub(super) mistake: String,
+    pub(super) error: String,
 }
 
 /// Returns the repair of a view, if it needs one. `owner` is the server whose node has created the view's lock, and
@@ -37,22 +37,22 @@ pub(super) fn repair(view: &View, owner: Option<ServerId>, servers: usize) -> Op
 fn replace_values(view: &View, owner: Option<ServerId>, servers: usize) -> Repair {
     let is_server = |id: ServerId| (id.0 as usize) < servers;
     let mut view = view.clone();
-    let mut mistakes = Vec::new();
+    let mut errors = Vec::new();
     let server = owner.or(Some(view.server).filter(|id| is_server(*id)));
     if server != Some(view.server) {
-        mistakes.push(format!("`server` is {}, but must be the `me` argument of `Raft::new`", view.server.0));
+        errors.push(format!("`server` is {}, but must be the `me` argument of `Raft::new`", view.server.0));
     }
     if let Some(candidate) = view.voted_for.take_if(|candidate| !is_server(*candidate)) {
-        mistakes.push(format!("`voted_for` is {}, but there is no such server; use `None` for no vote", candidate.0));
+        errors.push(format!("`voted_for` is {}, but there is no such server; use `None` for no vote", candidate.0));
     }
     if let Some(peer) = view.progress.iter().find(|peer| !is_server(peer.server)) {
-        mistakes.push(format!("`progress` lists server {}, but there is no such server", peer.server.0));
+        errors.push(format!("`progress` lists server {}, but there is no such server", peer.server.0));
         view.progress.clear();
     }
 
     let mut reset = |name: &str, value: &mut u64, max: u64| {
         if *value > max {
-            mistakes.push(format!("`{name}` is {value}; use 0 if there is no such term or index yet"));
+            errors.push(format!("`{name}` is {value}; use 0 if there is no such term or index yet"));
             *value = 0;
         }
     };
@@ -68,10 +68,10 @@ fn replace_values(view: &View, owner: Option<ServerId>, servers: usize) -> Repai
         reset("matched", &mut peer.matched, INDEX_MAX);
     }
     if view.changed_from > INDEX_MAX {
-        mistakes.push(format!("`changed_from` is {}; use `last.index + 1` if nothing has changed", view.changed_from));
+        errors.push(format!("`changed_from` is {}; use `last.index + 1` if nothing has changed", view.changed_from));
         view.changed_from = (view.last.index + 1).saturating_sub(view.changed.len() as Index);
     }
-    Repair { view: server.map(|server| View { server, ..view }), mistake: mistakes.swap_remove(0) }
+    Repair { view: server.map(|server| View { server, ..view }), error: errors.swap_remove(0) }
 }
 
 #[cfg(test)]
@@ -83,8 +83,8 @@ mod tests {
     fn an_impossible_value_is_named_and_replaced_by_what_was_meant_2b() {
         let meant = View { changed_from: 3, changed: Vec::new(), ..view(S2, 4, &[1, 4]).believes(&[(S0, 0), (S1, 2)]) };
         assert!(repair(&meant, Some(S2), 3).is_none() && repair(&meant, None, 3).is_none());
-        type Slip = fn(&mut View);
-        let slips: [(&str, Slip); 6] = [
+        type Bug = fn(&mut View);
+        let bugs: [(&str, Bug); 6] = [
             ("`server` is 3", |view| view.server = ServerId(3)),
             ("`server` is 0", |view| view.server = S0),
             ("`voted_for` is 4294967295", |view| view.voted_for = Some(ServerId(u32::MAX))),
@@ -92,11 +92,11 @@ mod tests {
             ("`base.index` is 4294967295", |view| view.base.index = u32::MAX.into()),
             ("`matched` is 18446744073709551615", |view| view.progress[0].matched = Index::MAX),
         ];
-        for (named, slip) in slips {
+        for (named, bug) in bugs {
             let mut shown = meant.clone();
-            slip(&mut shown);
-            let Repair { view, mistake } = repair(&shown, Some(S2), 3).expect(named);
-            assert!(mistake.starts_with(named), "{mistake}");
+            bug(&mut shown);
+            let Repair { view, error } = repair(&shown, Some(S2), 3).expect(named);
+            assert!(error.starts_with(named), "{error}");
             assert_eq!(view.as_ref(), Some(&meant), "{named}");
         }
     }

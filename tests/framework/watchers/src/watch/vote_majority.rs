@@ -231,7 +231,7 @@ mod tests {
     /// Plays an election of the candidate S0 in term 3, and returns the error message if S0 ignores a majority of
     /// votes. `voters` has each voter, and the time in ms at which its vote arrives. S0 then publishes the state
     /// `then`, and one second after the election began the state `last`.
-    fn goes_on(servers: u32, voters: &[(ServerId, u64)], then: &View, last: &View) -> Option<String> {
+    fn election_error(servers: u32, voters: &[(ServerId, u64)], then: &View, last: &View) -> Option<String> {
         let mut cluster = Cluster::new(servers);
         cluster.publish(&campaigns(3));
         let (mut watcher, begun) = (Quorum::default(), cluster.moment);
@@ -259,7 +259,7 @@ mod tests {
 
     #[test]
     fn a_candidate_with_a_majority_leads_2a() {
-        let again = |servers, voters: &[(ServerId, u64)]| goes_on(servers, voters, &campaigns(3), &campaigns(4));
+        let again = |servers, voters: &[(ServerId, u64)]| election_error(servers, voters, &campaigns(3), &campaigns(4));
         let message = again(3, &[(S1, 5)]).expect("two of three are a majority");
         assert!(
             message.contains(
@@ -273,9 +273,13 @@ mod tests {
         assert_eq!(again(3, &[(S1, 900)]), None, "it came too late");
         assert!(again(3, &[(S1, 5), (S1, 900)]).is_some(), "it came twice");
         let one = [(S1, 5)];
-        assert_eq!(goes_on(3, &one, &view(S0, 4, &[]), &campaigns(5)), None, "it has heard of a later term meanwhile");
-        assert_eq!(goes_on(3, &one, &campaigns(3), &campaigns(5)), None, "term 4 was won or lost meanwhile");
-        assert_eq!(goes_on(3, &one, &campaigns(3), &view(S0, 3, &[]).leads()), None);
+        assert_eq!(
+            election_error(3, &one, &view(S0, 4, &[]), &campaigns(5)),
+            None,
+            "it has heard of a later term meanwhile"
+        );
+        assert_eq!(election_error(3, &one, &campaigns(3), &campaigns(5)), None, "term 4 was won or lost meanwhile");
+        assert_eq!(election_error(3, &one, &campaigns(3), &view(S0, 3, &[]).leads()), None);
     }
 
     /// A leader's votes are checked as soon as it publishes its new role, before it sends anything. A vote counts even

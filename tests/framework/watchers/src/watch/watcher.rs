@@ -154,7 +154,7 @@ all_watchers! {
     match_index: match_index::MatchIndex where is_intact,
     committed: Committed where is_intact,
     commit_safety: commit_durability::Electable,
-    refusals: unjustified_rejections::Refusals where is_intact,
+    rejections: unjustified_rejections::Rejections where is_intact,
     role_transitions: needless_step_down::RoleTransitions where judges_time,
     heartbeats: heartbeats::Heartbeats where judges_time,
     step_down: StepDown where judges_time,

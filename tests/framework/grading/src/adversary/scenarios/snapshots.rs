@@ -69,7 +69,7 @@ pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
         if down == Down::Crash {
             lab.crash(away);
         }
-        let leader = go_on_without(director, away, &rounds)?;
+        let leader = continue_without(director, away, &rounds)?;
         director.write_until_snapshot(away);
 
         director.pass(late);
@@ -97,7 +97,7 @@ pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
 
 /// Submits commands while the server `away` is cut off, and returns the last leader of the other servers. Each pair in
 /// `rounds` is a number of commands to submit, and whether to force a change of leader after them.
-fn go_on_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, bool)]) -> Option<Leader> {
+fn continue_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, bool)]) -> Option<Leader> {
     let mut leader = director.leader_but(Some(away), 0, NEXT_LIMIT_MS)?;
     for (commands, changes) in rounds {
         director.give_slowly(leader.server, *commands);

@@ -23,9 +23,9 @@ pub(super) const STALEMATE_LIMIT_MS: u64 = 5000;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a server must keep rejecting a candidate before it is reported, in milliseconds. A few rejections are
 /// normal in any election.
-const REFUSING_MS: u64 = 4000;
+const REJECTING_MS: u64 = 4000;
 /// A script stops waiting for a verdict after this many milliseconds without a rejection.
-const REFUSAL_GAP_MS: u64 = 1500;
+const REJECTION_GAP_MS: u64 = 1500;
 
 /// Samples a cluster's links while a script waits, without performing any simulator operations.
 #[derive(Default)]
@@ -46,8 +46,8 @@ impl StalemateWatcher {
     /// Returns true if a stalemate may still get a warning, so that the script should keep waiting for a leader.
     pub(super) fn is_pending(&self, director: &Director<'_>) -> bool {
         let Some(stalemate) = self.present.as_ref().filter(|stalemate| !stalemate.is_reported) else { return false };
-        let is_recent = |ballots: &Ballots| labsim::elapsed() < ballots.last_refusal + declared(REFUSAL_GAP_MS);
-        stalemate.refusals(director).iter().any(|(_, ballots)| is_recent(ballots))
+        let is_recent = |ballots: &Ballots| labsim::elapsed() < ballots.last_rejection + declared(REJECTION_GAP_MS);
+        stalemate.rejections(director).iter().any(|(_, ballots)| is_recent(ballots))
     }
 
     pub(super) fn sample(&mut self, director: &Director<'_>) {
@@ -83,28 +83,28 @@ impl Stalemate {
 
     /// Returns each pair of servers in the majority where the voter has rejected the candidate. The result is empty if
     /// any member has voted for a server outside the majority.
-    fn refusals(&self, director: &Director<'_>) -> Vec<((usize, usize), Ballots)> {
+    fn rejections(&self, director: &Director<'_>) -> Vec<((usize, usize), Ballots)> {
         let mut all = director.injector.with_script(|state| Vec::from_iter(state.ballots.clone()));
         all.retain(|((voter, _), _)| self.majority.contains(voter));
         let is_member = |candidate: &usize| self.majority.contains(candidate);
         let is_distracted = all.iter().any(|((_, candidate), ballots)| ballots.has_granted && !is_member(candidate));
-        all.retain(|((_, candidate), ballots)| !is_distracted && ballots.refusals > 0 && is_member(candidate));
+        all.retain(|((_, candidate), ballots)| !is_distracted && ballots.rejections > 0 && is_member(candidate));
         all
     }
 
     /// Reports the servers that have kept rejecting a candidate, and returns true if there are any.
     fn warn(&self, director: &Director<'_>) -> bool {
-        let (lab, mut refusals) = (director.lab, self.refusals(director));
-        refusals.retain(|(_, ballots)| ballots.last_refusal - ballots.first_refusal >= declared(REFUSING_MS));
+        let (lab, mut rejections) = (director.lab, self.rejections(director));
+        rejections.retain(|(_, ballots)| ballots.last_rejection - ballots.first_rejection >= declared(REJECTING_MS));
         // A voter that never grants its vote is the likelier cause.
-        shared_sort::by_key(&mut refusals, |(_, ballots)| (ballots.has_granted, Reverse(ballots.refusals)));
-        let Some(&((voter, _), _)) = refusals.first() else { return false };
+        shared_sort::by_key(&mut rejections, |(_, ballots)| (ballots.has_granted, Reverse(ballots.rejections)));
+        let Some(&((voter, _), _)) = rejections.first() else { return false };
         let reached = reached_since(lab, &self.majority, self.since);
         let message = format!("{reached} no leader has been elected; S{voter} keeps refusing its vote");
         let mut finding = Finding::quoting(Code::MajorityWithoutLeader, message).waited_since(self.since).by_omission();
         finding.node = Some(voter as u32);
-        for ((voter, candidate), ballots) in refusals {
-            finding.notes.push(format!("S{voter} refused to vote for S{candidate} {} times", ballots.refusals));
+        for ((voter, candidate), ballots) in rejections {
+            finding.notes.push(format!("S{voter} refused to vote for S{candidate} {} times", ballots.rejections));
         }
         if let Some(Leader { server, term }) = self.last_leader.filter(|leader| reaches(lab, leader.server, voter)) {
             finding.notes.push(format!("S{server}, the leader of term {term}, can reach S{voter} but not a majority"));
