@@ -13,7 +13,7 @@ use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use course::bank::{self, Edit, make_edits};
+use course::catalog::{self, Edit, make_edits};
 use course::habits;
 use serde_json::Value;
 use starter::Files;
@@ -73,8 +73,8 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
 }
 
-fn mistake(number: &str) -> bank::Bug {
-    bank::load(&root()).unwrap().into_iter().find(|bug| bug.name.starts_with(number)).expect("the bank has it")
+fn mistake(number: &str) -> catalog::Bug {
+    catalog::load(&root()).unwrap().into_iter().find(|bug| bug.name.starts_with(number)).expect("the bank has it")
 }
 
 fn habit(name: &str) -> habits::Habit {
@@ -88,7 +88,7 @@ impl Work {
             Correct(folder) => (folder, Vec::new()),
             Mistake(number) => {
                 let assertions =
-                    Edit::parse(&std::fs::read_to_string(root().join(bank::ASSERTIONS)).unwrap(), 1).unwrap();
+                    Edit::parse(&std::fs::read_to_string(root().join(catalog::ASSERTIONS)).unwrap(), 1).unwrap();
                 ("raft/src", assertions.into_iter().chain(mistake(number).edits).collect())
             }
             Habit(name) => {

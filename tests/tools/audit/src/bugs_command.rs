@@ -11,7 +11,7 @@ use tests::cli::{print, processors, progress_bar, workspace};
 use tests::run::{Job, SeedRange, parse_seed};
 use tests::suites::{HandoutStep, LabTest, Registry};
 
-use course::bank::{
+use course::catalog::{
     self, Accuracy, Assertions, Bug, Edit, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial, TestYield,
     block_line, block_seeds, first_finding, run_block,
 };
@@ -71,18 +71,18 @@ pub(crate) struct Bugs {
 impl Bugs {
     pub(crate) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let root = workspace()?;
-        let mut bank = if self.hard {
-            bank::load_hard(&root)?
+        let mut catalog = if self.hard {
+            catalog::load_hard(&root)?
         } else if self.alternative {
-            bank::load_alternative(&root)?
+            catalog::load_alternative(&root)?
         } else {
-            bank::load(&root)?
+            catalog::load(&root)?
         };
         if self.no_view {
             let edits = Edit::parse(include_str!("../../../suites/raft/bugs/no-view.edit"), 1)?;
-            bank.iter_mut().for_each(|bug| bug.edits.extend_from_slice(&edits));
+            catalog.iter_mut().for_each(|bug| bug.edits.extend_from_slice(&edits));
         }
-        let bugs = self.choose(&bank)?;
+        let bugs = self.choose(&catalog)?;
         if self.search_harm {
             return self.search_all(registry, &root, &bugs);
         }
@@ -126,13 +126,13 @@ impl Bugs {
         })
     }
 
-    fn choose<'a>(&self, bank: &'a [Bug]) -> Result<Vec<&'a Bug>, String> {
-        if let Some(word) = self.words.iter().find(|word| !bank.iter().any(|bug| bug.matches(word))) {
-            let names: Vec<&str> = bank.iter().map(|bug| bug.name.as_str()).collect();
+    fn choose<'a>(&self, catalog: &'a [Bug]) -> Result<Vec<&'a Bug>, String> {
+        if let Some(word) = self.words.iter().find(|word| !catalog.iter().any(|bug| bug.matches(word))) {
+            let names: Vec<&str> = catalog.iter().map(|bug| bug.name.as_str()).collect();
             return Err(format!("no bug matches `{word}`; available bugs: {}", names.join(", ")));
         }
         let is_wanted = |bug: &&Bug| self.words.is_empty() || self.words.iter().any(|word| bug.matches(word));
-        Ok(bank.iter().filter(is_wanted).collect())
+        Ok(catalog.iter().filter(is_wanted).collect())
     }
 
     /// Searches for the harm of each bug that breaks a safety rule first, and prints a row for each such bug.

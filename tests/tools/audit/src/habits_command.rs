@@ -7,7 +7,7 @@ use clap::Args;
 use tests::check::Kind;
 use tests::cli::{print, processors, workspace};
 
-use course::bank::ScratchCopy;
+use course::catalog::ScratchCopy;
 use course::habits::{self, Case, Grader, Program};
 
 /// Grade sample student programs with harmless coding habits, and check the penalty for each habit

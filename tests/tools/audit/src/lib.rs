@@ -14,8 +14,8 @@
 //!
 //! Boundary: uses the tests as everybody can; nothing depends on it.
 
-pub mod bank;
 pub mod book;
+pub mod catalog;
 pub mod cli_testing;
 pub mod habits;
 pub mod hostile;

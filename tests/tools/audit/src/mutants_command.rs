@@ -7,7 +7,7 @@ use clap::Args;
 use grading::check::Kind;
 use runner::cli::{print, processors, with_own_code, workspace};
 
-use course::bank::{Accuracy, ScratchCopy};
+use course::catalog::{Accuracy, ScratchCopy};
 use course::mutants::{FILE, Grader, Mutant, MutantList, Verdict};
 
 /// Run the 2A to 2D tests on randomly sampled mutants of a correct Raft, stopping at each mutant's first failure

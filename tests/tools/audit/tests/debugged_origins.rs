@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use course::bank::{self, Assertions, Bug, Edit, ScratchCopy};
+use course::catalog::{self, Assertions, Bug, Edit, ScratchCopy};
 
 /// A bug in lab 3, a test that finds it, the story line at the time of its origin, and the function that contains it.
 const CASES: [(&str, &str, &str, &str); 2] = [
@@ -17,7 +17,7 @@ fn the_debugger_stops_where_a_wrong_answer_began() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap();
     let copy = ScratchCopy::open(root).unwrap();
     for (edits, test, words, function) in CASES {
-        let bug = Bug { edits: Edit::parse(edits, 1).unwrap(), ..bank::load(root).unwrap().remove(0) };
+        let bug = Bug { edits: Edit::parse(edits, 1).unwrap(), ..catalog::load(root).unwrap().remove(0) };
         let program = copy.build(&bug, Assertions::Removed).unwrap();
         let lab = |arguments: &[&str]| {
             let mut lab = Command::new(&program);

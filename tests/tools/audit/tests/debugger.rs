@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use course::bank::{self, Edit, ScratchCopy, make_edits};
+use course::catalog::{self, Edit, ScratchCopy, make_edits};
 use parking_lot::{Mutex, MutexGuard};
 
 const DEBUGGERS: [&str; 2] = ["gdb", "lldb"];
@@ -53,7 +53,7 @@ fn switched(name: &str, edit: &Edit) -> Edit {
 
 /// Returns the edits that plant all bugs, and remove the solution's own assertions.
 fn planted_edits() -> Vec<Edit> {
-    let catalog = bank::load(root()).unwrap();
+    let catalog = catalog::load(root()).unwrap();
     let mut edits = Vec::new();
     for (name, ..) in CASES {
         match &catalog.iter().find(|bug| bug.matches(name)).unwrap().edits[..] {
@@ -62,7 +62,7 @@ fn planted_edits() -> Vec<Edit> {
             several => edits.extend_from_slice(several),
         }
     }
-    let assertions = std::fs::read_to_string(root().join(bank::ASSERTIONS)).unwrap();
+    let assertions = std::fs::read_to_string(root().join(catalog::ASSERTIONS)).unwrap();
     for text in [&assertions, include_str!("debugged/switches.edit")] {
         edits.extend(Edit::parse(text, 1).unwrap());
     }

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use course::bank::{self, Assertions, Bug, Edit, ScratchCopy};
+use course::catalog::{self, Assertions, Bug, Edit, ScratchCopy};
 use course::mutants;
 use parking_lot::Mutex;
 
@@ -22,7 +22,7 @@ impl Report {
         let _turn = TURN.lock();
         let package = Path::new(env!("CARGO_MANIFEST_DIR"));
         let root = package.ancestors().nth(3).unwrap();
-        let mut catalog = bank::load(root).unwrap().into_iter().chain(bank::load_alternative(root).unwrap());
+        let mut catalog = catalog::load(root).unwrap().into_iter().chain(catalog::load_alternative(root).unwrap());
         let bug = match fs::read_to_string(package.join(format!("tests/planted/{name}.edit"))) {
             Ok(edits) => Bug { name: name.into(), edits: Edit::parse(&edits, 1).unwrap(), ..catalog.next().unwrap() },
             Err(_) => catalog.find(|bug| bug.matches(name)).unwrap(),

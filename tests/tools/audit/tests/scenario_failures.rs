@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
-use course::bank::{self, Assertions, ScratchCopy};
+use course::catalog::{self, Assertions, ScratchCopy};
 use course::cli_testing::Cli;
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn figure_8_and_the_file_of_a_swarm_run_find_the_mistake() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap();
-    let (copy, bank) = (ScratchCopy::open(root).unwrap(), bank::load(root).unwrap());
-    let program = copy.build(bank.iter().find(|bug| bug.matches("02")).unwrap(), Assertions::Removed).unwrap();
+    let (copy, catalog) = (ScratchCopy::open(root).unwrap(), catalog::load(root).unwrap());
+    let program = copy.build(catalog.iter().find(|bug| bug.matches("02")).unwrap(), Assertions::Removed).unwrap();
     let mut lab = Cli::new(program, env!("CARGO_TARGET_TMPDIR"));
     lab.folder = copy.root();
 

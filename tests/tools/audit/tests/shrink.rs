@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
-use course::bank::{self, Assertions, ScratchCopy};
+use course::catalog::{self, Assertions, ScratchCopy};
 use course::cli_testing::Finished;
 use tests::harness::{Lab, Setup};
 use tests::suites::{LabTest, PART_2A};
@@ -33,8 +33,8 @@ impl Student {
 
     fn with_bug() -> Self {
         static BUILT: LazyLock<(PathBuf, ScratchCopy)> = LazyLock::new(|| {
-            let (copy, bank) = (ScratchCopy::open(root()).unwrap(), bank::load(root()).unwrap());
-            (copy.build(bank.iter().find(|bug| bug.matches("07")).unwrap(), Assertions::Removed).unwrap(), copy)
+            let (copy, catalog) = (ScratchCopy::open(root()).unwrap(), catalog::load(root()).unwrap());
+            (copy.build(catalog.iter().find(|bug| bug.matches("07")).unwrap(), Assertions::Removed).unwrap(), copy)
         });
         Self::new().with(&BUILT.0, &root().join("target/bank/tree"))
     }

@@ -31,7 +31,7 @@ use ::tests::check::{Class, CodeDefinition};
 use course_config::layout::HABITS;
 
 use super::{Program, programs};
-use crate::bank::{Edit, header_parser};
+use crate::catalog::{Edit, header_parser};
 
 /// What an edit does to its program. The extension of its file says so.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -15,11 +15,11 @@ mod grade;
 mod habit;
 mod sample_programs;
 mod staged_skeleton;
-mod step_mistake;
+mod step_bug;
 
 pub use self::expected_grades::Case;
 pub use self::grade::{Grade, Grader, Report};
 pub use self::habit::{Effect, Expectation, Habit, load};
 pub use self::sample_programs::{Program, programs};
 pub use self::staged_skeleton::StagedSkeleton;
-pub use self::step_mistake::{Detection, StepMistake};
+pub use self::step_bug::{Detection, StepMistake};

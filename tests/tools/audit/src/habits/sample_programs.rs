@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use course_config::OtherSolution;
 
 use super::Habit;
-use crate::bank::{make_edits, substitute};
+use crate::catalog::{make_edits, substitute};
 use starter::Files;
 
 /// A correct program that was written from the handouts, and can stand in for a crate of the solution.

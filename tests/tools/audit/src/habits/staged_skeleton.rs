@@ -38,7 +38,7 @@ use grading::suites::course;
 use starter::Files;
 
 use super::{Program, StepMistake};
-use crate::bank::{Edit, header_parser, make_edits};
+use crate::catalog::{Edit, header_parser, make_edits};
 
 /// A lab's skeleton, with the edits that add the code of its tasks and the mistakes that its steps name.
 #[derive(Clone, Debug)]

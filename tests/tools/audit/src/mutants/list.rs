@@ -15,7 +15,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::bank::{Edit, header_parser};
+use crate::catalog::{Edit, header_parser};
 
 /// The path of the list of mutants, relative to the workspace root.
 pub const FILE: &str = "tests/suites/raft/solutions/handout.mutants";

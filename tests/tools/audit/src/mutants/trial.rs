@@ -10,7 +10,7 @@ use runner::run::{FailFast, Jobs, Limits, Outcome, Pool, Report, SeedRange, Sett
 use starter::Files;
 
 use super::list::{Mutant, Verdict};
-use crate::bank::{Accuracy, Edit, ScratchCopy, make_edits, substitute};
+use crate::catalog::{Accuracy, Edit, ScratchCopy, make_edits, substitute};
 use crate::habits::Program;
 
 /// The Raft that is mutated.
@@ -124,7 +124,7 @@ fn seed_by_seed(tests: &[&'static LabTest], seeds: u64) -> Jobs {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::bank::Edit;
+    use crate::catalog::Edit;
 
     #[test]
     fn a_mutant_gets_the_runs_of_a_graded_run_seed_by_seed() {

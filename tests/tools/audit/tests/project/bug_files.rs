@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use course::bank::{ASSERTIONS, Edit, load, load_alternative, load_hard};
+use course::catalog::{ASSERTIONS, Edit, load, load_alternative, load_hard};
 use tests::suites::PARTS;
 
 use super::root;
@@ -27,25 +27,25 @@ fn edited(name: &str, edit: &Edit) -> Result<String, String> {
 
 #[test]
 fn every_bug_finds_its_place_in_the_solution() {
-    let bank = load(root()).unwrap();
-    assert!(bank.len() >= 30, "{} bugs", bank.len());
+    let catalog = load(root()).unwrap();
+    assert!(catalog.len() >= 30, "{} bugs", catalog.len());
     let assertions = fs::read_to_string(root().join(ASSERTIONS)).unwrap();
     let [assertions] = &Edit::parse(&assertions, 1).unwrap()[..] else { panic!("{ASSERTIONS} has one edit") };
     edited(ASSERTIONS, assertions).unwrap();
-    let misfits: Vec<String> = bank
+    let misfits: Vec<String> = catalog
         .iter()
         .flat_map(|bug| bug.edits.iter().map(move |edit| (bug, edit)))
         .filter_map(|(bug, edit)| edited(&bug.name, edit).err())
         .collect();
     assert!(misfits.is_empty(), "{}", misfits.join("\n\n"));
-    for bug in &bank {
+    for bug in &catalog {
         assert!(PARTS.iter().any(|part| part.name == bug.part), "{}: there is no part {}", bug.name, bug.part);
         for (what, text) in [("story", &bug.leads_to), ("rule", &bug.breaks), ("title", &bug.title)] {
             assert!(text.len() > 10, "{} has no {what}", bug.name);
         }
     }
-    let numbers: BTreeSet<_> = bank.iter().map(|bug| bug.name.split('-').next()).collect();
-    assert_eq!(numbers.len(), bank.len(), "two bugs have one number");
+    let numbers: BTreeSet<_> = catalog.iter().map(|bug| bug.name.split('-').next()).collect();
+    assert_eq!(numbers.len(), catalog.len(), "two bugs have one number");
 }
 
 #[test]
@@ -75,9 +75,10 @@ fn the_page_has_a_row_for_each_bug() {
         [number, title, part, ..] => Some((number.strip_prefix("| ")?.parse::<u32>().ok()?, title, part)),
         _ => None,
     });
-    let bank = load(root()).unwrap();
+    let catalog = load(root()).unwrap();
     let number = |name: &str| name.split('-').next().and_then(|number| number.parse().ok());
     // The mistakes of a lab in `labs` begin with the name of their part, and that lab's own pages list them.
-    let bugs: BTreeSet<_> = bank.iter().filter_map(|bug| Some((number(&bug.name)?, &*bug.title, &*bug.part))).collect();
+    let bugs: BTreeSet<_> =
+        catalog.iter().filter_map(|bug| Some((number(&bug.name)?, &*bug.title, &*bug.part))).collect();
     assert_eq!(rows.collect::<BTreeSet<(u32, &str, &str)>>(), bugs);
 }

@@ -4,9 +4,9 @@
 //! [mistakes] that the steps have to catch. `LAB_SEEDS` chooses other seeds, and `LAB_STAGES=kvraft` restricts the slow
 //! tests to the skeleton in `kvraft.stages`.
 
-mod mistakes;
+mod bugs;
 
-use course::bank::ScratchCopy;
+use course::catalog::ScratchCopy;
 use course::habits::{Grade, Grader, StagedSkeleton};
 use tests::run::SeedRange;
 use tests::suites::HandoutStep;

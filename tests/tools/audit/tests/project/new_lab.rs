@@ -62,7 +62,7 @@ fn new_labs_are_registered_formatted_and_ready_to_hand_out() {
             assert_succeeds(run(root, "rustfmt", &format!("--check --edition 2024 {}", sources.join(" "))));
         }
         let bug = fs::read_to_string(root.join(format!("labs/{name}/bugs/{part}01-missing-sync.bug"))).unwrap();
-        let edit = &course::bank::Edit::parse(&bug, 1).unwrap()[0];
+        let edit = &course::catalog::Edit::parse(&bug, 1).unwrap()[0];
         edit.apply(&fs::read_to_string(root.join(&edit.file)).unwrap()).unwrap();
     }
 

@@ -19,7 +19,7 @@
 use ::tests::check::{Class, CodeDefinition};
 
 use super::habit::add_switch;
-use crate::bank::{Edit, header_parser};
+use crate::catalog::{Edit, header_parser};
 
 /// A mistake that a step names, and the edits that add it to a correct program.
 #[derive(Clone, PartialEq, Eq, Debug)]
