@@ -25,7 +25,7 @@ enum Work {
     /// The sources in this folder of the repository.
     Correct(&'static str),
     /// The solution with this mistake of the bank.
-    Mistake(&'static str),
+    Bug(&'static str),
     /// The Raft of the handouts with this habit.
     Habit(&'static str),
     /// A Raft that does not compile, or that hangs, with the status that it deserves.
@@ -34,26 +34,26 @@ enum Work {
     Broken(&'static str),
 }
 
-use Work::{Broken, Correct, Edited, Habit, Mistake};
+use Work::{Broken, Bug, Correct, Edited, Habit};
 
 const HANDOUT: &str = "tests/suites/raft/solutions/handout";
 /// The first 30 students hand in on Canvas. Three each use Moodle, Gradescope and plain folders.
 #[rustfmt::skip]
 const CLASS: [(&str, Work); 39] = [
     ("Åsa Öberg", Correct("raft/src")), ("José Núñez", Correct(HANDOUT)), ("Zoë O'Neil", Correct("tests/suites/raft/solutions/actor")),
-    ("李 明", Mistake("01")), ("Björn Weiß", Mistake("02")), ("Chloé Léger", Mistake("03")), ("Dara Ní Bhriain", Mistake("06")),
-    ("Émile Roy", Mistake("10")), ("Fatma Çelik", Mistake("14")), ("Gül Şahin", Mistake("16")), ("Hana Dvořák", Mistake("19")),
-    ("Inês João", Mistake("26")), ("Jan Łuk", Mistake("35")), ("Kai Müller", Mistake("38")), ("Lena van der Berg", Mistake("48")),
-    ("Mị Nguyễn", Mistake("52")), ("Noé Petit", Habit("batch-limit-ignored")), ("Olga Петрова", Habit("late-first-heartbeat")),
+    ("李 明", Bug("01")), ("Björn Weiß", Bug("02")), ("Chloé Léger", Bug("03")), ("Dara Ní Bhriain", Bug("06")),
+    ("Émile Roy", Bug("10")), ("Fatma Çelik", Bug("14")), ("Gül Şahin", Bug("16")), ("Hana Dvořák", Bug("19")),
+    ("Inês João", Bug("26")), ("Jan Łuk", Bug("35")), ("Kai Müller", Bug("38")), ("Lena van der Berg", Bug("48")),
+    ("Mị Nguyễn", Bug("52")), ("Noé Petit", Habit("batch-limit-ignored")), ("Olga Петрова", Habit("late-first-heartbeat")),
     ("Pål Sæther", Habit("commit-index-falls")), ("Quim Peña", Habit("pre-vote")), ("Rémi Blanc", Habit("role-before-term")),
     ("Sára Tóth", Habit("kill-wakes-nobody")), ("Tomás Gil", Edited("let wrong: u8 = ();", "does_not_compile")),
     ("Úna Walsh", Edited("unsafe { std::hint::assert_unchecked(true) };", "does_not_compile")),
     ("Věra Král", Edited("while ends.len() == 7 { std::hint::black_box(0); }", "hangs")),
     ("Wei Zhāng", Broken("empty")), ("Xènia Puig", Broken("damaged")), ("Yaël Cohen", Broken("too_large")),
     ("Žan Novak", Broken("refused")), ("Ayọ̀ Bello", Correct("raft/skeleton/src")),
-    ("Bảo Trần", Correct(HANDOUT)), ("Céline du Pré", Mistake("67")), ("Dénes Kovács", Broken("damaged")),
-    ("Eòin Mac Leòid", Habit("stale-term-in-vote-reply")), ("=Frédérique Noël", Mistake("55")), ("Göran Åkesson", Broken("empty")),
-    ("Håkon Ødegård", Correct("tests/suites/raft/solutions/actor")), ("Iñaki Sáez", Mistake("25")), ("Jürgen Groß", Broken("refused")),
+    ("Bảo Trần", Correct(HANDOUT)), ("Céline du Pré", Bug("67")), ("Dénes Kovács", Broken("damaged")),
+    ("Eòin Mac Leòid", Habit("stale-term-in-vote-reply")), ("=Frédérique Noël", Bug("55")), ("Göran Åkesson", Broken("empty")),
+    ("Håkon Ødegård", Correct("tests/suites/raft/solutions/actor")), ("Iñaki Sáez", Bug("25")), ("Jürgen Groß", Broken("refused")),
 ];
 
 fn main() -> ExitCode {
@@ -73,7 +73,7 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..")
 }
 
-fn mistake(number: &str) -> catalog::Bug {
+fn catalog_bug(number: &str) -> catalog::Bug {
     catalog::load(&root()).unwrap().into_iter().find(|bug| bug.name.starts_with(number)).expect("the bank has it")
 }
 
@@ -86,10 +86,10 @@ impl Work {
     fn files(self) -> Files {
         let (folder, edits) = match self {
             Correct(folder) => (folder, Vec::new()),
-            Mistake(number) => {
+            Bug(number) => {
                 let assertions =
                     Edit::parse(&std::fs::read_to_string(root().join(catalog::ASSERTIONS)).unwrap(), 1).unwrap();
-                ("raft/src", assertions.into_iter().chain(mistake(number).edits).collect())
+                ("raft/src", assertions.into_iter().chain(catalog_bug(number).edits).collect())
             }
             Habit(name) => {
                 let switched_on = |edit: Edit| Edit {
@@ -125,21 +125,21 @@ impl Work {
     /// Returns true if `grade`, an object of `grades.json`, is what this work deserves.
     fn deserves(self, grade: &Value) -> bool {
         let (status, points) = (&grade["status"], grade["points"].as_f64().unwrap_or(-1.0));
-        let mistakes = || grade["mistakes"].as_array().into_iter().flatten();
+        let findings = || grade["mistakes"].as_array().into_iter().flatten();
         match self {
             Correct("raft/skeleton/src") => status == "graded" && points == 0.0,
             Correct(_) => status == "graded" && points == 100.0,
-            Mistake(number) => {
-                let bug = mistake(number);
+            Bug(number) => {
+                let bug = catalog_bug(number);
                 let is_named =
                     |found: &Value| bug.named_by.iter().any(|name| found["rule"] == **name || found["code"] == **name);
-                points < 100.0 && mistakes().any(is_named) && !grade["page"].is_null()
+                points < 100.0 && findings().any(is_named) && !grade["page"].is_null()
             }
             Habit(name) => {
-                let is_found = |code: &str| mistakes().any(|found| found["code"] == code);
+                let is_found = |code: &str| findings().any(|found| found["code"] == code);
                 let named =
                     habit(name).findings.iter().all(|finding| !finding.is_required || is_found(finding.code.name()));
-                status == "graded" && points >= 90.0 && named && mistakes().all(|found| found["class"] == "warning")
+                status == "graded" && points >= 90.0 && named && findings().all(|found| found["class"] == "warning")
             }
             Edited(_, "hangs") => status == "hangs" && 0.0 < points && points < 100.0,
             Edited(_, deserved) | Broken(deserved) => status == deserved && points == 0.0,

@@ -189,27 +189,27 @@ impl Bugs {
     /// Prints for each bug of a part with steps the first step that fails, or else the first that warns.
     fn try_steps(&self, registry: &Registry, root: &Path, bugs: &[&Bug]) -> Result<ExitCode, String> {
         let (copy, workers) = (ScratchCopy::open(root)?, self.workers());
-        let (mut tried, mut red, mut warned) = (0, 0, 0);
+        let (mut tried, mut failed, mut warned) = (0, 0, 0);
         for bug in bugs {
             let steps = steps_up_to(registry, &bug.part);
             if steps.is_empty() {
                 continue;
             }
             let found = first_finding(&copy.build(bug, self.assertions())?, &steps, workers)?;
-            let is_red = found.as_ref().is_some_and(|found| found.finding.class() != Class::Warning);
-            (tried, red, warned) =
-                (tried + 1, red + usize::from(is_red), warned + usize::from(found.is_some() && !is_red));
+            let has_failed = found.as_ref().is_some_and(|found| found.finding.class() != Class::Warning);
+            (tried, failed, warned) =
+                (tried + 1, failed + usize::from(has_failed), warned + usize::from(found.is_some() && !has_failed));
             let (step, code) = found.map(|found| (found.test, found.finding.definition().name())).unzip();
             let line = if self.json {
-                serde_json::json!({ "bug": bug.name, "step": step, "code": code, "is_red": is_red }).to_string()
+                serde_json::json!({ "bug": bug.name, "step": step, "code": code, "is_red": has_failed }).to_string()
             } else {
-                let verdict = if is_red { "failed" } else { step.map_or("-", |_| "warning") };
+                let verdict = if has_failed { "failed" } else { step.map_or("-", |_| "warning") };
                 format!("{:<36}{verdict:<9}{:<26}{}", bug.name, step.unwrap_or_default(), code.unwrap_or_default())
             };
             print(&format!("{}\n", line.trim_end()));
         }
         if !self.json {
-            print(&format!("tested {tried} bugs: {red} failed a step, and {warned} more produced a warning\n"));
+            print(&format!("tested {tried} bugs: {failed} failed a step, and {warned} more produced a warning\n"));
         }
         Ok(ExitCode::SUCCESS)
     }

@@ -113,7 +113,7 @@ impl Finished {
 
     /// Checks that the command was refused: it exits with 2, and prints nothing but an error that contains `reason`.
     #[track_caller]
-    pub fn refuses(self, reason: &str) -> Self {
+    pub fn rejects(self, reason: &str) -> Self {
         assert!(self.stdout.is_empty(), "{self}");
         self.exits(2).warns(&[reason])
     }

@@ -156,7 +156,7 @@ hard_on_their_process! {
 /// eight worker processes, so that the programs that block can time out in parallel.
 #[test]
 #[ignore = "waits for the default limits of the watchdog"]
-fn all_at_once_cost_each_other_nothing() {
+fn programs_in_one_sweep_do_not_affect_each_other() {
     let output = cli().run(&format!("run {} --seeds 1 --jobs 8 --verbose", names(Needs::Nothing)));
     assert_reported(needing(Needs::Nothing), &output.exits(13), 1);
 }
@@ -255,7 +255,7 @@ fn what_the_seed_does_not_decide_is_found_by_running_twice() {
 /// `--check-determinism` detects a nondeterministic program with a single seed and any number of workers, and says
 /// where the two runs diverge. It compares two processes that differ in what they have run before.
 #[test]
-fn two_processes_differ_at_once_and_at_a_place() {
+fn two_processes_differ_immediately_and_at_a_place() {
     let cli = cli();
     let temporary = cli.folder.join("temporary");
     fs::create_dir(&temporary).unwrap();
@@ -384,7 +384,7 @@ fn the_output_of_a_failed_run_is_in_its_report_and_nowhere_else() {
 
 /// Several tests that fail at the same source line share one full report. The same error at another line gets its own.
 #[test]
-fn a_mistake_that_many_tests_find_is_reported_once() {
+fn a_bug_that_many_tests_find_is_reported_once() {
     let tests = ["drop_panics", "crash_panics", "spawn_outside", "sleep_outside"];
     let output = run(&cli(), &format!("{} --seeds 1 --jobs 1", tests.join(" ")));
     let reports = tests.map(|test| report_of(&output.stdout, test));
@@ -437,7 +437,7 @@ fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
 }
 
 #[test]
-fn a_single_run_shows_its_output_at_once() {
+fn a_single_run_shows_its_output_immediately() {
     let output = run(&cli(), "exit_endings --seed 3");
     assert_eq!(output.stderr, "run exit_endings --seed 3\nso long\n");
     assert!(!output.stdout.contains("= printed:") && !output.stdout.contains("so long\n"), "{output}");

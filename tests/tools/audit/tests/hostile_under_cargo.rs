@@ -173,13 +173,13 @@ fn assert_survives(cli: &Cli, programs: Vec<&Program>) {
 #[test]
 #[ignore = "waits for the default limits of the watchdog"]
 fn a_process_survives_what_it_can_and_its_innocent_tests_pass() {
-    assert_survives(&cli(), programs(UnderCargo::Lives).collect());
+    assert_survives(&cli(), programs(UnderCargo::Survives).collect());
 }
 
 #[test]
 fn a_process_survives_panics_and_deadlocks() {
     let quick = ["first", "panics", "locks", "harmless", "dice", "last"];
-    let programs = programs(UnderCargo::Lives).filter(|program| quick.contains(&program.test.part.name));
+    let programs = programs(UnderCargo::Survives).filter(|program| quick.contains(&program.test.part.name));
     assert_survives(&cli(), programs.collect());
 }
 
@@ -303,7 +303,7 @@ fn a_test_that_passes_prints_nothing_but_each_warning_once() {
 }
 
 #[test]
-fn a_mistake_that_fails_two_tests_has_one_full_report() {
+fn a_bug_that_fails_two_tests_has_one_full_report() {
     let output = run_plainly("drop_panics crash_panics thread_panics");
     let counts = ["error[panic]", "= again: ", "error[panic]: see "].map(|part| output.stdout.matches(part).count());
     assert_eq!(counts, [3, 2, 1], "{output}");

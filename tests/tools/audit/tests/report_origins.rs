@@ -320,7 +320,7 @@ fn a_write_in_two_sessions_shows_both_requests_and_the_reply_between_them() {
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
-fn a_refusal_that_is_repeated_is_traced_to_the_call() {
+fn a_rejection_that_is_repeated_is_traced_to_the_call() {
     Report::of("refusal-remembered", "run concurrent_3_4a --seed 0")
         .marks(".call")
         .says("has refused this call since before the Install")

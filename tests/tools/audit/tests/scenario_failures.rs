@@ -7,7 +7,7 @@ use course::cli_testing::Cli;
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
-fn figure_8_and_the_file_of_a_swarm_run_find_the_mistake() {
+fn figure_8_and_the_file_of_a_swarm_run_find_the_bug() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).unwrap();
     let (copy, catalog) = (ScratchCopy::open(root).unwrap(), catalog::load(root).unwrap());
     let program = copy.build(catalog.iter().find(|bug| bug.matches("02")).unwrap(), Assertions::Removed).unwrap();

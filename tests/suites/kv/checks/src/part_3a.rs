@@ -132,12 +132,12 @@ fn one_partition(lab: &Lab) {
         )
     });
 
-    let goes_on = lab.client(&majority, |client| {
+    let writes_16 = lab.client(&majority, |client| {
         client.expect("1", "14");
         client.put("1", "16");
         client.expect("1", "16");
     });
-    lab.finish(goes_on);
+    lab.finish(writes_16);
 
     lab.connect_all();
     lab.connect_clients();

@@ -34,11 +34,11 @@ const SECOND: Duration = Duration::from_secs(1);
 /// right change must still be possible afterwards. MIT's lab has no such test.
 fn numbers_out_of_turn(store: &mut Driver) {
     store.fill();
-    let [refused, joining] = [(); 2].map(|()| store.add_group());
+    let [rejected, joining] = [(); 2].map(|()| store.add_group());
     for _ in 0..2 {
         let current = store.query();
         for number in [current.number, current.number + 2] {
-            let mut wrong = toggled(&current, refused);
+            let mut wrong = toggled(&current, rejected);
             wrong.number = number;
             store.finish(store.controller.start(move |controller| controller.change_to(&wrong)));
         }

@@ -137,7 +137,7 @@ fn lossy_put(lab: &Lab) {
     };
     script(0, "requests", lost_requests);
     script(1, "the reply to a successful put", lost_replies);
-    script(2, "the reply to a refused put", certain_refusals);
+    script(2, "the reply to a refused put", definite_rejections);
     if server.plays(3, || "a rival writes the same value".to_owned()) {
         same_value(&client, &rival);
     }
@@ -194,7 +194,7 @@ pub(crate) fn lost_replies(client: &Client, clerk: &mut RecordedClerk) {
 }
 
 /// Shows that a clerk reports a refusal where there is no doubt, also after a call that was in doubt.
-pub(crate) fn certain_refusals(client: &Client, clerk: &mut RecordedClerk) {
+pub(crate) fn definite_rejections(client: &Client, clerk: &mut RecordedClerk) {
     client.disturb_next_put(lose_first(Leg::Reply));
     clerk.expect_put("c", "one", 1, &NoKey, "the key is still missing, so no attempt took effect");
     create(clerk, "c", "one");

@@ -2,7 +2,7 @@
 
 use labsim::time::Duration;
 
-use crate::part_1a::{RELIABLE, certain_refusals, create, lost_replies, lost_requests, race, versions, with_clerk};
+use crate::part_1a::{RELIABLE, create, definite_rejections, lost_replies, lost_requests, race, versions, with_clerk};
 use crate::part_1b::{
     doubtful_failure, doubtful_release, doubtful_success, hand_over, take_turns, two_locks, with_clients,
 };
@@ -58,7 +58,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "The server cannot tell that a request is a retry, but the clerk can. In the retry loop, record whether \
              an earlier attempt of this put went unanswered.",
         ]),
-    step(PART_1A, 5, "step_certain_1a", RELIABLE, |lab| with_clerk(lab, certain_refusals))
+    step(PART_1A, 5, "step_certain_1a", RELIABLE, |lab| with_clerk(lab, definite_rejections))
         .shows("a put that definitely had no effect does not return Maybe")
         .hints(&[
             "Only one of the server's replies is ambiguous after a retry. If the key is still missing, could an \

@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_link_is_refused_with_its_page() {
+    fn a_dead_link_is_rejected_with_its_page() {
         assert_eq!(
             chapter("[a](gone.md)").unwrap_err(),
             "docs/a.md links to gone.md, which does not exist; fix the link"

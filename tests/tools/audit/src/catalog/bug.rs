@@ -126,7 +126,7 @@ with     two
     }
 
     #[test]
-    fn a_malformed_bug_is_refused() {
+    fn a_malformed_bug_is_rejected() {
         for (from, to, error) in [
             ("# 07:", "# 08:", "the first line must have the form `# 07: what is wrong`"),
             ("# Part:     2b\n", "", "expected `Part:`"),

@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn a_malformed_edit_is_refused_with_its_line() {
+    fn a_malformed_edit_is_rejected_with_its_line() {
         for (text, error) in [
             ("", "expected `with`, found the end"),
             ("replace a\nwith b", "line 8: no `in`"),

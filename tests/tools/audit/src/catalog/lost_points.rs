@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_of_an_early_part_also_meets_crashes_and_snapshots() {
+    fn a_bug_of_an_early_part_also_meets_crashes_and_snapshots() {
         let tests = |part| BTreeSet::from_iter(adversary_jobs(part, 40).iter().map(|job| job.test.name));
         assert_eq!(Vec::from_iter(tests("2a")), ["adversary_2a", "adversary_2d"]);
         assert_eq!(Vec::from_iter(tests("3a")), ["adversary_3a"]);

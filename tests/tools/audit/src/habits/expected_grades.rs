@@ -22,7 +22,7 @@ use super::{Effect, Expectation, Grade, Grader, Habit, Program, Report};
 /// failure that it expects but has not yet seen.
 const SEEDS_MAX: u64 = 40;
 /// The number of extra seeds that are tried in one batch while an expected warning or failure has not appeared.
-const SEEDS_AT_ONCE: usize = 4;
+const SEEDS_PER_BATCH: usize = 4;
 
 /// A test case of `lab habits`: a program with some harmless quirks or a mistake switched on, and its expected grade.
 #[derive(Clone, Debug)]
@@ -47,8 +47,8 @@ enum Claim {
     Plain,
     Alone,
     Together,
-    Mistake,
-    Slip,
+    Bug,
+    ViewBug,
 }
 
 impl<'a> Case<'a> {
@@ -72,15 +72,15 @@ impl<'a> Case<'a> {
             }
         };
         let single = |habit: &'a Habit| {
-            let others = compatible.iter().copied().filter(|_| habit.effect == Effect::Mistake && habit.is_compatible);
+            let others = compatible.iter().copied().filter(|_| habit.effect == Effect::Bug && habit.is_compatible);
             Self {
                 name: habit.name.clone(),
                 habits: others.chain([habit.name.as_str()]).collect(),
                 parts: habit.parts.iter().map(String::as_str).collect(),
                 claim: match habit.effect {
                     Effect::Quirk => Claim::Alone,
-                    Effect::Mistake => Claim::Mistake,
-                    Effect::Slip => Claim::Slip,
+                    Effect::Bug => Claim::Bug,
+                    Effect::ViewBug => Claim::ViewBug,
                 },
                 findings: &habit.findings,
                 is_swarm: false,
@@ -117,11 +117,11 @@ impl<'a> Case<'a> {
         for kind in ["adversary", "swarm"] {
             let tests = self.parts.iter().filter_map(|part| ::tests::suites::find(&format!("{kind}_{part}")));
             let tests = Vec::from_iter(tests.map(|test| test.name));
-            for first in (seeds.unwrap_or(SEEDS_MAX)..SEEDS_MAX).step_by(SEEDS_AT_ONCE) {
+            for first in (seeds.unwrap_or(SEEDS_MAX)..SEEDS_MAX).step_by(SEEDS_PER_BATCH) {
                 if tests.is_empty() || self.missing(&grade).next().is_none() {
                     break;
                 }
-                let further = first..SEEDS_MAX.min(first + SEEDS_AT_ONCE as u64);
+                let further = first..SEEDS_MAX.min(first + SEEDS_PER_BATCH as u64);
                 for (report, run) in grader.grade(&self.habits, &tests, Some(further))?.reports {
                     grade.reports.entry(report).or_insert(run);
                 }
@@ -135,7 +135,7 @@ impl<'a> Case<'a> {
     pub fn steps(&self, program: Program) -> Vec<&'static str> {
         let steps = handout_steps().filter(|step| program.parts.contains(&step.test.part.name));
         steps
-            .filter(|_| !matches!(self.claim, Claim::Mistake | Claim::Slip) && !self.is_swarm)
+            .filter(|_| !matches!(self.claim, Claim::Bug | Claim::ViewBug) && !self.is_swarm)
             .map(|step| step.test.name)
             .filter(|name| self.failing_steps.iter().all(|failing| failing != name))
             .collect()
@@ -166,20 +166,20 @@ impl<'a> Case<'a> {
             Claim::Alone if self.is_swarm && grade.reports.keys().any(is_failure) => 90.0,
             Claim::Alone => 95.0,
             Claim::Together => 85.0,
-            Claim::Slip => 70.0,
-            Claim::Mistake => 0.0,
+            Claim::ViewBug => 70.0,
+            Claim::Bug => 0.0,
         };
         let is_allowed = |report: &Report| match self.claim {
             Claim::Alone if is_failure(report) && !self.is_swarm => false,
             Claim::Plain | Claim::Alone => self.findings.iter().any(|expected| expected.allows(report)),
             Claim::Together => report.code.class() != Class::Safety,
-            Claim::Mistake | Claim::Slip => true,
+            Claim::Bug | Claim::ViewBug => true,
         };
         let mut objections = Vec::new();
         if grade.points * 100.0 < grade.of * percent_min {
             objections.push(format!("the score is below {percent_min}%"));
         }
-        if self.claim == Claim::Slip && !grade.limited.is_empty() {
+        if self.claim == Claim::ViewBug && !grade.limited.is_empty() {
             objections.push(format!("the score was capped because of harm in {}", grade.limited.join(", ")));
         }
         if self.needs_harm && grade.limited.is_empty() {
@@ -227,13 +227,13 @@ mod tests {
             Habit::parse(name, &text, effect).unwrap()
         };
         let late = ("late", "first-heartbeat-late in ask, maybe thrift, maybe no-leader", "yes", Effect::Quirk);
-        [late, ("odd", "none", "no, since x", Effect::Quirk), ("twice", "second-vote", "yes", Effect::Mistake)]
+        [late, ("odd", "none", "no, since x", Effect::Quirk), ("twice", "second-vote", "yes", Effect::Bug)]
             .map(habit)
             .into()
     }
 
     #[test]
-    fn a_mistake_is_graded_with_the_compatible_habits() {
+    fn a_bug_is_graded_with_the_compatible_habits() {
         let habits = habits();
         let cases = Case::all(programs()[0], &habits);
         let on: Vec<_> = cases.iter().map(|case| format!("{}: {}", case.name, case.habits.join(" "))).collect();

@@ -183,7 +183,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_lies_in_the_function_that_began_last() {
+    fn a_line_belongs_to_the_function_that_began_last() {
         let source = "use x;\nfn one() {\n    // fn other()\n}\npub(crate) fn two<T>(t: T) {\n}\n";
         let functions = [1, 2, 4, 5, 6].map(|line| function_around(source, line));
         assert_eq!(functions, [None, Some("one"), Some("one"), Some("two"), Some("two")]);

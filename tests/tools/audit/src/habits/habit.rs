@@ -39,9 +39,9 @@ pub enum Effect {
     /// A harmless quirk, in a `.habit` file.
     Quirk,
     /// A bug that breaks safety, in a `.mistake` file.
-    Mistake,
+    Bug,
     /// A wrong view of a Raft that is correct, in a `.slip` file. It may get any finding, but no harm.
-    Slip,
+    ViewBug,
 }
 
 /// A switchable edit of a student-like program.
@@ -84,7 +84,7 @@ pub struct Expectation {
 impl Habit {
     /// Parses the text of the file with this name.
     pub fn parse(name: &str, text: &str, effect: Effect) -> Result<Self, String> {
-        let is_mistake = effect == Effect::Mistake;
+        let is_bug = effect == Effect::Bug;
         let (_, [parts, _, findings, together]) =
             header_parser::parse(text, name, ["Parts:", "Harm:", "Findings:", "Together:"])?;
         let mut edits = Edit::parse(text, 1)?;
@@ -101,13 +101,13 @@ impl Habit {
         let (failing_steps, findings): (Vec<_>, Vec<_>) = findings.partition(|word| word.starts_with("step_"));
         let failing_steps = failing_steps.into_iter().map(str::to_owned).collect();
         let findings = findings.into_iter().map(Expectation::parse).collect::<Result<Vec<_>, _>>()?;
-        let class = if is_mistake { Class::Safety } else { Class::Warning };
+        let class = if is_bug { Class::Safety } else { Class::Warning };
         let is_rare_failure = |finding: &Expectation| !finding.is_required && finding.code.class() == Class::Failure;
         if let Some(other) = findings.iter().find(|finding| finding.code.class() != class && !is_rare_failure(finding))
         {
             return Err(format!("the class of `{}` is not {}", other.code, class.name()));
         }
-        if is_mistake && !findings.iter().any(|finding| finding.is_required) {
+        if is_bug && !findings.iter().any(|finding| finding.is_required) {
             return Err("a `.mistake` file must list at least one required finding".to_owned());
         }
         let is_compatible = together == "yes";
@@ -157,7 +157,7 @@ pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
     };
     let mut habits = read("habit", Effect::Quirk)?;
     habits.sort_by(|one, other| one.name.cmp(&other.name)); // A variant follows the habit whose name it extends.
-    Ok([habits, read("mistake", Effect::Mistake)?, read("slip", Effect::Slip)?].concat())
+    Ok([habits, read("mistake", Effect::Bug)?, read("slip", Effect::ViewBug)?].concat())
 }
 
 #[cfg(test)]
@@ -191,7 +191,7 @@ with     if HABIT { later } else { now }
     }
 
     #[test]
-    fn a_wrong_header_is_refused() {
+    fn a_wrong_header_is_rejected() {
         for (from, to, error) in [
             ("2a 2b", "2a 3a", "must list one or more of 2a"),
             ("maybe heartbeat-late", "maybe late", "`late` is not a known finding code"),
@@ -204,6 +204,6 @@ with     if HABIT { later } else { now }
             let found = Habit::parse("late", &TEXT.replacen(from, to, 1), Effect::Quirk).unwrap_err();
             assert!(found.contains(error), "{to:?}: {found}");
         }
-        assert!(Habit::parse("late", TEXT, Effect::Mistake).unwrap_err().contains("is not safety"));
+        assert!(Habit::parse("late", TEXT, Effect::Bug).unwrap_err().contains("is not safety"));
     }
 }

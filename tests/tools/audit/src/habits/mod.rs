@@ -22,4 +22,4 @@ pub use self::grade::{Grade, Grader, Report};
 pub use self::habit::{Effect, Expectation, Habit, load};
 pub use self::sample_programs::{Program, programs};
 pub use self::staged_skeleton::StagedSkeleton;
-pub use self::step_bug::{Detection, StepMistake};
+pub use self::step_bug::{Detection, StepBug};

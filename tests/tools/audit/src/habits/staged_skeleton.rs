@@ -37,7 +37,7 @@ use course_config::layout::HABITS;
 use grading::suites::course;
 use starter::Files;
 
-use super::{Program, StepMistake};
+use super::{Program, StepBug};
 use crate::catalog::{Edit, header_parser, make_edits};
 
 /// A lab's skeleton, with the edits that add the code of its tasks and the mistakes that its steps name.
@@ -53,7 +53,7 @@ pub struct StagedSkeleton {
     /// The graded tests that the finished program must pass.
     pub graded: Vec<String>,
     /// The mistakes that the steps name, in the order in which their edits are applied.
-    pub mistakes: Vec<StepMistake>,
+    pub bugs: Vec<StepBug>,
     edits: Vec<Edit>,
 }
 
@@ -72,18 +72,18 @@ impl StagedSkeleton {
         let (_, [parts, folder, variants, final_variants, graded]) = header_parser::parse(text, name, keys)?;
         let program = skeleton_of(name, &words(&parts))?;
 
-        let mut mistakes = Vec::new();
+        let mut bugs = Vec::new();
         for part in program.parts {
             let path = format!("{folder}/{part}.edit");
             let text = fs::read_to_string(workspace.join(&path)).map_err(|error| format!("{path}: {error}"))?;
-            mistakes.extend(StepMistake::parse_all(&text).map_err(|error| format!("{path}: {error}"))?);
+            bugs.extend(StepBug::parse_all(&text).map_err(|error| format!("{path}: {error}"))?);
         }
         Ok(Self {
             program,
             variants: words(&variants),
             final_variants: words(&final_variants),
             graded: words(&graded),
-            mistakes,
+            bugs,
             edits: Edit::parse(text, 1)?,
         })
     }
@@ -112,8 +112,8 @@ impl StagedSkeleton {
     /// If an edit does not apply.
     pub fn stand_in(&self, files: &mut Files) -> Result<(), String> {
         make_edits(files, &self.edits)?;
-        for mistake in &self.mistakes {
-            make_edits(files, &mistake.edits).map_err(|error| format!("cannot apply {}: {error}", mistake.name))?;
+        for bug in &self.bugs {
+            make_edits(files, &bug.edits).map_err(|error| format!("cannot apply {}: {error}", bug.name))?;
         }
         self.program.stand_in(files, &[])
     }

@@ -24,7 +24,7 @@ use crate::catalog::{Edit, header_parser};
 /// A mistake that a step names, and the edits that add it to a correct program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
-pub struct StepMistake {
+pub struct StepBug {
     /// The name of the switch that enables the mistake.
     pub name: String,
     /// The name of the step.
@@ -54,7 +54,7 @@ pub enum Detection {
     Nothing,
 }
 
-impl StepMistake {
+impl StepBug {
     /// Parses the mistakes in the text of a file.
     ///
     /// # Errors
@@ -62,12 +62,12 @@ impl StepMistake {
     /// If an entry is malformed. The error names the line on which the entry starts.
     pub fn parse_all(text: &str) -> Result<Vec<Self>, String> {
         let mut line = 1;
-        let mut mistakes = Vec::new();
+        let mut bugs = Vec::new();
         for entry in text.split("\n\n") {
-            mistakes.push(Self::parse(entry, line).map_err(|error| format!("the entry on line {line}: {error}"))?);
+            bugs.push(Self::parse(entry, line).map_err(|error| format!("the entry on line {line}: {error}"))?);
             line += entry.lines().count() + 1;
         }
-        Ok(mistakes)
+        Ok(bugs)
     }
 
     fn parse(entry: &str, first_line: usize) -> Result<Self, String> {
@@ -119,7 +119,7 @@ with     if HABIT { later } else { now }
 
     #[test]
     fn a_second_entry_reuses_the_edits_of_the_first() {
-        let [first, second] = &StepMistake::parse_all(TEXT).unwrap()[..] else { panic!("there are two entries") };
+        let [first, second] = &StepBug::parse_all(TEXT).unwrap()[..] else { panic!("there are two entries") };
         assert_eq!(first.edits[0].with, r#"if crate::has_habit("late") { later } else { now }"#);
         assert_eq!((&first.detection, &*first.quote), (&Detection::Failure, "and when"));
         assert!(matches!(&second.detection, Detection::Warning { tests, .. } if tests == &["one_2a", "two_2a"]));
@@ -134,7 +134,7 @@ with     if HABIT { later } else { now }
             ("heartbeat-late in", "two-leaders in", "line 9: `two-leaders` is not the code of a warning"),
             ("# Quote:  immediately\n", "", "line 9: the header is missing `Quote:`"),
         ] {
-            let found = StepMistake::parse_all(&TEXT.replacen(from, to, 1)).unwrap_err();
+            let found = StepBug::parse_all(&TEXT.replacen(from, to, 1)).unwrap_err();
             assert!(found.contains(error), "{to:?}: {found}");
         }
     }

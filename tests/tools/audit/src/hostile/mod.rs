@@ -63,7 +63,7 @@ pub enum Needs {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum UnderCargo {
     /// The `cargo test` process survives the misbehaving program, and goes on to run the other tests.
-    Lives,
+    Survives,
     /// The process prints the failure report, and then ends without running the other tests.
     Ends,
     /// The process ends without a failure report. Its last line of output names the test and seed that were running.
@@ -96,7 +96,7 @@ impl Program {
 
     const fn new(part: Part, name: &'static str, body: fn(&Lab), kind: Option<Kind>, says: &'static str) -> Self {
         let test = LabTest { name, part, title: says, points: 1, setup: Setup::reliable(0), must_see: &[], body };
-        let (needs, under_cargo) = (Needs::Nothing, UnderCargo::Lives);
+        let (needs, under_cargo) = (Needs::Nothing, UnderCargo::Survives);
         Self { test, kind, thread: None, needs, under_cargo }
     }
 

@@ -183,7 +183,7 @@ with     a <= b
     }
 
     #[test]
-    fn a_list_that_is_malformed_or_does_not_fit_is_refused() {
+    fn a_list_that_is_malformed_or_does_not_fit_is_rejected() {
         let text = format!("{FIRST_LINE}\n{TWO_MUTANTS}");
         for (list, source, expected) in [
             (text.clone(), "if b > a {}", ":3: mutant 1: f.rs contains 0 matches"),

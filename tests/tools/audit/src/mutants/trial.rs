@@ -83,8 +83,8 @@ impl Grader {
                 }
                 _ => {}
             }
-            let goes_on = matches!(result, Ok((Verdict::Survives | Verdict::Warned, _)));
-            if goes_on { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+            let should_continue = matches!(result, Ok((Verdict::Survives | Verdict::Warned, _)));
+            if should_continue { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         };
         pool.sweep(&self.jobs, &mut FailFast::default(), |_, _| {}, each)?;
         let (verdict, words) = result?;

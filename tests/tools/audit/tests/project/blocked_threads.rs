@@ -60,7 +60,7 @@ fn the_status_lines_have_the_applied_index_under_a_key_value_service() {
 
 /// Calls `method` of a server whose method `Work` runs `handler`, until the test gives up. Returns the report's extra
 /// lines, and its origin.
-fn call_in_vain(method: &'static str, handler: fn(())) -> (Vec<String>, Option<story::Origin>) {
+fn call_until_timeout(method: &'static str, handler: fn(())) -> (Vec<String>, Option<story::Origin>) {
     explain_call(method, handler, &Finding::new(tests::check::Code::NoProgress))
 }
 
@@ -79,10 +79,10 @@ fn explain_call(method: &'static str, handler: fn(()), finding: &Finding) -> (Ve
 
 #[test]
 fn a_mistyped_method_is_reported_at_its_call_with_the_known_methods() {
-    let (lines, origin) = call_in_vain("Wrok", drop);
+    let (lines, origin) = call_until_timeout("Wrok", drop);
     assert_eq!(lines, ["client calls `Wrok`, but server has no such method; its methods are: Work"]);
     assert!(origin.unwrap().place.unwrap().starts_with(file!()));
-    assert_eq!(call_in_vain("Work", drop), (vec![], None));
+    assert_eq!(call_until_timeout("Work", drop), (vec![], None));
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn an_unanswered_call_is_reported_with_the_line_of_its_handler() {
     let blocks: (fn(()), _) = (|()| labsim::thread::park(), line!());
     let polls: (fn(()), _) = (|()| (0..99).for_each(|_| labsim::thread::sleep(Duration::from_millis(99))), line!());
     for (handler, line) in [blocks, polls] {
-        let text = call_in_vain("Work", handler).0.concat();
+        let text = call_until_timeout("Work", handler).0.concat();
         assert!(text.starts_with("server has not answered the `Work` call that it received from client"), "{text}");
         assert!(text.ends_with(&format!("{}:{line}", file!())), "{text}");
     }

@@ -85,7 +85,7 @@ fn an_optional_part_stands_apart_from_the_total_and_runs_once_it_is_written() {
 }
 
 #[test]
-fn a_mistake_in_the_file_stops_a_command() {
+fn an_error_in_the_file_stops_a_command() {
     let utf16: Vec<u8> = "\u{feff}version = 1".encode_utf16().flat_map(u16::to_le_bytes).collect();
     for (text, advice) in [
         (COURSE.replace("adversary_2a", "adversery_2a").into_bytes(), "expected one of initial_election_2a"),

@@ -102,8 +102,8 @@ fn the_help_groups_the_commands_by_audience() {
 #[test]
 fn the_guides_commands_accept_jobs() {
     for command in ["watch", "next", "hint"] {
-        solution().run(&format!("{command} 9z --jobs 1")).refuses("no part `9z`");
-        solution().run(&format!("{command} --jobs 0")).refuses("0 is not in 1..");
+        solution().run(&format!("{command} 9z --jobs 1")).rejects("no part `9z`");
+        solution().run(&format!("{command} --jobs 0")).rejects("0 is not in 1..");
     }
 }
 

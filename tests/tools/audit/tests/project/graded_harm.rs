@@ -47,7 +47,7 @@ fn a_broken_rule_costs_its_share_and_only_the_part_with_harm_is_halved() {
 }
 
 #[test]
-fn harm_in_a_run_that_goes_on_needs_no_search() {
+fn harm_in_a_run_that_continues_needs_no_search() {
     let lines = cli_of_handout(3).run("run 2b --seeds 4 --json").exits(12).json();
     assert_eq!((&lines[0]["code"], &lines[0]["continuation"]["passed"]), (&json!("term-forgotten"), &json!(true)));
     assert_eq!(
@@ -86,11 +86,11 @@ fn joined_shards_are_provisional_until_they_are_searched_and_then_agree_with_one
 
     let other = cli.read("1.json").lines().chain(cli.read("2.json").lines()).collect::<Vec<_>>().join("\n");
     cli.write("other.json", other.replace("\"sources\":\"", "\"sources\":\"0"));
-    cli.run("report other.json --search-harm").refuses("from different source code");
+    cli.run("report other.json --search-harm").rejects("from different source code");
 }
 
 #[test]
-fn an_earlier_handout_counts_only_the_red_runs() {
+fn an_earlier_handout_counts_only_the_failing_runs() {
     let lines = cli_of_handout(2).run("run 2a --seeds 2 --json").exits(12).json();
     assert_eq!((&lines[0]["continuation"], &lines[2]["points"]), (&Value::Null, &json!(0.0)));
 }

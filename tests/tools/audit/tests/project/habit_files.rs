@@ -26,7 +26,7 @@ fn all_habits_of_a_program_find_their_places() {
         assert_eq!(files.contains_key(&of_solution), is_solution, "another program keeps nothing of the solution");
         files.retain(|path, _| path.starts_with(program.replaces));
         let sources = String::from_utf8(files.into_values().flatten().collect()).unwrap();
-        assert!(own.clone().any(|habit| habit.effect == Effect::Mistake), "{} has no mistake", program.name);
+        assert!(own.clone().any(|habit| habit.effect == Effect::Bug), "{} has no mistake", program.name);
         for habit in own {
             assert!(sources.contains(&format!("has_habit({:?})", habit.name)), "{} has lost its switch", habit.name);
         }

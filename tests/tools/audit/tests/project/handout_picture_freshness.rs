@@ -66,7 +66,7 @@ fn replaced(record: &Record, servers: usize) -> Option<u64> {
     let mut had: BTreeMap<(u64, u64), BTreeSet<u64>> = BTreeMap::new();
     record.events.iter().find_map(|event| {
         let server = event.number_of("server");
-        let life = server.and_then(|server| fold.servers.get(server as usize)?.clone());
+        let incarnation = server.and_then(|server| fold.servers.get(server as usize)?.clone());
         fold.step(event);
         let (server, from) = (server?, event.number_of("from")?);
         match event.kind {
@@ -76,8 +76,9 @@ fn replaced(record: &Record, servers: usize) -> Option<u64> {
                 None
             }
             "truncate" => {
-                let life = life?;
-                let gone = life.entries.iter().zip(life.base.0 + 1..).skip_while(|(_, index)| *index < from);
+                let incarnation = incarnation?;
+                let gone =
+                    incarnation.entries.iter().zip(incarnation.base.0 + 1..).skip_while(|(_, index)| *index < from);
                 let mut owners = gone.filter_map(|((term, _), index)| had.get(&(index, *term)));
                 owners.any(|owners| owners.len() * 2 > servers).then_some(event.number)
             }

@@ -135,7 +135,7 @@ fn a_report_is_about_the_first_failing_step_even_if_later_steps_panic() {
 }
 
 #[test]
-fn the_stages_and_mistakes_fit_their_skeletons() {
+fn the_stages_and_bugs_fit_their_skeletons() {
     for skeleton in skeletons() {
         let mut files = starter::collect(root(), [skeleton.program.folder, "tests/src"]).unwrap();
         skeleton.stand_in(&mut files).unwrap_or_else(|error| panic!("{}: {error}", skeleton.program.name));

@@ -46,7 +46,7 @@ fn faults_are_aimed_at_the_violation_and_the_search_is_the_same_with_any_number_
 }
 
 #[test]
-fn a_search_in_vain_says_what_it_has_tried_and_that_a_panic_is_no_harm() {
+fn an_unsuccessful_search_says_what_it_has_tried_and_that_a_panic_is_no_harm() {
     let searched = cli().run("run erased_and_panics_2c --harm --steps 100000 --jobs 1").exits(12);
     says(&searched, &["error[term-forgotten]", "no harm was found in ", "tried: erased_and_panics_2c ("]);
     says(&searched, &["unwritten_2d (1)", "not tried: faults from 2D and later parts, because unwritten_2d fails"]);
@@ -59,8 +59,8 @@ fn without_a_violation_there_is_no_search() {
     let cli = cli();
     says(&cli.run("run two_groups_2c --seeds 2 --harm --jobs 1").exits(0), &["no safety rule was violated in 2 runs"]);
     for flag in ["--real", "--strict", "--failed", "--resume", "--check-determinism"] {
-        cli.run(&format!("run --harm {flag}")).refuses("cannot be used with");
+        cli.run(&format!("run --harm {flag}")).rejects("cannot be used with");
     }
-    cli.run("run two_groups_2c --steps 5").refuses("--harm");
-    cli.with("LAB_STRICT", "harm").run("run erased_disk_2c").refuses("LAB_STRICT");
+    cli.run("run two_groups_2c --steps 5").rejects("--harm");
+    cli.with("LAB_STRICT", "harm").run("run erased_disk_2c").rejects("LAB_STRICT");
 }

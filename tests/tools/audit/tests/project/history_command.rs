@@ -99,7 +99,7 @@ fn a_history_may_be_piped() {
             .exits(0)
             .prints(&["standard input: linearizable, 3 operations in "]);
     }
-    piped("", "--model kv").refuses("error: standard input is empty: expected a history");
+    piped("", "--model kv").rejects("error: standard input is empty: expected a history");
 }
 
 #[test]
@@ -165,7 +165,7 @@ fn a_recorded_run_is_a_history() {
     ] {
         piped(&changed, "--model kv").exits(1).prints(&["s returned \"y\", which nobody wrote"]);
     }
-    piped(&text, "--model register").refuses(" is not an operation on a register; use --model kv");
+    piped(&text, "--model register").rejects(" is not an operation on a register; use --model kv");
 }
 
 /// A run's event log keeps all client calls even when it overflows, since the linearizability check needs them.
@@ -209,6 +209,6 @@ fn an_error_names_its_file_and_line() {
         ("--model kv", "error: standard input is empty"),
         ("wrong.log", "--model <MODEL>"),
     ] {
-        cli.run(&format!("history {arguments}")).refuses(reason);
+        cli.run(&format!("history {arguments}")).rejects(reason);
     }
 }

@@ -25,10 +25,10 @@ const MOMENTS: usize = 20;
 
 const MARKUP: &str = "</script><b id=markup>x";
 
-fn life(life: &Life) -> Value {
+fn state_json(state: &Life) -> Value {
     json!({
-        "term": life.term, "role": life.role, "vote": life.vote, "base": life.base, "entries": life.entries,
-        "commit": life.commit, "applied": life.applied, "saved": life.saved, "disk": life.disk, "progress": life.progress,
+        "term": state.term, "role": state.role, "vote": state.vote, "base": state.base, "entries": state.entries,
+        "commit": state.commit, "applied": state.applied, "saved": state.saved, "disk": state.disk, "progress": state.progress,
     })
 }
 
@@ -43,8 +43,9 @@ fn expected(record: &Record, servers: usize) -> Value {
     for (place, event) in events.enumerate() {
         fold.step(event);
         if place % every == every - 1 {
-            let lives: Vec<_> = fold.servers.iter().map(|server| server.as_ref().map(life)).collect();
-            states.push(json!({"number": event.number, "lives": lives, "down": fold.down, "cut": fold.cut.len()}));
+            let incarnations: Vec<_> = fold.servers.iter().map(|server| server.as_ref().map(state_json)).collect();
+            states
+                .push(json!({"number": event.number, "lives": incarnations, "down": fold.down, "cut": fold.cut.len()}));
         }
     }
     let is_between = |event: &&Event| {
@@ -79,7 +80,7 @@ fn generated_runs_are_written_for_the_browser() {
 }
 
 /// Returns the path `target/pages/red/NAME` for a failed run's HTML page or event log, and deletes any old file there.
-pub(crate) fn red(name: &str) -> PathBuf {
+pub(crate) fn failure_path(name: &str) -> PathBuf {
     let folder = root().join("target/pages/red");
     fs::create_dir_all(&folder).expect("the folder can be made");
     let _ = fs::remove_file(folder.join(name));
@@ -99,7 +100,7 @@ fn a_file_that_cannot_be_read_is_named_on_its_page_and_nothing_is_lost() {
         ),
     ];
     for (name, text, cause) in files {
-        let [file, page] = ["ndjson", "html"].map(|ending| red(&format!("{name}.{ending}")));
+        let [file, page] = ["ndjson", "html"].map(|ending| failure_path(&format!("{name}.{ending}")));
         fs::write(&file, &text).expect("the folder takes files");
         let replay = |html: &PathBuf| lab(&["replay", &file.to_string_lossy(), "--html", &html.to_string_lossy()]);
         let output = replay(&page);
@@ -113,7 +114,7 @@ fn a_file_that_cannot_be_read_is_named_on_its_page_and_nothing_is_lost() {
 #[test]
 fn a_page_replaces_neither_a_history_nor_a_new_record() {
     let (file, text) = (
-        red("history.edn"),
+        failure_path("history.edn"),
         "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value nil}\n",
     );
     fs::write(&file, text).expect("the folder takes files");
@@ -153,7 +154,7 @@ fn the_page_of_a_deadlock_has_both_orders() {
     let (result, record) = run_recorded(TEST, 0);
     let orders = &result.story.as_ref().expect("it has failed").lock_orders;
     assert_eq!(orders.iter().map(|order| &*order.thread).collect::<Vec<_>>(), ["ticker", MARKUP]);
-    let mut page = fs::File::create(red("deadlock.html")).expect("the folder takes files");
+    let mut page = fs::File::create(failure_path("deadlock.html")).expect("the folder takes files");
     report::write_page(&result, &record, &mut page).expect("the file takes it");
 }
 
@@ -177,7 +178,7 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
     let mut page = Vec::new();
     report::write_page(&result, &record, &mut page).expect("memory takes it");
     assert!(String::from_utf8_lossy(&page).contains("warning for the run: thrift"));
-    fs::write(red("warning.html"), page).expect("the folder takes files");
+    fs::write(failure_path("warning.html"), page).expect("the folder takes files");
 }
 
 /// Three of the kinds are also the framework's, and `number` and `isolated` are also names of the page.
@@ -211,13 +212,13 @@ fn the_page_of_a_lab_without_a_script_has_its_events() {
     let mut page = Vec::new();
     report::write_page(&result, &record, &mut page).expect("memory takes it");
     assert!(String::from_utf8_lossy(&page).contains("a file is written"));
-    fs::write(red("own_events.html"), page).expect("the folder takes files");
+    fs::write(failure_path("own_events.html"), page).expect("the folder takes files");
 }
 
 /// The pages have a call across a move, steps that arrive late, and many clients. The last page is made from a file.
 #[test]
 fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
-    let path = |name: &str, ending: &str| red(&format!("{name}.{ending}")).display().to_string();
+    let path = |name: &str, ending: &str| failure_path(&format!("{name}.{ending}")).display().to_string();
     for name in ["step_session_moves_4a", "join_basic_4a"] {
         assert!(lab(&["replay", name, "--seed", "0", "--html", &path(name, "html")]).status.success(), "{name}");
     }
@@ -233,7 +234,7 @@ fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
 /// The browser tests compare the player with the record beside each page.
 #[test]
 fn the_pages_for_the_player_are_written_for_the_browser() {
-    let path = |name: &str, ending: &str| red(&format!("{name}.{ending}")).display().to_string();
+    let path = |name: &str, ending: &str| failure_path(&format!("{name}.{ending}")).display().to_string();
     let write = |name: &str, run: &str| {
         let [record, page] = ["ndjson", "html"].map(|ending| path(name, ending));
         let output = lab(&["replay", run, "--seed", "0", "--ndjson", &record, "--html", &page]);
@@ -275,7 +276,7 @@ fn the_pages_for_the_player_are_written_for_the_browser() {
 fn a_file_is_shown_whichever_release_has_written_it() {
     for version in [1, 2] {
         let file = root().join(format!("tests/tools/audit/tests/records/{version}.ndjson"));
-        let page = red(&format!("version-{version}.html"));
+        let page = failure_path(&format!("version-{version}.html"));
         let log = lab(&["replay", &file.to_string_lossy(), "--log", "short", "--html", &page.to_string_lossy()]);
         assert_eq!(log.status.code(), Some(10), "as the run itself: {log:?}");
         let log = String::from_utf8_lossy(&log.stdout);

@@ -101,7 +101,7 @@ fn cycle(modules: &Modules) -> Vec<String> {
 }
 
 #[test]
-fn the_files_of_the_adversary_and_of_hand_ins_form_no_cycle() {
+fn the_files_of_the_adversary_and_of_submissions_form_no_cycle() {
     for folder in FOLDERS {
         let mut modules = Modules::new();
         read(&root().join(folder), folder.rsplit('/').next().unwrap(), &mut modules);

@@ -91,7 +91,7 @@ fn a_wrong_word_is_answered_with_the_nearest_right_word() {
         ("run --resume --strict", "cannot be used with"),
         ("", "Usage"),
     ] {
-        solution().run(arguments).refuses(reason);
+        solution().run(arguments).rejects(reason);
     }
 }
 
@@ -147,7 +147,7 @@ fn a_single_scenario_has_a_row_of_its_own_and_earns_nothing() {
     let cli = solution();
     cli.run("run adversary_2b --only 3 --seeds 2").exits(0).prints(&["adversary_2b --only 3   0.0/0     2/2"]);
     assert_eq!(cli.run("report 1 --json").exits(0).json()[0]["of"], 0);
-    cli.run("run adversary_2b --only 99").refuses("has no scenario 99; its scenarios are 0 figure 8, ");
+    cli.run("run adversary_2b --only 99").rejects("has no scenario 99; its scenarios are 0 figure 8, ");
 }
 
 #[test]
@@ -164,18 +164,18 @@ fn the_card_sums_each_part_and_shows_the_figures() {
 }
 
 #[test]
-fn a_bug_that_is_not_in_the_bank_is_answered_with_the_list() {
+fn a_bug_that_is_not_in_the_catalog_is_answered_with_the_list() {
     let mut cli = solution();
-    cli.run("bugs").refuses("cannot read the bug catalog");
+    cli.run("bugs").rejects("cannot read the bug catalog");
     cli.folder = root().to_owned();
-    cli.run("bugs 02 nope").refuses("no bug matches `nope`").warns(&["02-commit-old-term"]);
+    cli.run("bugs 02 nope").rejects("no bug matches `nope`").warns(&["02-commit-old-term"]);
 }
 
 #[test]
-fn an_interrupted_sweep_goes_on_where_it_was() {
+fn an_interrupted_sweep_resumes_where_it_stopped() {
     let cli = solution();
-    cli.run("run --resume").refuses("no earlier sweep");
-    cli.run("run --failed").refuses("no earlier sweep");
+    cli.run("run --resume").rejects("no earlier sweep");
+    cli.run("run --failed").rejects("no earlier sweep");
     cli.run("run reelection --seeds 4").exits(0);
     cli.run("run --resume").exits(0).prints(&["the last run is complete"]);
     cli.run("run --failed").exits(0).prints(&["nothing failed"]);
@@ -201,7 +201,7 @@ fn another_workspaces_raft_is_not_graded_in_its_place() {
         let mut cli = solution();
         cli.folder = workspace.join(folder);
         cli.run(arguments)
-            .refuses("was built from different source code")
+            .rejects("was built from different source code")
             .warns(&["(changed: raft/src/", &format!(": {command}\n")]);
     };
     for arguments in [

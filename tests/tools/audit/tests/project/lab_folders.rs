@@ -120,7 +120,7 @@ fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
 }
 
 #[test]
-fn a_handout_that_is_not_there_is_refused_with_its_manifest() {
+fn a_handout_that_is_not_there_is_rejected_with_its_manifest() {
     let clone = tempfile::tempdir().unwrap();
     let mut files = collect(root(), sources().course().unwrap().starter.copied.iter().map(String::as_str)).unwrap();
     files.remove(Path::new("labs/tickets/docs/tk.md"));

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use super::lab_command::{stderr, stdout};
 use super::root;
 use super::starter::{
-    ALL_PARTS, EXCEPTIONS, OF_LAB_4, code_lines, of_lab_4, passages, refuses, sources, starter, succeeds,
+    ALL_PARTS, EXCEPTIONS, OF_LAB_4, code_lines, of_lab_4, passages, rejects, sources, starter, succeeds,
 };
 
 /// The folders with a solution of Raft, or with pieces of one.
@@ -33,7 +33,7 @@ const SERVICES: [&str; 10] = [
     "tests/suites/single/solutions",
 ];
 /// The folders with the pieces of solutions that lab 4 builds on.
-const PIECES: [&str; 2] = ["kvraft/replica/src", "kvraft/versioned/src"];
+const PARTIAL_SOLUTIONS: [&str; 2] = ["kvraft/replica/src", "kvraft/versioned/src"];
 
 /// The end of the declaration of `ApplyMsg`, which the page about the interface prescribes.
 const INTERFACE: &str = "Snapshot { index: Index, term: Term, data: Bytes }, }";
@@ -138,7 +138,7 @@ fn leaks(archive: Vec<u8>, secrets: &BTreeMap<String, PathBuf>, clean: &mut BTre
 #[test]
 fn a_course_package_has_no_passage_of_any_solution() {
     let (sources, folder) = (sources(), TempDir::new().expect("there is room"));
-    let all = secrets(&[&RAFTS[..], &SERVICES, &PIECES].concat());
+    let all = secrets(&[&RAFTS[..], &SERVICES, &PARTIAL_SOLUTIONS].concat());
     let file = folder.path().join("new/raftlab.tar.gz");
     assert!(succeeds(&mut lab_package(&file)).contains("It contains no solutions."));
     let grading = Package::for_grading(&sources, &["2a", "2b"]).unwrap();
@@ -197,7 +197,7 @@ fn a_course_package_makes_starters_of_its_own_parts_only() {
 }
 
 #[test]
-fn a_course_package_carries_the_pieces_of_solutions_only_for_the_sharded_store() {
+fn a_course_package_carries_partial_solutions_only_for_the_sharded_store() {
     let sources = sources();
     let of_course = |parts: &str| carried(&Package::for_course(&sources, &Vec::from_iter(parts.split(','))).unwrap());
     let usual = sources.default_part_names().unwrap().join(",");
@@ -254,8 +254,8 @@ fn each_package_has_the_lock_file_that_it_needs_and_students_get_no_grader() {
         ];
         assert_eq!(has_grader, [name == "instructor"; 3], "{name}");
     }
-    refuses(&mut lab_package(&folder.path().join("course")), "is not empty");
-    refuses(&mut lab_package(&folder.path().join("course.zip")), "end the name with .tar.gz");
-    refuses(lab_package(&folder.path().join("other")).args(["--parts", "2b"]), "include that part too");
+    rejects(&mut lab_package(&folder.path().join("course")), "is not empty");
+    rejects(&mut lab_package(&folder.path().join("course.zip")), "end the name with .tar.gz");
+    rejects(lab_package(&folder.path().join("other")).args(["--parts", "2b"]), "include that part too");
     assert_eq!(fs::read_dir(&folder).expect("it is there").count(), 2);
 }

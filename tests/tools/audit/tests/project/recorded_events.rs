@@ -77,17 +77,17 @@ fn events_add_up_to_the_state_of_each_server() {
         for Observation { event, view, log, is_synced } in observations {
             while let Some(next) = events.next_if(|next| next.number <= event) {
                 if next.kind == "append" {
-                    let life = fold.server_of(next).and_then(|server| fold.servers[server].as_ref());
-                    let end = life.map(|life| life.last().0 + 1);
+                    let incarnation = fold.server_of(next).and_then(|server| fold.servers[server].as_ref());
+                    let end = incarnation.map(|incarnation| incarnation.last().0 + 1);
                     assert_eq!(next.number_of("from"), end, "{name}, event {}: what is new is at the end", next.number);
                 }
                 fold.step(next);
             }
-            let life = fold.servers[view.server.0 as usize].as_ref().expect("it has shown itself");
+            let incarnation = fold.servers[view.server.0 as usize].as_ref().expect("it has shown itself");
             let vote = view.voted_for.map(|candidate| candidate.0.into());
             let on_disk = (view.last.index, Some((view.term, vote)));
-            let saved = if is_synced { on_disk } else { (life.saved, life.disk) };
-            assert_eq!(*life, expected(&view, &log, saved), "{name}, {} at event {event}", view.server);
+            let saved = if is_synced { on_disk } else { (incarnation.saved, incarnation.disk) };
+            assert_eq!(*incarnation, expected(&view, &log, saved), "{name}, {} at event {event}", view.server);
         }
     }
 }
@@ -151,7 +151,7 @@ fn a_replay_writes_lines_that_a_program_can_read_and_replay() {
         assert!(events.iter().any(|event| event["kind"] == kind), "no event is a {kind}");
     }
 
-    cli.run("replay run --seed 4").refuses("already specifies its seed");
+    cli.run("replay run --seed 4").rejects("already specifies its seed");
     let again = cli.run("replay run").exits(0);
     assert!(again.stdout == replayed.stdout && !again.stderr.contains("another build"), "{again}");
 }
@@ -175,7 +175,7 @@ fn a_dash_stands_for_standard_output() {
     let replay = "replay initial_election_2a --seed 3 --ndjson -";
     let lines = solution().run(replay).exits(0).warns(&["passed initial_election_2a"]).json();
     assert_eq!(lines[0]["events"], lines.len() - 1);
-    solution().run(&format!("{replay} --log short")).refuses("use --ndjson FILE");
+    solution().run(&format!("{replay} --log short")).rejects("use --ndjson FILE");
 }
 
 #[cfg(target_os = "linux")]
@@ -238,7 +238,7 @@ fn the_texts_of_a_sharded_run_have_its_narrations_and_the_names_of_its_servers()
     let changes = lab.run(&format!("why {run} --server g2/S1 --field commit")).exits(0).stdout;
     let mut lines = changes.lines().filter(|line| !line.contains("because"));
     assert!(changes.contains("commit index 0 -> ") && lines.all(|line| line.contains(" g2/S1 ")), "{changes}");
-    lab.run(&format!("why {run} --server g1/S3 --field role")).refuses("store/S0, g1/S0 to g1/S2, g2/S0 to g2/S2");
+    lab.run(&format!("why {run} --server g1/S3 --field role")).rejects("store/S0, g1/S0 to g1/S2, g2/S0 to g2/S2");
 
     let parting = lab.run("diff step_move_4a 0 1").exits(1).stdout;
     let actors = parting.lines().rev().take(2).map(|line| line.split_whitespace().nth(2).unwrap_or_default());
@@ -263,6 +263,6 @@ fn why_tells_each_change_and_its_cause() {
         ("replay basic_agree_2b --seed 1 --ndjson no/such/folder", "cannot be written"),
         ("replay Cargo.toml --seed 1", "unknown part or test"),
     ] {
-        solution().run(arguments).refuses(part);
+        solution().run(arguments).rejects(part);
     }
 }

@@ -141,7 +141,7 @@ fn an_interrupt_of_all_its_processes_fails_no_run() {
 
 #[cfg(unix)]
 #[test]
-fn the_second_interrupt_ends_a_sweep_at_once() {
+fn the_second_interrupt_ends_a_sweep_immediately() {
     let (mut child, _unread) = start(&hostile(), &format!("{SWEEP} --seeds 1000"));
     while child.try_wait().unwrap().is_none() {
         kill("-INT", child.id());
@@ -151,12 +151,12 @@ fn the_second_interrupt_ends_a_sweep_at_once() {
 
 #[cfg(unix)]
 #[test]
-fn two_sweeps_at_once_have_a_record_each() {
+fn concurrent_sweeps_have_separate_records() {
     let cli = hostile();
     let sweeps = ["run innocent_first thread_panics --seeds 130", "run innocent_last --seeds 700..960"];
     let whole = sweeps.map(|sweep| card(&cli, sweep));
     let running = sweeps.map(|sweep| start(&cli, sweep));
-    cli.run("run --resume=3").refuses("still running");
+    cli.run("run --resume=3").rejects("still running");
     for (mut child, _unread) in running {
         child.kill().and_then(|()| child.wait()).unwrap();
     }
@@ -181,7 +181,7 @@ fn parts_of_a_sweep_have_one_card() {
 
     let edited = |key: &str| cli.read("target/lab/3.ndjson").replacen(key, &format!("{key}f"), 1);
     cli.write("other.ndjson", edited("\"sources\":\""));
-    cli.run("report 2 other.ndjson").refuses("different source code");
+    cli.run("report 2 other.ndjson").rejects("different source code");
     cli.write("other.ndjson", edited("\"course\":\""));
     cli.run("report 2 other.ndjson").exits(13).warns(&["other.ndjson was scored with different points"]);
     assert!(!joined.stderr.contains("different points"), "{joined}");
@@ -226,7 +226,7 @@ fn the_record_of_an_earlier_release_is_read() {
     cli.write("target/lab/last.ndjson", format!("{plan}\n{}{failures}", run("innocent_first", 0, "pass", "null")));
     let output = cli.run("report target/lab/last.ndjson --verbose").exits(13).prints(&["\n3 runs in "]);
     assert!(!output.warns(&["3 planned runs are missing"]).stdout.contains("note:"));
-    cli.run("run --resume").refuses("the program has changed since the last run");
+    cli.run("run --resume").rejects("the program has changed since the last run");
     assert_eq!(failed(&cli), 2);
 }
 

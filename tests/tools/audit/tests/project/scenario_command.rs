@@ -48,10 +48,10 @@ fn the_seeds_come_from_the_command_or_the_file_or_the_course() {
     assert_eq!(hash("--debug"), hash(""));
 
     lab.run("why seven.scenario --server 0 --field term").exits(0).prints(&["term 1 -> 2"]);
-    lab.run("replay any.scenario").refuses("pass --seed");
+    lab.run("replay any.scenario").rejects("pass --seed");
     lab.run("diff seven.scenario 7").exits(0);
     lab.run("diff any.scenario 7 8").exits(1);
-    lab.run("diff any.scenario 7").refuses("does not specify a seed");
+    lab.run("diff any.scenario 7").rejects("does not specify a seed");
 }
 
 #[test]
@@ -68,7 +68,7 @@ fn each_line_whose_moment_never_comes_is_noted_once() {
 }
 
 #[test]
-fn a_file_that_cannot_be_played_is_refused_with_the_next_step() {
+fn a_file_that_cannot_be_played_is_rejected_with_the_next_step() {
     let lab = solution();
     for (text, error) in [
         (&b"\r\n\r\ncrash the leeder"[..], "bad.scenario, line 3: "),
@@ -83,30 +83,30 @@ fn a_file_that_cannot_be_played_is_refused_with_the_next_step() {
         (b"PK\x03\x04\0\0\0", "not plain text"),
     ] {
         lab.write("bad.scenario", text);
-        lab.run("run bad.scenario").refuses(error);
+        lab.run("run bad.scenario").rejects(error);
     }
     fs::File::create(lab.folder.join("huge.scenario")).and_then(|file| file.set_len(1 << 30)).expect("it is sparse");
-    lab.run("run huge.scenario").refuses("at most 64 KiB");
+    lab.run("run huge.scenario").rejects("at most 64 KiB");
     fs::remove_file(lab.folder.join("huge.scenario")).expect("it is there");
     lab.write("folder.scenario/inside", "");
-    lab.run("replay folder.scenario --seed 0").refuses("is a folder");
+    lab.run("replay folder.scenario --seed 0").rejects("is a folder");
     #[cfg(unix)]
     {
         std::os::unix::fs::symlink("/dev/zero", lab.folder.join("endless.scenario")).expect("the folder takes links");
-        lab.run("run endless.scenario").refuses("is a device or a pipe");
+        lab.run("run endless.scenario").rejects("is a device or a pipe");
     }
-    lab.run("run missing.scenario").refuses("missing.scenario does not exist");
+    lab.run("run missing.scenario").rejects("missing.scenario does not exist");
     lab.write("steps.txt", QUIET);
-    lab.run("run steps.txt").refuses("give it the extension .scenario");
+    lab.run("run steps.txt").rejects("give it the extension .scenario");
 
     lab.write(
         "notepad.scenario.txt",
         Vec::from_iter(format!("\u{feff}{QUIET}").encode_utf16().flat_map(u16::to_le_bytes)),
     );
     lab.run("run notepad.scenario notepad.scenario.txt --seeds 1").exits(0);
-    lab.run("run notepad.scenario --only 1").refuses("--only cannot be used with");
+    lab.run("run notepad.scenario --only 1").rejects("--only cannot be used with");
     lab.run("replay notepad.scenario --seed 0 --html notepad.scenario.txt")
-        .refuses("choose a different name for the output");
+        .rejects("choose a different name for the output");
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
         for command in commands {
             if command.starts_with("cargo lab debug") {
                 // This replays the run, but does not build the program or start a debugger.
-                run_printed(&lab, &format!("{command} --prepare --at 9999s")).refuses("choose an earlier time");
+                run_printed(&lab, &format!("{command} --prepare --at 9999s")).rejects("choose an earlier time");
             } else {
                 run_printed(&lab, &command.replace("--seeds 200", "--seeds 1")).exits(16);
             }
@@ -146,7 +146,8 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
     let header = lab.run(&format!("replay {saved} --ndjson -")).json().swap_remove(0);
     assert!(header["what_if"]["whole"].is_string() && header["what_if"]["before"].is_null(), "{}", header["what_if"]);
     lab.run(&format!("replay {saved} --html shrunk.html")).exits(16);
-    fs::write(super::html_pages::red("what-if-shrunk.html"), lab.read("shrunk.html")).expect("the folder takes files");
+    fs::write(super::html_pages::failure_path("what-if-shrunk.html"), lab.read("shrunk.html"))
+        .expect("the folder takes files");
 }
 
 #[test]
@@ -161,7 +162,7 @@ fn a_sweep_is_not_resumed_with_another_file() {
     lab.run("run --resume").exits(0).prints(&["my.scenario", "3/3"]);
     stop();
     lab.write("my.scenario", "wait 1s");
-    lab.run("run --resume").refuses("has changed or moved");
+    lab.run("run --resume").rejects("has changed or moved");
 }
 
 #[test]
@@ -174,5 +175,5 @@ fn the_printed_file_of_a_swarm_seed_is_the_very_same_run() {
         assert_eq!((hashes.len(), &hashes[0]), (2, &hashes[1]), "{test}");
         assert_eq!(json!(runs(&both, "part")), json!([&test[6..], &test[6..]]));
     }
-    lab.run("scenario reelection_2a --seed 3").refuses("cargo lab scenario swarm_2a --seed 3");
+    lab.run("scenario reelection_2a --seed 3").rejects("cargo lab scenario swarm_2a --seed 3");
 }

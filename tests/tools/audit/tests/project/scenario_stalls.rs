@@ -13,7 +13,7 @@ fn only_stall(run: &Played) -> [f64; 2] {
 }
 
 #[test]
-fn a_call_of_start_stalls_until_the_term_changes_while_its_server_goes_on() {
+fn a_call_of_start_stalls_until_the_term_changes_while_its_server_continues() {
     let run = with_leader(
         "stall a thread of A named start until its term changes for 5s\ngive A a command\nwait 300ms\n\
          depose the leader\nwait 1s",

@@ -255,9 +255,9 @@ fn staggered_snapshots_end_at_other_indexes_on_each_server() {
     }
     let lab = solution();
     lab.write("alone.scenario", "staggered-snapshots\nwait 1s");
-    lab.run("run alone.scenario").refuses("add `snapshot-every 5`");
+    lab.run("run alone.scenario").rejects("add `snapshot-every 5`");
     lab.write("service.scenario", "staggered-snapshots\nclients 2\nwait 1s");
-    lab.run("run service.scenario").refuses("takes its own snapshots");
+    lab.run("run service.scenario").rejects("takes its own snapshots");
 }
 
 #[test]
@@ -278,7 +278,7 @@ fn each_side_of_a_partition_is_cut_off_from_the_others() {
 }
 
 #[test]
-fn a_leader_is_demanded_only_of_a_majority_that_reaches_each_other() {
+fn a_leader_is_required_only_of_a_majority_that_reaches_each_other() {
     let lab = solution();
     let run = |fault: &str| {
         lab.write("expect.scenario", format!("wait for a leader as A\n{fault}\nexpect a leader"));

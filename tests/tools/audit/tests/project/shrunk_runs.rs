@@ -94,7 +94,7 @@ fn a_flexible_test_loses_its_rounds_and_servers() {
     assert_eq!(texts(&saved), ["the test plays round 30", "S1 crashes"]);
     let (result, record) = saved.run(planted);
     assert_eq!(result.servers, 3);
-    let mut page = std::fs::File::create(super::html_pages::red("smaller.html")).unwrap();
+    let mut page = std::fs::File::create(super::html_pages::failure_path("smaller.html")).unwrap();
     tests::report::write_page(&result, &record, &mut page).unwrap();
 }
 

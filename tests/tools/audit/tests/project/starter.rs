@@ -182,7 +182,7 @@ pub(crate) fn of_lab_4(files: &Files) -> Vec<&'static str> {
 }
 
 #[test]
-fn the_sharded_store_and_the_pieces_of_solutions_are_there_only_on_request() {
+fn the_sharded_store_and_partial_solutions_are_there_only_on_request() {
     let manifests = ["Cargo.toml", "Cargo.lock", "tests/Cargo.toml", "kvraft/Cargo.toml", "README.md"];
     for usual in ["", "1a", "3a,3b"].map(starter) {
         assert_eq!(of_lab_4(usual.files()), [""; 0]);
@@ -219,7 +219,7 @@ fn the_sharded_store_and_the_pieces_of_solutions_are_there_only_on_request() {
 }
 
 #[test]
-fn a_solved_crate_comes_with_the_pieces_that_it_uses() {
+fn a_solved_crate_comes_with_the_partial_solutions_that_it_uses() {
     let mut sources = sources();
     let course = String::from_utf8_lossy(&sources.files[Path::new(COURSE_FILE)]).into_owned();
     let course = course.replace(r#"given_solved = ["raft"]"#, r#"given_solved = ["kvraft/single"]"#);
@@ -248,7 +248,7 @@ fn a_starter_that_shows_the_solution_of_one_of_its_parts_comes_with_a_warning() 
 }
 
 #[test]
-fn marks_are_refused_with_their_line() {
+fn marks_are_rejected_with_their_line() {
     for (file, mark) in [("raft/src/log.rs", "    // BEGIN 2B"), ("kvraft/README.md", "<!-- BEGIN 3A -->")] {
         let mut sources = sources();
         let text = sources.files.get_mut(Path::new(file)).expect("it is there");
@@ -289,7 +289,7 @@ fn the_course_says_which_solutions_leave_the_repository() {
 }
 
 #[test]
-fn a_misspelled_name_of_what_is_left_out_is_refused() {
+fn a_misspelled_name_of_what_is_left_out_is_rejected() {
     let folder = TempDir::new().expect("there is room");
     let course = b"[starter]\ncopied = []\nleft_out = [\"tests/bgus\"]\ngiven_solved = []";
     let files = [(COURSE_FILE.into(), course.into()), ("raft/skeleton/Cargo.toml".into(), Vec::new())];
@@ -341,7 +341,7 @@ pub(crate) fn succeeds(command: &mut Command) -> String {
 
 /// Runs `command`, and asserts that it exits with code 2 and prints `message` to standard error.
 #[track_caller]
-pub(crate) fn refuses(command: &mut Command, message: &str) {
+pub(crate) fn rejects(command: &mut Command, message: &str) {
     let output = command.output().expect("the command starts");
     assert!(output.status.code() == Some(2) && stderr(&output).contains(message), "{command:?}: {output:?}");
 }
@@ -369,14 +369,14 @@ fn a_starter_is_a_repository_of_its_own() {
     // The lock has a package too many if a crate that is left out turns on an optional dependency of a crate that stays.
     succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
 
-    refuses(&mut workspace.command(), "is not empty; choose a new folder");
+    rejects(&mut workspace.command(), "is not empty; choose a new folder");
     assert_eq!(workspace.git(&["status", "--short"]), "");
-    refuses(lab_starter(workspace.0.path()).arg(&copy), "this workspace may be a starter itself");
+    rejects(lab_starter(workspace.0.path()).arg(&copy), "this workspace may be a starter itself");
     assert!(!copy.exists());
 }
 
 #[test]
-fn a_wrong_folder_is_refused() {
+fn a_wrong_folder_is_rejected() {
     let name = root().file_name().and_then(|name| name.to_str()).expect("it has a name");
     let file = NamedTempFile::new().expect("there is room");
     for (arguments, message) in [
@@ -389,7 +389,7 @@ fn a_wrong_folder_is_refused() {
         (&["x", "--parts", "2b"], "include that part too"),
         (&["x", "--add", "4a"], "--update"),
     ] {
-        refuses(lab_starter(root()).args(arguments), message);
+        rejects(lab_starter(root()).args(arguments), message);
     }
     assert!(!root().join("target/inside").exists() && !root().join("x").exists());
     // A relative path may lead out of the workspace.

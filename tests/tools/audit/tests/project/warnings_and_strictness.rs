@@ -107,5 +107,5 @@ fn a_failure_comes_before_its_warnings_and_names_them_as_possible_causes() {
     cli.run(&format!("{} --html page.html", last_command(error).replacen("run ", "replay ", 1))).exits(16);
     let page = cli.read("page.html");
     assert!(page.contains("\"possible_causes\":[\"warning[missed-notification]"));
-    std::fs::write(super::html_pages::red("waits.html"), page).expect("the folder takes files");
+    std::fs::write(super::html_pages::failure_path("waits.html"), page).expect("the folder takes files");
 }

@@ -5,7 +5,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::html_pages::red;
+use super::html_pages::failure_path;
 use super::lab_command::solution;
 use super::scenario_steps::{Played, ms};
 
@@ -65,7 +65,7 @@ fn the_offered_line_hits_its_message_and_changes_nothing_before() {
             }
             offers.push(json!({"event": sent["number"], "fate": fate, "lines": lines}));
         }
-        let [page, tested] = ["html", "json"].map(|ending| red(&format!("what-if-{name}.{ending}")));
+        let [page, tested] = ["html", "json"].map(|ending| failure_path(&format!("what-if-{name}.{ending}")));
         lab.run(&format!("replay {arguments} --html page.html")).exits(0);
         fs::write(page, lab.read("page.html"))
             .and_then(|()| fs::write(tested, json!(offers).to_string()))
@@ -80,5 +80,5 @@ fn the_page_of_a_file_with_markup_is_written_for_the_browser() {
     lab.run("replay markup.scenario --seed 0 --html page.html").exits(0);
     let page = lab.read("page.html");
     assert!(page.contains("id=markup>x") && !page.contains("<b/id"));
-    fs::write(red("what-if-markup.html"), page).expect("the folder takes files");
+    fs::write(failure_path("what-if-markup.html"), page).expect("the folder takes files");
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use super::lab_command::stderr;
-use super::starter::{OF_LAB_4, Workspace, refuses, starter, succeeds, text};
+use super::starter::{OF_LAB_4, Workspace, rejects, starter, succeeds, text};
 
 const FILE_LIST: &str = "tests/handed-out.txt";
 
@@ -196,7 +196,7 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
     workspace.replace("Cargo.toml", "\nparts = ", "\n# ");
     workspace.commit();
     let (add, warning) = (["--add", "4a,4B,4c"], "reveal parts of the solutions to 1A, 3A, RSM and VKV");
-    refuses(workspace.update().args(add), warning);
+    rejects(workspace.update().args(add), warning);
     assert_eq!(workspace.git(&["status", "--short"]), "");
     succeeds(workspace.update().arg("--yes"));
     assert!(!OF_LAB_4.iter().any(|folder| workspace.has(folder)));
@@ -204,7 +204,7 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
     // A part that is written into the manifest is no way around the warning.
     workspace.commit();
     workspace.replace("Cargo.toml", r#""3b"]"#, r#""3b", "4a"]"#);
-    refuses(&mut workspace.update(), warning);
+    rejects(&mut workspace.update(), warning);
     workspace.git(&["checkout", "Cargo.toml"]);
 
     let output = workspace.update().args(add).arg("--yes").output().expect("it starts");
@@ -234,13 +234,13 @@ fn added_parts_neither_solve_nor_replace_a_crate() {
         command
     };
     let raft = with("2a,2b");
-    refuses(&mut adding(&raft, "4a"), "part 4a needs parts 2c and 2d; include those parts too");
-    refuses(&mut adding(&raft, "4z"), "has no part `4z`");
+    rejects(&mut adding(&raft, "4a"), "part 4a needs parts 2c and 2d; include those parts too");
+    rejects(&mut adding(&raft, "4z"), "has no part `4z`");
     assert!(succeeds(raft.update().args(["--add", "2c"])).ends_with("Added 2C. Start with raft/docs/2c.md\n"));
 
-    refuses(&mut adding(&with("3a"), "2a,2b,2c,2d"), "raft came with its solution");
+    rejects(&mut adding(&with("3a"), "2a,2b,2c,2d"), "raft came with its solution");
     let warm_up = with("1a");
-    refuses(&mut adding(&warm_up, "4a"), "an update never replaces raft/src");
+    rejects(&mut adding(&warm_up, "4a"), "an update never replaces raft/src");
     warm_up.git(&["mv", "raft/src", "raft/mine"]);
     warm_up.commit();
     succeeds(&mut adding(&warm_up, "4a"));
@@ -269,13 +269,13 @@ fn one_error_lists_every_obstacle_to_an_update() {
 fn changes_that_are_not_committed_stop_an_update() {
     let workspace = Workspace::new();
     workspace.write("tests/suites/raft/checks/src/part_2a.rs", "changed");
-    refuses(&mut workspace.update(), "tests/suites/raft/checks/src/part_2a.rs would be replaced");
+    rejects(&mut workspace.update(), "tests/suites/raft/checks/src/part_2a.rs would be replaced");
     assert_eq!(workspace.read("tests/suites/raft/checks/src/part_2a.rs"), "changed");
     assert_eq!(workspace.git(&["status", "--short"]), " M tests/suites/raft/checks/src/part_2a.rs\n");
 
     // Without a repository, nothing could be brought back.
     fs::remove_dir_all(workspace.0.path().join(".git")).expect("it is there");
-    refuses(&mut workspace.update(), "git commit");
+    rejects(&mut workspace.update(), "git commit");
     // Changes of the student's own files are in nobody's way.
     let workspace = Workspace::new();
     workspace.write("raft/src/election.rs", "changed");
@@ -285,9 +285,9 @@ fn changes_that_are_not_committed_stop_an_update() {
 #[test]
 fn only_a_students_workspace_is_updated() {
     let workspace = Workspace::empty();
-    refuses(&mut workspace.update(), "is not a Raftlab workspace");
+    rejects(&mut workspace.update(), "is not a Raftlab workspace");
     workspace.write("raft/skeleton/src/lib.rs", "");
-    refuses(&mut workspace.update(), "update it with `git pull`");
+    rejects(&mut workspace.update(), "update it with `git pull`");
 }
 
 #[test]
@@ -309,14 +309,14 @@ fn an_update_removes_only_what_the_workspace_was_given() {
 
     let list = workspace.read(FILE_LIST);
     workspace.write("raft/docs/go.md", "mine");
-    for (list, refusal) in [
+    for (list, rejection) in [
         (list.replace("raft/docs/go.md\n", ""), "raft/docs/go.md: the update would overwrite"),
         (list.replace("Version 1", "Version 2"), "use a newer `lab`"),
         (list + "../beside\n", "not a path inside the workspace"),
     ] {
         workspace.write(FILE_LIST, &list);
         workspace.commit();
-        refuses(&mut workspace.update(), refusal);
+        rejects(&mut workspace.update(), rejection);
     }
 }
 

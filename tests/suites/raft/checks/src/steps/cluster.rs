@@ -83,9 +83,9 @@ struct State {
     /// The fates of calls. The last rule that covers a call counts.
     rules: Vec<(Route, Fate)>,
     /// The only server whose RequestVotes arrive.
-    favourite: Option<usize>,
+    favorite: Option<usize>,
     /// The favourite before the present one. Its AppendEntries are lost, so that its followers time out.
-    former_favourite: Option<usize>,
+    former_favorite: Option<usize>,
     cut_off: Vec<usize>,
     /// For each server, the rate of its clock.
     rates_ppm: Vec<i32>,
@@ -94,8 +94,8 @@ struct State {
 impl State {
     fn fate(&self, route: Route) -> Fate {
         let is_silenced = match route.rpc {
-            Rpc::RequestVote => self.favourite.is_some_and(|favourite| favourite != route.from),
-            _ => self.former_favourite == Some(route.from),
+            Rpc::RequestVote => self.favorite.is_some_and(|favorite| favorite != route.from),
+            _ => self.former_favorite == Some(route.from),
         };
         let rule = self.rules.iter().rfind(|(covered, _)| covered.covers(route));
         if is_silenced { Fate::Lost } else { rule.map_or(Fate::Arrives, |(_, fate)| *fate) }
@@ -175,10 +175,10 @@ impl<'a> Cluster<'a> {
     }
 
     /// Lets only this server win elections from now on, and silences the server that was favoured before.
-    pub(super) fn favour(&self, server: usize) {
+    pub(super) fn favor(&self, server: usize) {
         let mut state = self.state.lock();
-        if state.favourite != Some(server) {
-            state.former_favourite = state.favourite.replace(server);
+        if state.favorite != Some(server) {
+            state.former_favorite = state.favorite.replace(server);
             drop(state);
             note!("step", "only S{server} can be elected; its clock runs fast until it wins");
             self.lab.disturb();
@@ -187,22 +187,22 @@ impl<'a> Cluster<'a> {
     }
 
     /// Lets any server win elections again.
-    pub(super) fn favour_nobody(&self) {
+    pub(super) fn favor_nobody(&self) {
         note!("step", "any server can be elected");
         let mut state = self.state.lock();
-        state.favourite = None;
-        state.former_favourite = None;
+        state.favorite = None;
+        state.former_favorite = None;
         drop(state);
         self.set_clocks();
     }
 
     fn set_clocks(&self) {
         let connected = self.connected();
-        let favourite = self.state.lock().favourite;
+        let favorite = self.state.lock().favorite;
         for server in 0..self.lab.count() {
-            let rate = match favourite {
+            let rate = match favorite {
                 _ if !connected.contains(&server) => -DRIFT_PPM,
-                Some(favourite) if favourite == server && !self.leads(server) => DRIFT_PPM,
+                Some(favorite) if favorite == server && !self.leads(server) => DRIFT_PPM,
                 _ => 0,
             };
             let before = std::mem::replace(&mut self.state.lock().rates_ppm[server], rate);
@@ -341,7 +341,7 @@ impl Cluster<'_> {
 
     /// Lets this server win an election, and waits until it leads.
     pub(super) fn wins(&self, server: usize) {
-        self.favour(server);
+        self.favor(server);
         let what = format!("S{server} to become the leader");
         self.expect(&what, Some(votes(server, ANY)), || self.leads(server).then_some(()));
     }

@@ -285,7 +285,7 @@ fn asks_again(lab: &Lab) {
 /// Lets `candidate` ask until `voter` has voted for it. It must reach no other voter, or it may win and ask no more.
 fn gets_vote(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
     let route = votes(candidate, voter);
-    cluster.favour(candidate);
+    cluster.favor(candidate);
     cluster.expect_call(&format!("S{voter} to vote for S{candidate}"), route, Call::is_accepted);
     // A pre-vote leaves the term as it is, and the real vote follows.
     cluster.expect(&format!("S{voter} to adopt the term in which it votes"), Some(route), || {
@@ -299,7 +299,7 @@ fn grants_vote(lab: &Lab) {
     cluster.wait(timeouts(3), || cluster.find(votes(S1, ANY), |_| true));
     // Without replies, S0 asks in one term after another.
     cluster.set(votes(S0, S1), Fate::ReplyLost);
-    cluster.favour(S0);
+    cluster.favor(S0);
     cluster.run_for(timeouts(15));
     check_timer_after_votes(&cluster, S0, S1);
     cluster.set(votes(S0, S1), Fate::Arrives);
@@ -338,7 +338,7 @@ pub(super) fn two_candidates(lab: &Lab, meanwhile: fn(&Cluster<'_>)) -> Cluster<
     let lost = [appends(ANY, ANY), votes(S0, S1), votes(S1, S0)].map(|route| (route, Fate::Lost));
     let cluster = Cluster::start(lab, &lost);
     gets_vote(&cluster, S0, S2);
-    cluster.favour(S1);
+    cluster.favor(S1);
     meanwhile(&cluster);
     cluster.expect_call("S2 to answer the second candidate, S1", votes(S1, S2), Call::is_answered);
     cluster
@@ -350,7 +350,7 @@ fn one_vote_per_term(lab: &Lab) {
 
 fn old_candidate(lab: &Lab) {
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(ANY, ANY), Fate::Late(timeouts(3)))]);
-    cluster.favour(S0);
+    cluster.favor(S0);
     let late = cluster.expect_call("S0 to ask S1 for its vote", votes(S0, S1), |_| true);
     // Without replies S0 goes on to later terms.
     cluster.set(votes(S0, ANY), Fate::ReplyLost);
@@ -370,7 +370,7 @@ fn leads(lab: &Lab) {
 fn needs_majority(lab: &Lab) {
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost)]);
     [S1, S2, S3].into_iter().for_each(|server| cluster.cut_off(server));
-    cluster.favour(S0);
+    cluster.favor(S0);
     for voter in [S1, S2] {
         cluster.connect(voter);
         cluster.run_for(timeouts(2));
@@ -388,7 +388,7 @@ fn needs_majority(lab: &Lab) {
 fn old_votes(lab: &Lab) {
     let late = Fate::ReplyLate(timeouts(2));
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(ANY, ANY), late)]);
-    cluster.favour(S0);
+    cluster.favor(S0);
     cluster.expect_call("a server to vote for S0", votes(S0, ANY), Call::is_accepted);
     cluster.set(votes(S0, ANY), Fate::Lost);
     cluster.run_for(timeouts(2) + heartbeats(1));
@@ -410,7 +410,7 @@ fn sends_heartbeats(lab: &Lab) {
 
     // S0's clock has been changed, so only another leader can get a warning about a late first heartbeat.
     cluster.set(votes(S0, ANY), Fate::Lost);
-    cluster.favour_nobody();
+    cluster.favor_nobody();
     cluster.wait(timeouts(3), || cluster.peers(S0).into_iter().find(|peer| cluster.leads(*peer)));
     cluster.run_for(heartbeats(1));
 }
@@ -523,13 +523,13 @@ fn steps_down(lab: &Lab) {
 fn candidate_learns(lab: &Lab) {
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(S0, ANY), Fate::ReplyLost)]);
     cluster.cut_off(S2);
-    cluster.favour(S0);
+    cluster.favor(S0);
     cluster.wait(timeouts(4), || (cluster.term(S1) >= 5).then_some(()));
     cluster.connect(S2);
-    cluster.favour(S2);
-    let is_refused = |call: &Call| call.has_returned && call.is_outdated();
+    cluster.favor(S2);
+    let is_rejected = |call: &Call| call.has_returned && call.is_outdated();
     // A server that uses pre-votes learns the term before it is a candidate.
-    let Some(call) = cluster.wait(timeouts(2), || cluster.find(votes(S2, ANY), is_refused)) else { return };
+    let Some(call) = cluster.wait(timeouts(2), || cluster.find(votes(S2, ANY), is_rejected)) else { return };
     let term = call.replies[0].term;
     let adopts = cluster.wait(Duration::from_millis(100), || (cluster.term(S2) >= term).then_some(()));
     cluster.check_call(&call, adopts.is_some(), &format!("S2 to adopt term {term} from the reply to its RequestVote"));

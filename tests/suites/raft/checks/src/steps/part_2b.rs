@@ -212,10 +212,10 @@ fn start(lab: &Lab) {
     check(lab, first.index > 0, "log indexes to start at 1", &seen);
     check(lab, second.index.checked_sub(1) == Some(first.index), "the second command to get the next index", &seen);
     check(lab, [first.term, second.term] == [term; 2], "new entries to have the leader's term", &seen);
-    let is_refused = lab.start(S1, lab.any_command()).is_none();
+    let is_rejected = lab.start(S1, lab.any_command()).is_none();
     check(
         lab,
-        is_refused,
+        is_rejected,
         "`start` to return `NotLeader` on a follower",
         "S1 accepted a command although S0 is the leader",
     );
@@ -225,7 +225,7 @@ fn last_entry(lab: &Lab) {
     let (cluster, Offer { id, .. }) = lone_entries(lab, 2);
     cluster.set(votes(ANY, S0), Fate::Lost);
     cluster.elect(S1);
-    cluster.favour(S0);
+    cluster.favor(S0);
     let call = cluster.expect_call("S0 to ask for votes again", votes(S0, ANY), |call| call.term > id.term);
     let what = format!("S0 to set `last` to its last entry, which is entry {} of term {}", id.index, id.term);
     cluster.check_call(&call, call.entry >= id, &what);
@@ -233,8 +233,8 @@ fn last_entry(lab: &Lab) {
 }
 
 /// Lets `candidate` ask `voter`, whose log ends with `last` and is more up-to-date.
-fn is_refused(cluster: &Cluster<'_>, candidate: usize, voter: usize, last: &Offer) {
-    cluster.favour(candidate);
+fn is_rejected(cluster: &Cluster<'_>, candidate: usize, voter: usize, last: &Offer) {
+    cluster.favor(candidate);
     let (index, term) = (last.id.index, last.id.term);
     let what = format!("S{voter} to answer the candidate S{candidate}");
     let call = cluster.expect_call(&what, votes(candidate, voter), |call| call.term > term && call.is_answered());
@@ -244,12 +244,12 @@ fn is_refused(cluster: &Cluster<'_>, candidate: usize, voter: usize, last: &Offe
 
 fn short_log(lab: &Lab) {
     let (cluster, last) = lone_entries(lab, 1);
-    is_refused(&cluster, S1, S0, &last);
+    is_rejected(&cluster, S1, S0, &last);
 
     // A leader may ignore candidates, so S0 has to be a follower. S2 cannot win, and asks it in one term after another.
     cluster.elect(S1);
     cluster.set(votes(S2, S1), Fate::Lost);
-    cluster.favour(S2);
+    cluster.favor(S2);
     cluster.run_for(timeouts(4));
     let what = "S0 to adopt the term of the candidate S2, even though it denies its vote";
     cluster.expect(what, Some(votes(S2, S0)), || (cluster.term(S0) >= cluster.term(S2)).then_some(()));
@@ -261,8 +261,8 @@ fn later_term(lab: &Lab) {
     cluster.set(appends(S1, ANY), Fate::Lost);
     // Without S2, each of the two needs the other's vote.
     cluster.set(votes(ANY, S2), Fate::Lost);
-    is_refused(&cluster, S0, S1, &cluster.offer(S1));
-    cluster.favour(S1);
+    is_rejected(&cluster, S0, S1, &cluster.offer(S1));
+    cluster.favor(S1);
     let what = "S0 to vote for S1, whose log is shorter but ends in a later term";
     cluster.expect(what, Some(votes(S1, S0)), || cluster.leads(S1).then_some(()));
 }
@@ -292,7 +292,7 @@ fn stores(lab: &Lab) {
     cluster.set(appends(S0, S2), Fate::Lost);
     let third = cluster.offer(S0);
     cluster.stores(S0, S1, &third);
-    cluster.favour(S2);
+    cluster.favor(S2);
     // A server that uses pre-vote may never send this request.
     let is_answered = |call: &Call| call.term > third.id.term && call.is_answered();
     if let Some(call) = cluster.wait(timeouts(3), || cluster.find(votes(S2, S1), is_answered)) {
@@ -394,7 +394,7 @@ fn repairs_s0(cluster: &Cluster<'_>, last: &Offer) {
     cluster.cut_off(S1);
     // A server that ignores candidates while it leads learns from the replies that its term is over.
     cluster.set(appends(S0, ANY), Fate::Arrives);
-    cluster.favour(S2);
+    cluster.favor(S2);
     cluster.connect(S0);
     cluster.wins(S2);
     cluster.stores(S2, S0, last);
@@ -436,7 +436,7 @@ fn replace_first_leader(cluster: &Cluster<'_>) {
     }
 
     // Favouring the old leader first keeps it silent, in case that election is still undecided.
-    cluster.favour(old);
+    cluster.favor(old);
     cluster.set(appends(old, ANY), Fate::Arrives);
     cluster.set(votes(old, ANY), Fate::Arrives);
     cluster.elect(ahead);

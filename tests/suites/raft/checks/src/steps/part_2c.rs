@@ -114,8 +114,8 @@ fn skips(lab: &Lab) {
     const ENTRIES: usize = 40;
 
     let calls = repair(&Cluster::start(lab, &[]), ENTRIES, 2 * ENTRIES);
-    let refused = calls.iter().filter(|call| call.is_answered() && !call.is_accepted() && !call.is_outdated());
-    let indexes = std::collections::BTreeSet::from_iter(refused.map(|call| call.entry.index));
+    let rejected = calls.iter().filter(|call| call.is_answered() && !call.is_accepted() && !call.is_outdated());
+    let indexes = std::collections::BTreeSet::from_iter(rejected.map(|call| call.entry.index));
     let single = indexes.iter().filter(|index| indexes.contains(&(*index + 1))).count();
     let seen = format!("S0 rejected {} requests, and in {single} cases S2 backed up by only one entry", indexes.len());
     check(lab, single < ENTRIES * 3 / 4, "S2 to back up by more than one entry per rejection", &seen);

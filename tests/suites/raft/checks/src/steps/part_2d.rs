@@ -140,7 +140,7 @@ fn fill(cluster: &Cluster<'_>, index: Index) -> Offer {
 fn names_end_of_snapshot(cluster: &Cluster<'_>, candidate: usize, last: EntryId) {
     let EntryId { term, index } = last;
     let since = labsim::elapsed();
-    cluster.favour(candidate);
+    cluster.favor(candidate);
     let what = format!("S{candidate} to ask for votes");
     let call = cluster.expect_call(&what, votes(candidate, ANY), |call| call.term > term && call.sent_at >= since);
     let what = format!("S{candidate} to set `last` to entry {index} of term {term}, where its snapshot ends");

@@ -91,12 +91,12 @@ impl Watcher {
         let answer = match reply {
             Reply::Done(_) => "Ok".to_owned(),
             Reply::Unknown => "with an unrecognized reply".to_owned(),
-            refusal => format!("{refusal:?}"),
+            rejection => format!("{rejection:?}"),
         };
         let text = format!("{asks}, which answered {answer}");
         match (call.shard, &last.purpose) {
             (Some(shard), _) if reply == Reply::WrongGroup => {
-                let (code, fact, moments) = self.why_refused(caller, call, shard, group);
+                let (code, fact, moments) = self.explain_rejection(caller, call, shard, group);
                 conclude(code, format!("{text}; {fact}"), moments)
             }
             (None, Purpose::Step(step)) => {
@@ -112,7 +112,7 @@ impl Watcher {
     }
 
     /// Says why the owner of a shard refuses its clerks.
-    fn why_refused(
+    fn explain_rejection(
         &self,
         caller: &str,
         call: &OpenCall,
@@ -139,13 +139,13 @@ impl Watcher {
                     is_for_shard && rpc.route.group == Some(owner) && rpc.sent_at >= call.since
                 });
                 let mut fact = format!("g{owner} owns shard {shard}");
-                let refused =
+                let rejected =
                     for_shard.find(|rpc| &*rpc.route.caller == caller && rpc.reply == Some(Reply::WrongGroup));
                 // The iterator continues after the first refusal.
                 if for_shard.any(|rpc| rpc.was_done && &*rpc.route.caller != caller) {
                     fact += " and has served it to other clerks meanwhile";
                 }
-                if refused.is_some_and(|first| first.sent_at < installed_at) {
+                if rejected.is_some_and(|first| first.sent_at < installed_at) {
                     fact += ", but has refused this call since before the Install";
                 }
                 (Code::OwnShardRefused, fact, moments.collect())

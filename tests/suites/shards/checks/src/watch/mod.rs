@@ -269,8 +269,8 @@ impl Watcher {
                     self.add(finding);
                 }
             }
-            (Purpose::Step(step), Some(group), refusal) => {
-                let finding = self.shards[step.shard].step_is_refused(&route, group, step, refusal);
+            (Purpose::Step(step), Some(group), rejection) => {
+                let finding = self.shards[step.shard].step_is_rejected(&route, group, step, rejection);
                 self.add(finding);
             }
             (Purpose::Publish(Some(config)), _, Reply::Done(_)) => {

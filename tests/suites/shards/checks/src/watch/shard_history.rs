@@ -179,7 +179,7 @@ impl ShardHistory {
     }
 
     /// Notes any other reply than `Ok` to a step, and checks that an outdated step can have been outdated.
-    pub(super) fn step_is_refused(
+    pub(super) fn step_is_rejected(
         &mut self,
         route: &Route,
         group: GroupId,

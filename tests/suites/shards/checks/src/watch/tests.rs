@@ -182,7 +182,7 @@ fn a_clerk_returns_only_what_a_group_has_answered() {
 }
 
 #[test]
-fn only_an_outdated_step_is_refused_as_outdated() {
+fn only_an_outdated_step_is_rejected_as_outdated() {
     let late = |step, reply: Reply<'static>| {
         findings(move |run| {
             (2..=3).for_each(|number| run.change(number));

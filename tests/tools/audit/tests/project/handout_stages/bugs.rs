@@ -6,46 +6,46 @@
 
 use std::collections::BTreeSet;
 
-use course::habits::{Detection, Grader, StagedSkeleton, StepMistake};
+use course::habits::{Detection, Grader, StagedSkeleton, StepBug};
 use tests::suites::HandoutStep;
 
 use super::{borrowed, chosen_skeletons, seeds, skeletons, with_grader};
 
 /// The steps whose titles and hints name no mistake, each with the reason.
-const WITHOUT_MISTAKE: &[(&str, &str)] = &[];
+const WITHOUT_BUG: &[(&str, &str)] = &[];
 
-fn step_of(skeleton: &StagedSkeleton, mistake: &StepMistake) -> &'static HandoutStep {
-    let step = skeleton.steps().find(|step| step.test.name == mistake.step);
-    step.unwrap_or_else(|| panic!("{}: {} is not a step of {}", mistake.name, mistake.step, skeleton.program.name))
+fn step_of(skeleton: &StagedSkeleton, bug: &StepBug) -> &'static HandoutStep {
+    let step = skeleton.steps().find(|step| step.test.name == bug.step);
+    step.unwrap_or_else(|| panic!("{}: {} is not a step of {}", bug.name, bug.step, skeleton.program.name))
 }
 
 #[test]
-fn each_step_has_a_mistake_or_a_reason_to_have_none() {
+fn each_step_has_a_bug_or_a_reason_to_have_none() {
     for skeleton in skeletons() {
         for name in skeleton.steps().map(|step| step.test.name) {
-            let can_fail = |mistake: &StepMistake| mistake.step == name && mistake.detection == Detection::Failure;
-            let has_mistake = skeleton.mistakes.iter().any(can_fail);
-            let is_exempt = WITHOUT_MISTAKE.iter().any(|(step, _)| *step == name);
-            assert_ne!(has_mistake, is_exempt, "{name} needs either a mistake or a reason to have none");
+            let can_fail = |bug: &StepBug| bug.step == name && bug.detection == Detection::Failure;
+            let has_bug = skeleton.bugs.iter().any(can_fail);
+            let is_exempt = WITHOUT_BUG.iter().any(|(step, _)| *step == name);
+            assert_ne!(has_bug, is_exempt, "{name} needs either a mistake or a reason to have none");
         }
     }
 }
 
 #[test]
-fn each_mistake_quotes_its_step_and_has_edits() {
+fn each_bug_quotes_its_step_and_has_edits() {
     for skeleton in skeletons() {
         let mut edited = BTreeSet::new();
-        for mistake in &skeleton.mistakes {
-            let StepMistake { name, quote, .. } = mistake;
-            let step = step_of(&skeleton, mistake);
+        for bug in &skeleton.bugs {
+            let StepBug { name, quote, .. } = bug;
+            let step = step_of(&skeleton, bug);
             let is_quoted = step.test.title.contains(quote) || step.hints.iter().any(|hint| hint.contains(quote));
-            assert!(is_quoted, "{name}: neither the title nor a hint of {} says \"{quote}\"", mistake.step);
+            assert!(is_quoted, "{name}: neither the title nor a hint of {} says \"{quote}\"", bug.step);
 
-            assert!(mistake.edits.is_empty() || edited.insert(name), "two mistakes are named {name}");
-            assert!(edited.contains(name) || mistake.detection == Detection::Nothing, "{name} has no edits");
+            assert!(bug.edits.is_empty() || edited.insert(name), "two mistakes are named {name}");
+            assert!(edited.contains(name) || bug.detection == Detection::Nothing, "{name} has no edits");
 
-            if let Detection::Warning { tests, .. } = &mistake.detection {
-                assert!(tests.contains(&mistake.step), "{name}: {} itself must report the warning", mistake.step);
+            if let Detection::Warning { tests, .. } = &bug.detection {
+                assert!(tests.contains(&bug.step), "{name}: {} itself must report the warning", bug.step);
             }
         }
     }
@@ -53,7 +53,7 @@ fn each_mistake_quotes_its_step_and_has_edits() {
 
 #[test]
 #[ignore = "builds a copy of the workspace"]
-fn each_step_catches_the_mistakes_that_it_names() {
+fn each_step_catches_the_bugs_that_it_names() {
     for skeleton in chosen_skeletons() {
         let objections = with_grader(&skeleton, |grader| objections(&skeleton, grader));
         assert!(objections.is_empty(), "{}", objections.join("\n"));
@@ -64,23 +64,23 @@ fn each_step_catches_the_mistakes_that_it_names() {
 fn objections(skeleton: &StagedSkeleton, grader: &Grader) -> Vec<String> {
     let tasks = skeleton.tasks();
     let mut objections = Vec::new();
-    for mistake in &skeleton.mistakes {
-        let stages = stages(skeleton, mistake);
+    for bug in &skeleton.bugs {
+        let stages = stages(skeleton, bug);
         for (position, stage) in tasks.iter().enumerate().filter(|(_, task)| stages.contains(task)) {
             let mut switches = borrowed(&tasks[..=position]);
-            switches.push(&mistake.name);
-            let Some(objection) = objection(grader, &switches, mistake) else { continue };
+            switches.push(&bug.name);
+            let Some(objection) = objection(grader, &switches, bug) else { continue };
             let command = grader.command_line(&switches);
-            objections.push(format!("{} after task {stage}: {objection}\n  to see a run: {command}", mistake.name));
+            objections.push(format!("{} after task {stage}: {objection}\n  to see a run: {command}", bug.name));
         }
     }
     objections
 }
 
 /// Returns the last completed task of each program to which the mistake is added.
-fn stages(skeleton: &StagedSkeleton, mistake: &StepMistake) -> Vec<String> {
-    let step = step_of(skeleton, mistake);
-    let stages = match mistake.detection {
+fn stages(skeleton: &StagedSkeleton, bug: &StepBug) -> Vec<String> {
+    let step = step_of(skeleton, bug);
+    let stages = match bug.detection {
         // The graded tests that report a warning need all tasks of their part.
         Detection::Warning { .. } => [skeleton.steps().filter(|other| other.test.part == step.test.part).last(), None],
         _ => [Some(step), skeleton.steps().last()],
@@ -89,10 +89,10 @@ fn stages(skeleton: &StagedSkeleton, mistake: &StepMistake) -> Vec<String> {
 }
 
 /// Runs the program with these `switches`. Returns a message if the mistake is not detected as its entry claims.
-fn objection(grader: &Grader, switches: &[&str], mistake: &StepMistake) -> Option<String> {
-    let step = &mistake.step;
+fn objection(grader: &Grader, switches: &[&str], bug: &StepBug) -> Option<String> {
+    let step = &bug.step;
     let seeds = seeds();
-    match &mistake.detection {
+    match &bug.detection {
         Detection::Failure => {
             let passing = grader.passing_seeds(switches, step, seeds.first..seeds.end).unwrap();
             (!passing.is_empty()).then(|| format!("{step} passes with the seeds {}", passing.join(", ")))

@@ -58,7 +58,7 @@ pub(crate) const HARMLESS_PART: LabTest = LabTest {
 pub(crate) const HARMFUL_PART: LabTest = LabTest { name: "harmful_2b", part: PART_2B, points: 20, ..ERASED_DISK };
 
 /// The adversary of a later part, which the student has not written yet.
-pub(crate) const UNWRITTEN: LabTest = LabTest {
+pub(crate) const UNIMPLEMENTED: LabTest = LabTest {
     name: "unwritten_2d",
     part: PART_2D,
     setup: Setup { drawn: Some(|_| Setup::empty()), ..Setup::empty() },

@@ -19,7 +19,7 @@ fn main() -> std::process::ExitCode {
         &erased_disk_example::ERASED_DISK,
         &erased_disk_example::ERASED_AND_IDLE,
         &erased_disk_example::ERASED_AND_PANICS,
-        &erased_disk_example::UNWRITTEN,
+        &erased_disk_example::UNIMPLEMENTED,
         &erased_disk_example::HARMLESS_PART,
         &erased_disk_example::HARMFUL_PART,
     ];
@@ -30,7 +30,7 @@ fn main() -> std::process::ExitCode {
             erased_disk_example::HARMLESS_PART.part,
             erased_disk_example::HARMFUL_PART.part,
             two_groups_example::TEST.part,
-            erased_disk_example::UNWRITTEN.part,
+            erased_disk_example::UNIMPLEMENTED.part,
         ],
         tests,
     })

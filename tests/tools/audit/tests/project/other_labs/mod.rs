@@ -15,7 +15,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 use tests::suites::LabTest;
 
-use super::html_pages::red;
+use super::html_pages::failure_path;
 use super::lab_command::own_workspace;
 use super::root;
 
@@ -66,7 +66,8 @@ fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Val
     let [page, shrunk] = files.map(|file| fs::read_to_string(file).expect("the command has stored it"));
     assert_has(&page, &parts[..1]);
 
-    let [record, page] = ["ndjson", "html"].map(|ending| red(&format!("{}.{ending}", test.name)).display().to_string());
+    let [record, page] =
+        ["ndjson", "html"].map(|ending| failure_path(&format!("{}.{ending}", test.name)).display().to_string());
     assert_eq!(lab(&["replay", test.name, "--seed", "0", "--ndjson", &record]).0, Some(exit_code));
     assert_eq!(lab(&["replay", &record, "--html", &page]).0, Some(exit_code));
     let record = fs::read_to_string(record).expect("it was written");
@@ -118,12 +119,12 @@ fn a_watchers_sentences_and_the_lost_request_are_the_story_of_lost_copy_0a() {
         "{shrunk}"
     );
     assert_eq!(header["story"]["headline"], parts[0]);
-    let refusals = [
+    let rejections = [
         lab(&["run", "lost_copy_0a", "--harm"]),
         lab(&["why", "lost_copy_0a", "--seed", "0", "--server", "backup/S0", "--field", "term"]),
     ];
-    for (code, refusal) in refusals {
-        assert!(code == Some(2) && refusal.contains("only Raft"), "{code:?}: {refusal}");
+    for (code, rejection) in rejections {
+        assert!(code == Some(2) && rejection.contains("only Raft"), "{code:?}: {rejection}");
     }
 }
 
@@ -131,7 +132,7 @@ fn a_watchers_sentences_and_the_lost_request_are_the_story_of_lost_copy_0a() {
 fn the_correct_tests_pass_under_the_command_and_have_chapters() {
     let (code, card) = lab(&["run", "two_groups_2c", "tickets_0a", "--seeds", "2", "--jobs", "1"]);
     assert_eq!(code, Some(0), "{card}");
-    let page = red("two_groups_2c.html");
+    let page = failure_path("two_groups_2c.html");
     assert_eq!(lab(&["replay", "two_groups_2c", "--seed", "0", "--html", &page.to_string_lossy()]).0, Some(0));
     let chapters =
         ["controller: S0 crashes", "shard: Partition: S0 S1 S2 | S3 S4", "controller: Partition: S0 S2 | S1"];

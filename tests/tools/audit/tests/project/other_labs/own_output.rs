@@ -80,7 +80,7 @@ fn records_of_log_are_notes_under_cargo_test() {
 }
 
 #[test]
-fn a_logger_of_the_programs_own_goes_on_working() {
+fn a_programs_own_logger_keeps_working() {
     for (others, source, place) in [("", "log::set_logger(&OWN)", "mod.rs"), ("'pretty_env_logger'", "", "env_logger")]
     {
         let cli = workspace(others, source).with("RUST_LOG", "info");
