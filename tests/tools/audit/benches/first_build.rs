@@ -1,8 +1,9 @@
 //! Benchmarks how long a student waits for the first result in a new workspace: the first build and one test.
 //!
-//! `cargo bench -p course --bench first_build` makes a starter and runs `cargo lab run initial_election_2a` in it, with
-//! an empty target folder. The crates are downloaded before the clock starts. `LAB_PEER_WORKSPACE` may name a second
-//! clone, such as an earlier release, whose starter is measured in turns with this one. Each printed time is a median.
+//! `cargo bench -p course --bench first_build` creates a starter and runs `cargo lab run initial_election_2a` in it
+//! with an empty target folder. Dependencies are downloaded before timing starts. To compare with another clone, such
+//! as an earlier release, set `LAB_PEER_WORKSPACE` to its path. The two starters are then measured alternately. Each
+//! reported time is a median.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

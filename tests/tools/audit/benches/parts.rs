@@ -1,16 +1,16 @@
-//! Benchmarks the CPU time and the simulator steps that the tests of each lab part take for one seed.
+//! Benchmarks the CPU time and the number of simulator operations that each part's tests need per seed.
 //!
-//! `cargo bench -p course --bench parts` measures `cargo lab`, which is the build that students run. Words after `--`
-//! choose parts. Two environment variables name other programs:
+//! `cargo bench -p course --bench parts` measures `cargo lab`, which is the build that students run. Arguments after
+//! `--` select parts. Two environment variables select other binaries:
 //!
-//! | variable | program |
+//! | Variable | Binary |
 //! |---|---|
-//! | `LAB_PEER` | a second `lab`, such as that of an earlier release, to compare with |
-//! | `LAB_PROGRAM` | the `lab` to measure instead of `cargo lab` |
+//! | `LAB_PEER` | A second `lab` to compare against, such as one from an earlier release |
+//! | `LAB_PROGRAM` | The `lab` to measure instead of `cargo lab` |
 //!
-//! The two programs take turns, so that a machine that is busy for a while is busy for both. Each printed time is the
-//! median of all rounds. The CPU time is the sum of the times that the runs report, so it leaves out the start of the
-//! program.
+//! The two binaries run alternately, so that temporary load on the machine affects both equally. Each reported time is
+//! the median over all rounds. The CPU time is the sum of the times that the individual runs report, so it excludes
+//! process startup.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ const PARTS: [(&str, u64); 9] =
     [("2a", 40), ("2b", 15), ("2c", 2), ("2d", 6), ("3a", 1), ("3b", 1), ("4a", 1), ("4b", 3), ("4c", 1)];
 const ROUNDS: usize = 5;
 
-/// The CPU time and step count of one test run, from a line of `lab run --json`. The final summary line has no steps.
+/// The CPU time and operation count of one run, from a line of `lab run --json`. The summary line has no `steps`.
 #[derive(Deserialize)]
 struct RunLine {
     cpu_us: u64,

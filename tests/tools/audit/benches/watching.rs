@@ -1,18 +1,16 @@
 //! Benchmarks the CPU cost of checking Raft's rules during a test run, and of recording the run's events.
 //!
-//! `cargo bench -p course` runs each of the course's tests of parts 2A to 2D under the same
-//! seeds in four ways:
+//! `cargo bench -p course` runs each test in parts 2A to 2D with the same seeds in four modes:
 //!
-//! | way | is |
+//! | Mode | Description |
 //! |---|---|
-//! | bare | without watchers: only the conditions of the test itself |
-//! | watched | as every run is made; the ratio is to *bare* |
-//! | recorded | the same with the record on; the ratio is to *watched* |
-//! | again | as a red run is made again: recorded, and a server started for every promise |
+//! | bare | No watchers, only the test's own checks |
+//! | watched | A normal run. Its ratio is relative to *bare* |
+//! | recorded | A normal run with recording enabled. Its ratio is relative to *watched* |
+//! | again | Like the rerun of a failure: recorded, with every acknowledgment checked against the sender's disk |
 //!
-//! It prints the CPU time of each, for each test and for all together. The ways take turns,
-//! so that a machine that is busy for a while is busy for all of them. Words after `--`
-//! choose tests by part of their name.
+//! The benchmark prints each mode's CPU time per test and in total. The modes are interleaved, so that temporary load
+//! on the machine affects all of them equally. Arguments after `--` select tests whose names contain them.
 //!
 //! This benchmark measures only the cost. `cargo lab bugs` measures what the watchers find.
 

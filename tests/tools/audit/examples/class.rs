@@ -1,4 +1,4 @@
-//! Makes a sample class, and checks what `lab grade` has given each student.
+//! Generates submissions for a sample class, and checks the grade that `lab grade` gives each student.
 //!
 //! ```sh
 //! cargo run -p course --example class -- make ../class     # canvas.zip, moodle.zip, gradescope.zip and folders
@@ -6,8 +6,8 @@
 //! cargo run -p course --example class -- check ../grades
 //! ```
 //!
-//! The hand-ins are correct Rafts, the mistakes of the bank, harmless habits, and broken archives. `many DIR N` makes a
-//! folder of N students, to measure how the grader scales.
+//! The submissions include correct implementations, bugs from the catalog, harmless habits, and broken archives. The
+//! `many DIR N` subcommand creates a folder of N submissions for measuring how the grader scales.
 
 use std::io::{Cursor, Write};
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ use zip::write::SimpleFileOptions;
 enum Work {
     /// The sources in this folder of the repository.
     Correct(&'static str),
-    /// The solution with this mistake of the bank.
+    /// The solution with this bug from the catalog.
     Bug(&'static str),
     /// The Raft of the handouts with this habit.
     Habit(&'static str),

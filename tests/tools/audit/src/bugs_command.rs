@@ -186,7 +186,8 @@ impl Bugs {
         Ok(ExitCode::SUCCESS)
     }
 
-    /// Prints for each bug of a part with steps the first step that fails, or else the first that warns.
+    /// For each bug in a part that has steps, prints the first step that fails. If none fails, prints the first step
+    /// that reports a warning.
     fn try_steps(&self, registry: &Registry, root: &Path, bugs: &[&Bug]) -> Result<ExitCode, String> {
         let (copy, workers) = (ScratchCopy::open(root)?, self.workers());
         let (mut tried, mut failed, mut warned) = (0, 0, 0);
@@ -229,7 +230,7 @@ impl Bugs {
         if self.assertions { Assertions::Kept } else { Assertions::Removed }
     }
 
-    /// Tests each bug and returns its table row. If a bug cannot be tested, prints the reason at once and omits its
+    /// Tests each bug and returns its table row. If a bug cannot be tested, prints the reason immediately and omits its
     /// row.
     fn measure_all<'a>(&self, registry: &Registry, root: &Path, bugs: &[&'a Bug]) -> Result<Vec<Row<'a>>, String> {
         let copy = ScratchCopy::open(root)?;

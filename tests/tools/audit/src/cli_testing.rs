@@ -1,6 +1,6 @@
-//! Runs a command in a test of this package, and checks its exit code and its output.
+//! Test helpers for running a command and checking its exit code and output.
 //!
-//! Boundary: knows processes and folders. The tests say which program runs.
+//! Boundary: this module handles only processes and folders. Each test chooses which program to run.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -111,7 +111,7 @@ impl Finished {
         self
     }
 
-    /// Checks that the command was refused: it exits with 2, and prints nothing but an error that contains `reason`.
+    /// Checks that the command was rejected: it exits with 2, and prints nothing but an error that contains `reason`.
     #[track_caller]
     pub fn rejects(self, reason: &str) -> Self {
         assert!(self.stdout.is_empty(), "{self}");

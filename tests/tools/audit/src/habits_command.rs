@@ -1,4 +1,4 @@
-//! Implements `lab habits`, which measures how many points harmless quirks in students' code cost.
+//! Implements `lab habits`, which measures how many points students lose for harmless quirks in their code.
 
 use std::process::ExitCode;
 

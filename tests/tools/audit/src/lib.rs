@@ -1,18 +1,18 @@
-//! Tools for the maintainers of a course, which students neither need nor should see.
+//! Tools for course maintainers. Students do not need these tools and should not see them.
 //!
-//! | module | is |
+//! | Module | Purpose |
 //! |---|---|
-//! | [`bank`] | mistakes that are put into a copy of the solution, and the tests that find them |
-//! | [`book`] | the manual as a book, for students and for instructors |
-//! | [`cli_testing`] | helpers with which the tests of this package run a command |
-//! | [`hostile`] | programs that are bad on purpose, and the report that each must get |
-//! | [`habits`] | harmless habits that are put into programs like those of students, and what they cost |
-//! | [`mutants`] | a random sample of mechanical changes of a correct Raft, and what the tests make of them |
+//! | [`book`] | Builds the student and instructor editions of the manual |
+//! | [`catalog`] | Plants known bugs in a copy of the solution, and checks that the tests find them |
+//! | [`cli_testing`] | Runs commands for this package's tests |
+//! | [`habits`] | Adds harmless habits to sample student programs, and measures the penalties |
+//! | [`hostile`] | Defines deliberately misbehaving programs and their expected reports |
+//! | [`mutants`] | Runs the tests on a random sample of mechanical changes to a correct Raft |
 //!
-//! The tests of this package are about the project as a whole: its commands, pages, crates, and programs that are bad on
-//! purpose.
+//! This package's tests cover the project as a whole: its commands, documentation, crate structure, and handling of
+//! misbehaving programs.
 //!
-//! Boundary: uses the tests as everybody can; nothing depends on it.
+//! Boundary: this crate uses only the test framework's public API, and no other crate depends on it.
 
 pub mod book;
 pub mod catalog;

@@ -1,7 +1,7 @@
 //! The `lab` command plus the maintainers' subcommands `book`, `bugs`, `generate`, `habits`, `mutants`, `new`,
-//! `package` and `starter`. `cargo lab bugs` starts it.
+//! `package` and `starter`. Commands such as `cargo lab bugs` delegate to this binary.
 //!
-//! Boundary: arguments in, an exit code out.
+//! Boundary: this file only parses the arguments, dispatches to a subcommand, and returns its exit code.
 
 mod book_command;
 mod bugs_command;
@@ -76,7 +76,7 @@ fn hand_out(write: impl FnOnce(&Sources, &Path) -> Result<(), String>) -> ExitCo
     cli::finish(cli::workspace().and_then(|root| {
         grading::suites::check_course()?;
         let sources = Sources::read(&root)?;
-        // The lists in `tests` are written anew for each starter.
+        // The lists in `tests` are regenerated for each starter.
         for copy in starter::outdated_files(&root)?.keys().filter(|path| !path.starts_with("tests")) {
             eprintln!("warning: students will get an outdated copy of {}; run `cargo lab generate`", copy.display());
         }

@@ -1,4 +1,5 @@
-//! Implements `lab mutants`, which grades mechanical changes of a correct Raft, and compares the recorded verdicts.
+//! Implements `lab mutants`, which grades mutants of a correct Raft and compares the results with the recorded
+//! verdicts.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,5 @@
-//! Checks that gdb stops at the origin of a wrong answer: on its server, at its time, and in its critical section.
+//! Tests that gdb stops where an incorrect result originated: on the right server, at the right time, and in the right
+//! critical section.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! Opens failures in the gdb and lldb that are on the `PATH`.
+//! Tests debugging failed runs with the gdb and lldb executables on the `PATH`.
 //!
 //! All tests share one build, which contains every bug. The environment variable `PLANTED_<name>` turns a bug on.
 
@@ -268,8 +268,8 @@ fn a_stop_is_in_the_reported_thread_if_others_run_while_it_holds_the_lock() {
     let workspace = Workspace::with(&["slow_holders"]);
     let run = ["initial_election_2a", "--seed=0"];
     let log = workspace.lab([&["replay", "--log=short"], &run[..]].concat());
-    // Both followers are in the same critical section at once. Each event has a number, a time, a server, a kind and a
-    // thread.
+    // Both followers are in the same critical section at the same time. Each event has a number, a time, a server, a
+    // kind and a thread.
     let events = log.lines().map(|line| Vec::from_iter(line.split_whitespace()));
     let votes = Vec::from_iter(events.filter(|words| words.get(3..5) == Some(&["vote", "RequestVote"])));
     let [first, second] = &votes[..] else { panic!("two votes were expected: {votes:?}") };

@@ -1,8 +1,8 @@
 //! Tests that the runner's pool of worker processes survives and correctly reports misbehaving programs.
 //!
-//! The programs are in `course::hostile`, each with the report that it must get. All are run at once. Those that are hard
-//! on their process are run again, each between two innocent programs in one worker. `hostile_under_cargo.rs` runs the
-//! same programs as `#[test]`s.
+//! `course::hostile` defines the programs and their expected reports. They first run together in one sweep. Each
+//! program that can damage its process then runs again between two well-behaved programs in the same worker.
+//! `hostile_under_cargo.rs` runs the same programs as `#[test]`s.
 
 use std::fs;
 #[cfg(target_os = "linux")]
@@ -244,7 +244,7 @@ fn what_the_seed_does_not_decide_is_found_by_running_twice() {
     let output = run(&cli(), "dice --seeds 3 --jobs 1 --check-determinism").exits(18);
     assert_reported(needing(Needs::CheckDeterminism), &output, 3);
 
-    // If no step differs, the report says how the runs end.
+    // If no operation differs, the report says how the runs end.
     let [panicking, ending] = ["panicking_dice", "ending_dice"].map(|test| report_of(&output.stdout, test));
     assert!(panicking.contains("the two outcomes: it passed; "), "{panicking:?}");
     assert!(ending.contains("in the other: it passed"), "{ending:?}");
@@ -457,7 +457,7 @@ fn a_debugger_gets_the_code_in_this_very_process() {
 
 #[test]
 fn workers_that_cannot_start_are_the_machines_fault() {
-    // The first worker to create this file lives, and all other workers die.
+    // The first worker to create this file survives, and all other workers die.
     let (cli, file) = (cli().with("HOSTILE_WORKERS_DIE", "started"), "started");
     assert_passed(&run(&cli, "innocent_last --seeds 9 --jobs 3").exits(0), "innocent_last", 9);
     let parts = ["died before starting a run", "code 9", "does not even start", "200 runs were skipped"];

@@ -1,8 +1,8 @@
 //! Tests what misbehaving programs do to a `cargo test` process when they run as `#[test]`s.
 //!
-//! There is a test for each program of `course::hostile`. It does nothing unless [`ENABLED`] is set, and then it runs that
-//! program as a lab test. The tests at the end start this very executable again with the variable set: once for all
-//! programs that their process survives, since a student's tests share a process, and once for each other program.
+//! Each program in `course::hostile` has a `#[test]` that runs it as a lab test, but only if [`ENABLED`] is set. The
+//! tests at the end of this file rerun the test executable with that variable set. Programs that leave their process
+//! intact run together, just as a student's tests share one process. Every other program runs in its own process.
 
 use std::io::{BufRead, BufReader, Read};
 use std::process::{Output, Stdio};

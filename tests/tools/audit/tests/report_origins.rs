@@ -16,7 +16,7 @@ struct Report {
 }
 
 impl Report {
-    /// Runs `lab` with a bug from the folder `planted`, or else from the catalog. Panics if the story is false.
+    /// Runs `lab` with a bug from the `planted` folder, falling back to the catalog. Panics if the story is false.
     fn of(name: &str, arguments: &str) -> Self {
         static TURN: Mutex<()> = Mutex::new(());
         let _turn = TURN.lock();

@@ -1,4 +1,4 @@
-//! Tests the commands that shrink, save and compare runs, using a Raft whose leader believes stale replies.
+//! Tests the commands that shrink, save and compare runs, using a Raft whose leader trusts stale replies.
 
 use std::fs;
 use std::path::{Path, PathBuf};

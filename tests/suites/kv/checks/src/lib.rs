@@ -1,9 +1,10 @@
-//! The scripted tests of lab 3, the key-value service on Raft, and the steps of its handouts.
+//! The scripted tests and handout steps for lab 3, the key-value service built on Raft.
 //!
-//! Each part has a file, and `workload.rs` has the clients that most tests share. The adversary and the swarm test of each
-//! part are in the crate `grading`.
+//! Each part has its own file, and `workload.rs` defines the client workload that most tests share. Each part's
+//! adversary and swarm tests are in the `grading` crate.
 //!
-//! Boundary: says what happens in a test. The harness records the clients' calls, and judges their history.
+//! Boundary: this crate only scripts the tests. The harness records the clients' calls and checks the resulting
+//! history.
 
 mod part_3a;
 mod part_3b;

@@ -1,6 +1,6 @@
 //! Tests lab part 3A: a key-value service on Raft (§8).
 //!
-//! The work of most clients is in `workload.rs`, and their functions are in `harness`.
+//! Most tests run the client workload in `workload.rs`. The client's methods are defined in `grading::harness`.
 
 use labsim::time::Duration;
 
@@ -10,7 +10,7 @@ use grading::harness::{ELECTION_TIME, Lab};
 use grading::suites::{LabTest, PART_3A, Setup, test};
 use testbed::check::{Code, Finding};
 
-/// The time limit for 1000 successive appends of one client. That is 33.3 ms each, a third of a heartbeat interval.
+/// The time limit for 1000 successive appends by one client. That is 33.3 ms each, a third of a heartbeat interval.
 const SPEED_LIMIT: Duration = Duration::from_millis(33_300);
 
 const RELIABLE: Setup = Setup::reliable(5).key_value(None).flexible(3);
@@ -74,7 +74,8 @@ pub(crate) fn speed(lab: &Lab) {
     }
 }
 
-/// Shows that when several clients append to one key, each append is there once, and each client's are in order.
+/// Shows that when several clients append to one key, each value appears exactly once, and each client's values appear
+/// in order.
 fn unreliable_one_key(lab: &Lab) {
     const CLIENTS: u64 = 5;
     const APPENDS: u64 = 10;
@@ -96,20 +97,20 @@ fn unreliable_one_key(lab: &Lab) {
     lab.judge_history();
 }
 
-/// Shows that a leader in a minority answers no client, while the majority elects another leader and goes on. After the
-/// partition heals, the calls of the minority's clients finish.
+/// Shows that a leader in a minority partition answers no clients, while the majority elects a new leader and keeps
+/// serving. The calls that are waiting in the minority finish once the partition heals.
 fn one_partition(lab: &Lab) {
     let first = lab.check_one_leader();
     lab.with_client(|client| {
         client.put("1", "13");
         client.expect("1", "13");
-        // A command that is called twice is executed twice, even if both calls look the same.
+        // Two separate calls must both be executed, even if their arguments are identical.
         client.append("2", "x");
         client.append("2", "x");
         client.expect("2", "xx");
     });
 
-    // The leader and one more server, separated from the other three.
+    // Separate the leader and one follower from the other three servers.
     let minority = [first, (first + 1) % lab.count()];
     let majority: Vec<usize> = (0..lab.count()).filter(|server| !minority.contains(server)).collect();
     lab.split(&minority);
@@ -124,7 +125,7 @@ fn one_partition(lab: &Lab) {
     let before = lab.calls_returned();
     lab.run_for(ELECTION_TIME);
     let returned = lab.calls_returned() - before;
-    lab.judge_history(); // If an answer is wrong, that says more.
+    lab.judge_history(); // Check this first, because an incorrect result makes a more useful report.
     lab.require(returned == 0, Code::MinorityAnswers, || {
         format!(
             "{returned} of two calls returned, although their clients could reach only servers {minority:?} out of \

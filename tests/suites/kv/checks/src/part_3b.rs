@@ -1,6 +1,6 @@
 //! Tests lab part 3B: the key-value service with snapshots (§7).
 //!
-//! The work of most clients is in `workload.rs`, and their functions are in `harness`.
+//! Most tests run the client workload in `workload.rs`. The client's methods are defined in `grading::harness`.
 
 use super::part_3a::speed;
 use super::workload::With::Crashes;
@@ -39,8 +39,8 @@ pub(crate) const TESTS: &[LabTest] = &[
 /// Shows that a lagging server is sent a snapshot and restores the store from it. The server is then made the leader,
 /// so that clients read that store.
 fn snapshot_rpc(lab: &Lab) {
-    /// The number of initial puts that each have their own key, so that a server can learn their values only from the
-    /// snapshot.
+    /// The number of initial puts that each write a different key. The lagging server can learn these values only from
+    /// the snapshot.
     const KEYS: u64 = 50;
     let value = |number| text(0, 0, number);
 
@@ -48,12 +48,12 @@ fn snapshot_rpc(lab: &Lab) {
         client.put("a", "A");
         client.expect("a", "A");
     });
-    lab.run_for(ELECTION_TIME); // S2 applies these calls: its snapshot will replace a store that is in use.
+    lab.run_for(ELECTION_TIME); // Let S2 apply these calls, so that the snapshot later replaces a non-empty store.
 
     lab.split(&[0, 1]);
     let puts = lab.client(&[0, 1], move |client| {
         let (lab, mut numbers, mut written) = (client.lab().clone(), 0.., 0);
-        // This ends: at the latest, `check_sizes` finds a log that is too long.
+        // The loop terminates: if a log is never compacted, `check_sizes` eventually fails the test.
         while ![0, 1].into_iter().all(|server| lab.has_dropped(server, written)) {
             for number in numbers.by_ref().take(KEYS as usize) {
                 client.put(&number.min(KEYS).to_string(), &value(number));
@@ -75,7 +75,7 @@ fn snapshot_rpc(lab: &Lab) {
     lab.finish(puts);
     lab.check_snapshot_installed(2);
 
-    // S1 lacks those puts, so S2 leads.
+    // S1 lacks those puts, so only S2 can win the election.
     lab.split(&[1, 2]);
     let reads = lab.client(&[1, 2], move |client| {
         for number in [1, KEYS - 1] {

@@ -15,26 +15,27 @@ const ROUNDS: u32 = 3;
 const QUIET: Duration = Duration::from_secs(1);
 /// The number of calls in one burst, which the clients share equally.
 const CALLS_PER_BURST: u64 = 15;
-/// The fewest calls that each client makes in one burst, however many clients there are.
+/// The minimum number of calls per client in one burst, regardless of the number of clients.
 const CALLS_PER_CLIENT_MIN: u64 = 2;
 
 /// An option that makes a workload harder.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum With {
-    /// The servers are split in two again and again.
+    /// The servers are repeatedly partitioned into two groups.
     Partitions,
-    /// All servers crash at the end of each round, and start again.
+    /// All servers crash at the end of each round and then restart.
     Crashes,
     /// Clients write and read each other's keys; otherwise each one has its own.
     SharedKeys,
 }
 
-/// Runs this number of concurrent clients for several rounds, and checks that their history is linearizable.
+/// Runs the given number of concurrent clients for several rounds, and checks that their history is linearizable.
 pub(crate) fn workload(lab: &Lab, clients: u64, with: &[With]) {
     let shared_keys = with.contains(&With::SharedKeys).then_some(clients);
     for round in 0..ROUNDS {
         if !lab.plays(round.into(), || format!("the test plays round {round}")) {
-            // The clients of later rounds keep their random numbers.
+            // Consume this round's random streams anyway, so that skipping it does not change the streams of later
+            // rounds.
             (0..clients + u64::from(shared_keys.is_none())).for_each(|_| _ = lab.stream());
             continue;
         }
@@ -51,7 +52,8 @@ pub(crate) fn workload(lab: &Lab, clients: u64, with: &[With]) {
         if has_partitions {
             bursts.run_until_fault(lab.kept_pause(QUIET));
         }
-        // In halves, of which a smaller run keeps those that it needs.
+        // Divide the round into successively shorter intervals, so that shrinking can drop the ones that a failure does
+        // not need.
         let length = [2, 4, 8, 16, 16].map(|part| lab.kept_pause(ROUND / part)).into_iter().sum();
         if has_partitions {
             split_repeatedly(lab, &bursts, length);
@@ -61,7 +63,7 @@ pub(crate) fn workload(lab: &Lab, clients: u64, with: &[With]) {
         is_over.store(true, Ordering::Relaxed);
 
         if has_partitions {
-            // Some clients may wait in a minority: they get their answers only now.
+            // Heal the partition, so that clients that are waiting on a minority can get their replies.
             lab.connect_all();
             lab.run_for(ELECTION_TIME);
         }
@@ -138,7 +140,7 @@ fn work(
             appends += 1;
         } else if is_put {
             client.put(&key, &value);
-            appends += 1; // No two values are the same.
+            appends += 1; // Count puts too, so that every value is unique.
         } else if shared_keys.is_none() {
             client.expect(&key, &expected);
         } else {

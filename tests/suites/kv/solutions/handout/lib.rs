@@ -1,12 +1,12 @@
 //! Implements a minimal key-value service, written only from the handouts of labs 3A and 3B.
 //!
-//! A call becomes a command in Raft's log (`server.rs`), and one thread carries out the commands that come out of the
-//! log (`store.rs`). A clerk asks one server after the other until it has an answer (`clerk.rs`).
+//! Each call becomes a command in Raft's log (`server.rs`), and a single thread executes the committed commands
+//! (`store.rs`). A clerk tries each server in turn until it gets an answer (`clerk.rs`).
 //!
-//! What the handouts call optional is left out: no clerk is ever forgotten, a clerk's patience is ignored, and every
-//! get goes through the log.
+//! The handouts' optional features are omitted: clerk sessions never expire, a clerk retries without a time limit, and
+//! every get goes through the log.
 //!
-//! Boundary: knows Raft by its interface only.
+//! Boundary: this crate uses only Raft's public interface.
 
 mod clerk;
 mod interface;

@@ -1,6 +1,6 @@
 //! Implements one server of the key-value service, which passes clients' requests through Raft's log.
 //!
-//! What a command does is in `store.rs`.
+//! `store.rs` defines what each command does.
 
 use std::collections::BTreeMap;
 use std::mem;

@@ -1,6 +1,6 @@
 //! Defines the commands of the key-value service, and the state machine that executes them.
 //!
-//! The same commands in the same order give the same store.
+//! Executing the same commands in the same order always produces the same state.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
-//! The scripted tests of lab 2, and the steps of its handouts.
+//! The scripted tests and handout steps for lab 2 (Raft).
 //!
-//! Each part has a file. The adversary and the swarm test of each part are in the crate `grading`.
+//! Each part has its own file. Each part's adversary and swarm tests are in the `grading` crate.
 //!
-//! Boundary: says what happens in a test. The crate `watchers` judges the rules meanwhile.
+//! Boundary: this crate only scripts the tests. The `watchers` crate checks Raft's rules while they run.
 
 mod part_2a;
 mod part_2b;

@@ -18,10 +18,11 @@ pub(crate) const TESTS: &[LabTest] = &[
         .must_see(&[Goal::LeaderDeposed, Goal::RivalCandidates]),
 ];
 
-/// The most RPCs that three idle servers may make in a second. A leader's heartbeats account for twenty of them.
+/// The maximum number of RPCs that three idle servers may make in a second. A leader's heartbeats account for twenty of
+/// them.
 pub(crate) const IDLE_CALLS_MAX: u64 = 3 * 20;
 
-/// 2A. Shows that a leader is elected, and that its heartbeats keep it in that role (§5.2). The course's
+/// 2A. Shows that a leader is elected, and that its heartbeats keep it in that role (§5.2). Based on MIT's
 /// `TestInitialElection`.
 fn initial_election(lab: &Lab) {
     lab.check_one_leader();
@@ -49,15 +50,15 @@ fn initial_election(lab: &Lab) {
 }
 
 /// 2A. Shows that a cut-off leader is replaced, a returning leader steps down, and a minority elects no leader (§5.2).
-/// The course's `TestReElection`.
+/// Based on MIT's `TestReElection`.
 fn reelection(lab: &Lab) {
     let first = lab.check_one_leader();
 
-    // The other two are a majority.
+    // The other two servers form a majority, so they can elect a new leader.
     lab.disconnect(first);
     let second = lab.check_one_leader();
 
-    // The old leader returns, and does not disturb the new one.
+    // Reconnecting the old leader should not disturb the new one.
     lab.connect(first);
     let still = lab.check_one_leader();
     if still != second {
@@ -67,35 +68,35 @@ fn reelection(lab: &Lab) {
         ));
     }
 
-    // One of three is no majority.
+    // One server out of three is not a majority, so no leader can be elected.
     lab.disconnect(still);
     lab.disconnect((still + 1) % lab.count());
     lab.run_for(2 * ELECTION_TIME);
     lab.check_no_leader();
 
-    // Two of three are a majority.
+    // Reconnecting a second server restores the majority.
     lab.connect((still + 1) % lab.count());
     lab.check_one_leader();
 
-    // The last one's return changes nothing.
+    // There must still be a leader after the last server reconnects.
     lab.connect(still);
     lab.check_one_leader();
 }
 
-/// 2A. Shows that a majority has a leader, whichever servers are cut off (§5.2). The course's `TestManyElections`.
+/// 2A. Shows that a majority has a leader, whichever servers are cut off (§5.2). Based on MIT's `TestManyElections`.
 fn many_elections(lab: &Lab) {
     const ROUNDS: u32 = 9;
 
     lab.check_one_leader();
     for _ in lab.rounds(ROUNDS) {
-        // Three draws of seven may name one server twice: then fewer are cut.
-        // Four at the least remain, and four of seven are a majority.
+        // Disconnect up to three servers (the same one may be picked twice). At least four of the seven remain, which
+        // is a majority.
         let cut = [lab.any_server(), lab.any_server(), lab.any_server()];
         for server in cut {
             lab.disconnect(server);
         }
 
-        // The leader is still there, or the others have elected another.
+        // Either the leader is still connected, or the remaining servers elect a new one.
         lab.check_one_leader();
 
         for server in cut {

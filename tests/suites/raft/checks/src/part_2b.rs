@@ -1,4 +1,4 @@
-//! The tests of lab part 2B, on log replication and agreement (§5.3, §5.4.1).
+//! Tests lab part 2B: log replication and agreement (§5.3, §5.4.1).
 
 use super::part_2a::IDLE_CALLS_MAX;
 use grading::harness::{ELECTION_TIME, Lab, Retry, command};
@@ -43,7 +43,7 @@ fn expect_index(lab: &Lab, index: u64, due: u64) {
     });
 }
 
-/// Returns the number of the server that is `steps` after `server`, wrapping around at the end.
+/// Returns the number of the server that is `steps` positions after `server`, wrapping around at the end.
 fn after(lab: &Lab, server: usize, steps: usize) -> usize {
     (server + steps) % lab.count()
 }
@@ -95,8 +95,8 @@ fn follower_failure(lab: &Lab) {
     lab.check_not_committed(4);
 }
 
-/// 2B. Shows that two of three servers keep committing without their leader, and that one alone commits nothing,
-/// whichever server is asked.
+/// 2B. Shows that two of three servers keep committing without their leader, and that nothing is committed once all
+/// three are isolated, no matter which server receives the command.
 fn leader_failure(lab: &Lab) {
     lab.one(command(101), 3, Retry::No);
     lab.disconnect(lab.check_one_leader());
@@ -124,7 +124,7 @@ fn fail_agree(lab: &Lab) {
     lab.one(command(104), 2, Retry::No);
     lab.one(command(105), 2, Retry::No);
 
-    // It may return with a higher term, and depose the leader.
+    // The follower may rejoin with a higher term and depose the leader.
     lab.connect(away);
     lab.one(command(106), 3, Retry::Yes);
     lab.run_for(ELECTION_TIME);
@@ -150,7 +150,7 @@ fn fail_no_agree(lab: &Lab) {
     for server in away {
         lab.connect(server);
     }
-    // The servers that were away may have elected another leader, which never received the command.
+    // The disconnected servers may have elected another leader, which never received the command.
     let leader = lab.check_one_leader();
     let taken = lab.start(leader, command(30));
     lab.expect(taken.is_some_and(|(index, _)| (2..=3).contains(&index)), "Leaders.2", || {
@@ -167,13 +167,13 @@ fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
 
     for attempt in 0..TRIES {
         if attempt > 0 {
-            lab.run_for(PAUSE); // Time for an election.
+            lab.run_for(PAUSE); // Allow time for an election.
         }
         if body(lab.check_one_leader()).is_some() {
             return;
         }
     }
-    // Nothing has failed, and yet no leader lasts.
+    // The term kept changing even though the test injected no faults.
     let all: Vec<usize> = (0..lab.count()).collect();
     let message = format!(
         "although nothing failed, all {TRIES} attempts were interrupted by a term change soon after a call to `start` \
@@ -182,7 +182,7 @@ fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
     lab.fail_waiting("NoLeader", Duration::ZERO, &all, &message)
 }
 
-/// 2B. Shows that the commands that five threads offer to one leader concurrently are all committed.
+/// 2B. Shows that when five threads submit commands to the leader concurrently, every command is committed.
 fn concurrent_starts(lab: &Lab) {
     const THREADS: u64 = 5;
 
@@ -269,7 +269,7 @@ fn backup(lab: &Lab) {
     offer(second);
     lab.run_for(ELECTION_TIME / 2);
 
-    // The first pair returns, with the one server that has the committed commands.
+    // Reconnect the first leader and its follower, along with one server that has the committed commands.
     (0..lab.count()).for_each(|server| lab.disconnect(server));
     for server in [first, after(lab, first, 1), spare] {
         lab.connect(server);
@@ -283,10 +283,11 @@ fn backup(lab: &Lab) {
 /// 2B. Shows that an election, agreement on commands and an idle cluster each stay within a limit on RPCs.
 fn count(lab: &Lab) {
     const COMMANDS: u64 = 10;
-    // The course allows 30. A candidate that has no answer may ask again (§5.1): with split votes, that took up to 48.
+    // MIT's test allows 30 RPCs. However, a candidate may resend unanswered requests (§5.1), and with split votes such
+    // an implementation needed up to 48.
     const ELECTION_MAX: u64 = 60;
-    // A leader that sends each command as soon as it is offered, and its new commit index as soon as it has one, has to
-    // resend entries that arrive out of order. In 20,000 runs it made up to 48 calls.
+    // A leader that sends every new command and commit index immediately has to resend entries that arrive out of
+    // order. Such a leader needed at most 48 RPCs in 20,000 runs.
     const AGREEMENT_MAX: u64 = 48;
 
     lab.check_one_leader();

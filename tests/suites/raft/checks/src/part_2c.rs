@@ -1,4 +1,5 @@
-//! The tests of lab part 2C, on persistence across crashes and on unreliable networks (Figure 2's first box, §5.4).
+//! Tests lab part 2C: persistence across crashes, and agreement on unreliable networks (the "State" box in Figure 2,
+//! §5.4).
 
 use grading::harness::{Bursts, ELECTION_TIME, Lab, Pacer, Retry, command};
 use grading::suites::{LabTest, PART_2C, Setup, test};
@@ -41,8 +42,8 @@ pub(crate) const TESTS: &[LabTest] = &[
         .must_see(&[Goal::LeaderDeposed]),
 ];
 
-/// 2C. Shows that committed commands survive crashes of all servers at once, of the leader, and of a server that is cut
-/// off.
+/// 2C. Shows that committed commands survive when all servers crash together, when the leader crashes, and when a
+/// disconnected server crashes.
 fn persist1(lab: &Lab) {
     lab.one(command(11), 3, Retry::Yes);
     lab.restart_all();
@@ -59,7 +60,7 @@ fn persist1(lab: &Lab) {
     lab.crash(leader);
     lab.restart(leader);
     lab.connect(leader);
-    // It catches up before the next leader is lost.
+    // Let the restarted server catch up before disconnecting another one.
     lab.wait(4, 3, None);
 
     let follower = (lab.check_one_leader() + 1) % lab.count();
@@ -125,7 +126,8 @@ fn persist3(lab: &Lab) {
     lab.one(command(104), 3, Retry::Yes);
 }
 
-/// The way in which a Figure 8 test takes servers away and brings them back, by crashing or by disconnecting them.
+/// How a Figure 8 test removes and restores servers: either by crashing and restarting them, or by disconnecting and
+/// reconnecting them.
 struct Losses {
     lose: fn(&Lab, usize),
     is_there: fn(&Lab, usize) -> bool,
@@ -157,8 +159,8 @@ fn lose_leaders(lab: &Lab, rounds: Range<u64>, losses: &Losses) {
     }
 }
 
-/// 2C. Shows that no committed entry is replaced when leaders crash soon after accepting a command, a thousand times.
-/// The logs then end in entries of many terms (Figure 8, §5.4.2).
+/// 2C. Shows that no committed entry is replaced during a thousand rounds in which leaders crash soon after accepting a
+/// command. These crashes leave logs that end in entries from many different terms (Figure 8, §5.4.2).
 fn figure8(lab: &Lab) {
     lab.one(lab.any_command(), 1, Retry::Yes);
     lose_leaders(lab, 0..1000, &Losses { lose: Lab::crash, is_there: Lab::is_up, bring_back: Lab::restart });
@@ -188,12 +190,12 @@ fn unreliable_agree(lab: &Lab) {
     lab.one(command(100), lab.count(), Retry::Yes);
 }
 
-/// 2C. Shows that no committed entry is replaced when leaders are cut off again and again, and replies come seconds
-/// late. It is `figure8` without crashes.
+/// 2C. Shows that no committed entry is replaced when leaders are repeatedly disconnected and replies arrive seconds
+/// late. This is `figure8` with disconnections instead of crashes.
 fn figure8_unreliable(lab: &Lab) {
     /// The time limit for committing the test's final command. It is long because two replies in three arrive at least
-    /// 200 ms late, so a correct leader that steps down when it hears from no majority is often replaced. With the Go
-    /// course's 10 s, such a Raft would fail one run in a thousand.
+    /// 200 ms late, so a correct leader that steps down when it loses contact with a majority is often replaced. With
+    /// MIT's limit of 10 s, such a Raft would fail one run in a thousand.
     const LAST_AGREEMENT: Duration = Duration::from_secs(30);
 
     let lose = |lab: &Lab, leader| {
@@ -267,8 +269,8 @@ fn churn(lab: &Lab) {
     }
 }
 
-/// Runs one client of the churn test, which offers bursts of commands until `stop`, and adds those that it sees
-/// committed to `seen`.
+/// Runs one client of the churn test. The client submits bursts of commands until `stop` is set, and adds each command
+/// that it sees committed to `seen`.
 fn churn_client(lab: &Lab, number: u64, mut pacer: Pacer, stop: &AtomicBool, seen: &Mutex<Vec<Bytes>>) {
     const POLLS_MS: [u64; 5] = [10, 20, 50, 100, 200];
     const PAUSE_MS: u64 = 80;
@@ -281,7 +283,7 @@ fn churn_client(lab: &Lab, number: u64, mut pacer: Pacer, stop: &AtomicBool, see
             lab.run_for(Duration::from_millis(POLLS_MS[1]));
             continue;
         }
-        // Every server is asked: if two believe that they lead, the last one counts.
+        // Submit the command to every server. If several believe that they are the leader, use the last one's index.
         let mut taken = None;
         for server in 0..lab.count() {
             taken = lab.start(server, value.clone()).or(taken);

@@ -13,8 +13,8 @@ pub(crate) const SNAPSHOT_EVERY: u64 = 10;
 /// The limit in bytes on Raft's persistent state without the snapshot: the remaining log, the term and the vote.
 pub(crate) const STATE_BYTES_MAX: u64 = 1999;
 
-/// The most commands that Raft may keep in memory without a warning, in a test with snapshots and no faults. It allows
-/// for those since the last snapshot, and as many again that are being discarded.
+/// The maximum number of commands that Raft may keep in memory without a warning, in a test with snapshots and no
+/// faults. This covers the commands since the last snapshot, plus an equal number that are still being discarded.
 const HELD_MAX: u64 = 2 * SNAPSHOT_EVERY;
 
 const SNAPSHOTS: Setup = Setup::reliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
@@ -60,7 +60,7 @@ fn snapshots(lab: &Lab, fault: Fault) {
     for round in lab.rounds(ROUNDS) {
         let leader = lab.check_one_leader();
         let follower = (leader + 1) % lab.count();
-        // Sometimes the leader is the one that is away.
+        // In every third round, the fault hits the leader instead of a follower.
         let (victim, sender) = if round % 3 == 1 { (leader, follower) } else { (follower, leader) };
         match fault {
             Fault::None => {}
@@ -70,14 +70,14 @@ fn snapshots(lab: &Lab, fault: Fault) {
         if fault != Fault::None {
             lab.one(lab.any_command(), lab.count() - 1, Retry::Yes);
         }
-        // This may or may not be enough for another snapshot.
+        // These commands may or may not be enough to trigger another snapshot.
         for _ in 0..STARTS_MIN + lab.below(STARTS_MORE) {
             let command = lab.any_command();
             if lab.keeps(Kind::Operation, 0, || format!("a client offers a command to S{sender}")) {
                 lab.start(sender, command);
             }
         }
-        // Wait until all that are up have applied them.
+        // Wait until every available server has applied the commands.
         let up = if fault == Fault::None { lab.count() } else { lab.count() - 1 };
         lab.one(lab.any_command(), up, Retry::Yes);
         check_state_bytes(lab);
@@ -126,12 +126,12 @@ fn snapshot_all_crash(lab: &Lab) {
 /// 2D. Shows that a snapshot survives two restarts in a row. Saving new entries between them must not erase it.
 fn snapshot_init(lab: &Lab) {
     lab.one(lab.any_command(), 3, Retry::Yes);
-    // Enough for a snapshot.
+    // Commit enough commands to trigger a snapshot.
     for _ in 0..=SNAPSHOT_EVERY {
         lab.one(lab.any_command(), 3, Retry::Yes);
     }
     lab.restart_all();
-    // One more command, so that something is saved.
+    // Commit one more command, so that the servers save their state again.
     lab.one(lab.any_command(), 3, Retry::Yes);
     lab.restart_all();
     lab.one(lab.any_command(), 3, Retry::Yes);

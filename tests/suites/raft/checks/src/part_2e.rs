@@ -1,6 +1,7 @@
 //! Tests the optional (bonus) lab part 2E: membership changes (§6).
 //!
-//! S0, S1 and S2 are the first configuration. The other servers run from the start, and wait until they are added.
+//! S0, S1 and S2 form the initial configuration. The other servers also run from the start, but stay idle until they
+//! are added.
 
 use labsim::time::Duration;
 use raft_config::Configuration;
@@ -65,7 +66,7 @@ fn tempt(lab: &Lab) {
     lab.run_for(ELECTION_TIME);
 }
 
-/// 2E. Shows that added servers get the whole log, count towards the majority, and are still members after a crash.
+/// 2E. Shows that added servers get the whole log, count toward the majority, and are still members after a crash.
 fn add_servers(lab: &Lab) {
     begin(lab);
     agree(lab, 3);
@@ -79,7 +80,7 @@ fn add_servers(lab: &Lab) {
     agree(lab, 5);
 }
 
-/// 2E. Shows that new servers do not count towards a majority while they catch up. A leader that reaches only them
+/// 2E. Shows that new servers do not count toward a majority while they catch up. A leader that reaches only them
 /// commits nothing, and one that reaches only the old servers keeps committing.
 fn catch_up(lab: &Lab) {
     begin(lab);
@@ -95,7 +96,7 @@ fn catch_up(lab: &Lab) {
     lab.offer_members(lab.check_one_leader(), &all);
     lab.run_for(ELECTION_TIME);
     agree(lab, 3);
-    // A change that does not end is replaced by another.
+    // The pending change cannot finish without S4 and S5, so replace it with another change.
     lab.split(&[4, 5]);
     lab.change_members(&[0, 1, 2, 3]);
     agree(lab, 4);
@@ -112,13 +113,13 @@ fn both_majorities(lab: &Lab) {
         let leader = lab.check_one_leader();
         lab.offer_members(leader, &new);
         reaches(lab, leader, is_joint);
-        // The leader keeps one set, and now and then a minority of the other.
+        // The leader can reach only one of the two configurations, plus a minority of the other in some rounds.
         lab.split(&match round {
             0 | 3 => new.to_vec(),
             1 => without(&old, leader),
             _ => new[1..].to_vec(),
         });
-        lab.offer_members(leader, &old); // It has to refuse that.
+        lab.offer_members(leader, &old); // The leader must reject this overlapping change.
         tempt(lab);
         lab.crash(leader);
         lab.restart(leader);
@@ -130,7 +131,7 @@ fn both_majorities(lab: &Lab) {
     agree(lab, 3);
 }
 
-/// 2E. Shows that a leader that removes itself leads until the removal is committed, and no longer counts towards a
+/// 2E. Shows that a leader that removes itself leads until the removal is committed, and no longer counts toward a
 /// majority.
 fn remove_leader(lab: &Lab) {
     let mut members = vec![0, 1, 2, 3];
@@ -143,7 +144,7 @@ fn remove_leader(lab: &Lab) {
         lab.offer_members(leader, &members);
         reaches(lab, leader, |latest| !latest.is_voter(leader as u32));
         if lab.chance(0.5) {
-            // With itself it would have a majority.
+            // In this partition, the leader has a majority only if it wrongly counts itself.
             lab.split(&members[members.len() / 2..]);
             tempt(lab);
             lab.heal();
@@ -182,8 +183,8 @@ fn removed_server(lab: &Lab) {
     agree(lab, 2);
 }
 
-/// 2E. Shows that all servers can be replaced, and that servers learn the membership from their own and from received
-/// snapshots.
+/// 2E. Shows that all servers can be replaced, and that servers learn the membership both from their own snapshots and
+/// from the ones that they receive.
 fn replace_all(lab: &Lab) {
     let make_snapshot = |servers| (0..=SNAPSHOT_EVERY).for_each(|_| agree(lab, servers));
     make_snapshot(3);

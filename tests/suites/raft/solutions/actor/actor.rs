@@ -1,14 +1,14 @@
 //! Implements a Raft server as an actor: one thread that owns all of the server's state, without a lock.
 //!
-//! Whatever happens to the server is an event in the actor's channel. The actor handles the waiting events, does what
-//! is due by the clock, and then sends the output: new entries to the peers, and one batch to the disk. That is a
-//! *turn*.
+//! Every input to the server arrives as an event on the actor's channel. In each *turn*, the actor handles the pending
+//! events, processes any expired timers, and then sends its output: new entries go to the peers, and one batch of
+//! writes goes to the disk.
 //!
-//! The actor never waits for the disk. An action that needs durable state (a reply, a candidate's vote requests, a
-//! leader counting itself) is kept as a closure with the ticket of the turn's batch, and runs when that batch is
-//! synced. Meanwhile the actor goes on, so a reply may leave long after its request came.
+//! The actor never waits for the disk. An action that needs durable state (replying, requesting votes, or counting the
+//! leader's own copy of an entry) is stored as a closure, which runs once that turn's batch has been synced. The actor
+//! keeps handling events in the meantime, so a reply may be sent long after its request arrived.
 //!
-//! A leader's messages are in `office.rs`.
+//! `office.rs` decides which messages a leader sends.
 
 use std::collections::{BTreeSet, VecDeque};
 

@@ -1,7 +1,7 @@
 //! A pool of threads that make blocking RPCs, so that the actor never waits for a reply.
 //!
-//! A call may take seconds. An idle thread takes the next one; if none is idle, another thread is started. So there are
-//! as many threads as calls were ever in flight at once.
+//! A call may take seconds. Each new call goes to an idle thread, or to a new thread if none is idle. The pool
+//! therefore grows to the peak number of concurrent calls.
 
 use std::sync::Arc;
 

@@ -1,10 +1,10 @@
-//! Persists the actor's state on a separate disk thread, and reads it back at a restart.
+//! Persists the actor's state on a separate disk thread, and reads it back after a restart.
 //!
-//! The thread takes all batches that have come meanwhile, writes them, and syncs once for all of them. So the longer a
-//! sync takes, the more batches the next one covers.
+//! The thread writes all pending batches and then syncs them together. The longer one sync takes, the more batches the
+//! next one covers.
 //!
-//! There are three files. `ballot` has the term and the vote. `log` has one record for each entry after the snapshot.
-//! `snapshot` has the last included entry and the snapshot's data.
+//! The state is stored in three files. `ballot` contains the term and vote, `log` contains one record for each entry
+//! after the snapshot, and `snapshot` contains the last included entry and the snapshot data.
 
 use bytes::Bytes;
 use labsim::channel::{Receiver, Sender};

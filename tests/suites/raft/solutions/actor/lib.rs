@@ -1,16 +1,16 @@
 //! Implements Raft as an actor: one thread owns the state, without a lock, and takes all events from a channel.
 //!
-//! | file | has |
+//! | File | Contents |
 //! |---|---|
-//! | `actor.rs` | the loop, and the rules of servers, followers and candidates |
-//! | `office.rs` | what a leader knows of its peers |
-//! | `log.rs`, `disk.rs` | the log in memory, and all of the state on disk |
-//! | `callers.rs` | threads that wait for answers |
-//! | `message.rs`, `view.rs` | the types of the public interface |
+//! | `actor.rs` | The event loop, and the rules for all servers, followers and candidates |
+//! | `office.rs` | The leader's replication state for each peer |
+//! | `log.rs`, `disk.rs` | The in-memory log and the persistent state |
+//! | `callers.rs` | The threads that make blocking RPCs |
+//! | `message.rs`, `view.rs` | The types in the public interface |
 //!
-//! It publishes no views of its state, so the tests judge it by its messages, its disk and what it applies.
+//! This Raft publishes no views, so the tests check only its messages, its saved state and the commands it applies.
 //!
-//! Boundary: the public interface. It asks the actor, and waits for the answer.
+//! Boundary: this file implements only the public interface, which forwards calls to the actor and waits for replies.
 
 use std::fmt;
 use std::ops::Range;

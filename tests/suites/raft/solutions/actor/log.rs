@@ -1,6 +1,6 @@
 //! Keeps the log entries after the snapshot in memory, in a ring buffer.
 //!
-//! The log on disk is in `disk.rs`.
+//! `disk.rs` manages the on-disk copy of the log.
 
 use std::collections::VecDeque;
 

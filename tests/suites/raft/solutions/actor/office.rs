@@ -1,12 +1,12 @@
 //! Tracks a leader's progress with each follower, and decides what to send to it (§5.3).
 //!
-//! A peer is either *streamed* to or *probed*. In a stream entries leave as they come, a few messages ahead of the
-//! replies. A refusal or a loss ends it: then one message at a time finds out how far the logs agree, and the first
-//! success begins the stream anew. Each probe begins a new *epoch* of the peer. A success counts whenever it comes, but
-//! a refusal or loss from an older epoch is ignored.
+//! The leader either *streams* to a peer or *probes* it. While streaming, it sends new entries immediately, with a few
+//! requests in flight. After a rejection or a lost message, it probes with one request at a time to find where the logs
+//! match, and resumes streaming after the first success. Each probe starts a new *epoch* for that peer. A successful
+//! reply always counts, but a rejection or loss from an earlier epoch is ignored.
 //!
-//! Heartbeats are empty and never wait. They find the peer that was away, and push
-//! the commit index when nothing else does.
+//! Heartbeats carry no entries and never wait for earlier replies. They detect when a peer is reachable again, and they
+//! deliver the commit index when there is nothing else to send.
 //!
 //! Terms are compared in `actor.rs`.
 

@@ -1,4 +1,4 @@
-//! Defines the types with which a server can show its state to the tests. This Raft does not use them, but the public
+//! Defines the types that a server uses to publish its state to the tests. This Raft does not use them, but the public
 //! interface requires them.
 
 use labsim::time::Instant;

@@ -1,6 +1,6 @@
 //! Elects a leader: asks for votes, counts the replies, and answers RequestVote (§5.2 and §5.4.1).
 //!
-//! What a leader does is in `replication.rs`.
+//! `replication.rs` implements the leader's behavior after the election.
 
 use labsim::sync::Arc;
 use labsim::{note, thread};

@@ -1,17 +1,17 @@
-//! Implements Raft in blocking threads, as the lab handouts 2A to 2D describe it. Read this solution first.
+//! Implements Raft with blocking threads, as the lab handouts 2A to 2D describe it. Read this solution first.
 //!
-//! One lock guards all state (`state.rs`, `log.rs`), and publishes it for the tests (`view.rs`). Three threads live as
-//! long as the server. The ticker wakes every 10 ms and starts an election if one is due (`election.rs`). The sender
-//! makes a leader's calls (`replication.rs`). The applier hands committed entries to the service. Each call has a
-//! thread of its own, since it may take seconds.
+//! A single lock guards all state (`state.rs`, `log.rs`), and releasing it publishes that state to the tests
+//! (`view.rs`). Three threads run for the server's lifetime. The ticker wakes every 10 ms and starts an election if one
+//! is due (`election.rs`). The sender issues the leader's RPCs (`replication.rs`). The applier delivers committed
+//! entries to the service. Each RPC runs on its own thread, since it may take seconds.
 //!
-//! A thread that changes the persistent state saves it before it releases the lock. So no other thread ever acts on a
-//! state that a crash could take back.
+//! A thread that changes the persistent state saves it before releasing the lock, so no other thread ever acts on state
+//! that could be lost in a crash.
 //!
-//! A comment such as `// RequestVote.2` marks the line that obeys that rule of Figure 2 or 13. `tests/docs/rules.md`
-//! lists the rules, and `cargo lab explain RequestVote.2` prints one.
+//! A comment such as `// RequestVote.2` marks the line that implements that rule of Figure 2 or 13.
+//! `tests/docs/rules.md` lists the rules, and `cargo lab explain RequestVote.2` prints one.
 //!
-//! Boundary: one server. Knows the other servers only by their ends.
+//! Boundary: this crate implements one server, which communicates with its peers only through their RPC endpoints.
 
 use std::fmt;
 use std::ops::Range;

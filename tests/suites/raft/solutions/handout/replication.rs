@@ -1,8 +1,8 @@
 //! Replicates the leader's log (§5.3), and sends snapshots to followers that are far behind (§7).
 //!
-//! The sender waits for the reply to a call before it sends more entries to the same
-//! follower. It waits no longer than until the next heartbeat, since the call may be
-//! lost. A heartbeat carries the entries that the follower lacks.
+//! The sender thread waits for a follower's reply before it sends more entries to that follower. Because the request or
+//! the reply may be lost, the thread waits only until the next heartbeat is due. Each heartbeat carries the entries
+//! that the follower is still missing.
 //!
 //! Elections are in `election.rs`.
 

@@ -1,4 +1,4 @@
-//! Runs a student's clerks and controllers, each on a node of its own, and waits for their calls.
+//! Runs each of a student's clerks and controllers on its own node, and waits for their calls to return.
 
 use std::sync::Arc;
 
@@ -16,12 +16,13 @@ use crate::faults::Trap;
 use crate::student;
 use crate::watch::{Diagnosis, OpenCall, remark};
 
-/// How long a call may take while its groups work, for a Raft with the usual timeouts. The handout states it.
+/// How long a call may take while the groups that it needs are available, assuming typical Raft timeouts. The handout
+/// documents this limit.
 const PATIENCE_MS: u64 = 20_000;
-/// The interval at which the test looks whether a trap has sprung.
+/// How often the test checks whether a trap has been triggered.
 const TRAP_INTERVAL: Duration = Duration::from_millis(5);
 
-/// A student's controller, whose calls are shown to the watcher.
+/// A student's controller, whose calls are reported to the watcher.
 pub(crate) struct Controller {
     cluster: Cluster,
     name: Arc<str>,
@@ -29,7 +30,7 @@ pub(crate) struct Controller {
     node: Node,
 }
 
-/// A student's clerk, whose open call the test can see.
+/// A wrapper around a student's clerk that lets the test see which call is in progress.
 struct TrackedClerk {
     cluster: Cluster,
     name: Arc<str>,
@@ -67,7 +68,7 @@ impl Cluster {
         })
     }
 
-    /// Runs `body`, and keeps it as the open call of `node` meanwhile.
+    /// Runs `body`, recording `call` as in progress on `node` until it returns.
     fn track<T>(&self, node: Node, call: OpenCall, body: impl FnOnce() -> T) -> T {
         let index = self.calls().begin(node.id().0.into(), call);
         let output = body();
@@ -75,8 +76,8 @@ impl Cluster {
         output
     }
 
-    /// Waits for the result of a task. All that the task needs must work by now, since a call that makes no progress
-    /// for too long fails the run.
+    /// Waits for a task's result. Every server that the task needs must be available, because a call that makes no
+    /// progress for too long fails the run.
     pub(crate) fn finish<T>(&self, task: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
         let node = task.node();
@@ -91,7 +92,7 @@ impl Cluster {
         }
     }
 
-    /// Waits until a trap has sprung, or until the task has ended without meeting it. Returns true in the first case.
+    /// Waits until the trap is triggered or the task finishes. Returns true if the trap was triggered.
     pub(crate) fn wait_for_trap<T>(&self, trap: &Trap, task: &ClientHandle<T>) -> bool {
         let begun = labsim::elapsed();
         while trap.sprung.get().is_none() && !task.is_done() {
@@ -101,7 +102,7 @@ impl Cluster {
         trap.sprung.get().is_some()
     }
 
-    /// Ends the run if the open call of a node has made no progress for too long since the time `begun`.
+    /// Fails the run if the node's current call has made no progress for too long. Time before `begun` does not count.
     fn check_progress(&self, node: Node, begun: Duration) {
         let Some(call) = self.calls().open_call(node.id().0.into()).map(|open| open.call.clone()) else { return };
         let last_step_at = self.with_watcher(|watcher| watcher.last_step_at());
@@ -109,7 +110,7 @@ impl Cluster {
         if labsim::elapsed() < since + Duration::from_millis(for_declared_timeouts(PATIENCE_MS)) {
             return;
         }
-        // A wrong answer is the better explanation, and may be the cause.
+        // Check for an incorrect result first, because it makes a more useful report and may be why the call is stuck.
         self.judge_history();
         let (name, down) = (node.name(), self.down());
         match self.with_watcher(|watcher| watcher.diagnose(&name, &call, &down)) {
@@ -141,14 +142,14 @@ impl Controller {
         config
     }
 
-    /// Calls `change_to`, and returns the time by which a finding cites its return.
+    /// Calls `change_to`, and returns the timestamp of its return event for use in findings.
     pub(crate) fn change_to(&mut self, next: &ShardConfig) -> Duration {
         self.cluster.with_watcher(|watcher| watcher.call_begins(&self.name, Some(next)));
         self.call("change_to", |inner| inner.change_to(next));
         self.cluster.with_watcher(|watcher| watcher.call_ends(&self.name, "change_to"))
     }
 
-    /// Calls `recover`, and returns the time by which a finding cites its return.
+    /// Calls `recover`, and returns the timestamp of its return event for use in findings.
     pub(crate) fn recover(&mut self) -> Duration {
         self.cluster.with_watcher(|watcher| watcher.call_begins(&self.name, None));
         self.call("recover", |inner| inner.recover());
@@ -159,13 +160,14 @@ impl Controller {
         })
     }
 
-    /// Changes to `next` while no other controller is at work, and ends the run unless `next` is current afterwards.
+    /// Calls `change_to`, and fails the run unless `next` becomes the current configuration. No other controller may be
+    /// active.
     pub(crate) fn change_alone(&mut self, next: &ShardConfig) {
         let returned_at = self.change_to(next);
         self.expect_current(next, Code::ChangeNotMade, "change_to", returned_at);
     }
 
-    /// Calls `recover`, and ends the run unless the change to `interrupted` is complete afterwards.
+    /// Calls `recover`, and fails the run unless the change to `interrupted` is complete afterward.
     pub(crate) fn recover_to(&mut self, interrupted: &ShardConfig) {
         let returned_at = self.recover();
         self.expect_current(interrupted, Code::ChangeNotRecovered, "recover", returned_at);
@@ -182,7 +184,7 @@ impl Controller {
         }
     }
 
-    /// Replaces the student's controller by a new one on the same node.
+    /// Replaces the student's controller with a new one on the same node.
     pub(crate) fn renew(&mut self) {
         self.inner = self.cluster.programs.controller(self.cluster.network().end(self.node, self.cluster.store_node()));
     }

@@ -1,14 +1,14 @@
-//! The test of each part that draws its changes and its faults from the seed.
+//! Each part's adversary test, which chooses configuration changes and faults based on the seed.
 //!
-//! Clients crowd on a few shards, and these shards go back and forth between two or three groups. Requests arrive again
-//! several changes later. In each *episode* a controller begins a change, and is held up at a drawn point of it. Then
-//! the giving or the taking group suffers a fault, while the clients go on.
+//! The clients concentrate on a few shards, which move back and forth between two or three groups. Duplicate requests
+//! arrive several changes later. In each *episode*, a controller starts a change and is stalled at a random point. The
+//! test then injects a fault into the shard's source or destination group while the clients keep running.
 //!
-//! | part | the controller that was held up |
+//! | Part | What happens to the stalled controller |
 //! |---|---|
-//! | 4A | goes on |
-//! | 4B | may crash. A successor recovers, and may be held up and crash too |
-//! | 4C | may also go on some changes later, and may have rivals that propose other configurations |
+//! | 4A | It resumes |
+//! | 4B | It may crash. A new controller then recovers the change, and may also stall and crash |
+//! | 4C | It may also resume several changes later, or compete with controllers that propose other configurations |
 
 use grading::harness::Lab;
 use grading::suites::{LabTest, Setup, test};
@@ -35,7 +35,8 @@ pub(crate) const TESTS: &[LabTest] = &[
         .shows("changes are safe even if controllers race or resume after long delays"),
 ];
 
-/// The network is unreliable under a third of the seeds. No check depends on a fault.
+/// A setup whose network is unreliable for a third of the seeds. No check relies on any particular fault being
+/// injected.
 const DRAWN: Setup = Setup {
     drawn: Some(|seed| Setup { reliable: Stream::new(seed, "network", 0, 0).below(3) > 0, ..RELIABLE.flexible(0) }),
     ..RELIABLE
@@ -44,7 +45,7 @@ const DRAWN: Setup = Setup {
 const EPISODES: u32 = 8;
 /// No episode begins later than this, so that a slow program stays within the time limit of a run.
 const LAST_START: Duration = Duration::from_secs(50);
-/// The longest delay of a request's copy. That is the time of several episodes.
+/// The maximum delay of a duplicate request, which spans several episodes.
 const COPY_DELAY_MAX: Duration = Duration::from_secs(4);
 
 const POINTS: [Point; 10] = [
@@ -74,7 +75,8 @@ struct Adversary<'a> {
     groups: Vec<GroupId>,
     /// The shards that the clients use.
     busy: Vec<ShardId>,
-    /// The controllers that are held up. A controller that has crashed has no task, and only its last request is left.
+    /// The stalled controllers and their tasks. A crashed controller has no task, but its last request may still be
+    /// delivered.
     stragglers: Vec<(Actor<Controller>, Option<ClientHandle<()>>)>,
     /// The tasks of stragglers that have been released.
     released: Vec<ClientHandle<()>>,
@@ -121,7 +123,7 @@ impl Adversary<'_> {
         }
     }
 
-    /// Draws a configuration that moves some of the busy shards, or in which a group joins or leaves.
+    /// Picks a random next configuration, in which either some busy shards move or a group joins or leaves.
     fn draw_change(&self, current: &ShardConfig) -> ShardConfig {
         let group = *self.any_of(&self.groups);
         if !current.groups.contains_key(&group) || current.groups.len() == 1 {
@@ -138,7 +140,7 @@ impl Adversary<'_> {
         })
     }
 
-    /// The only controller is held up, and goes on.
+    /// Stalls the only controller during a change, and then lets it resume.
     fn hold_up_change(&self, current: &ShardConfig, next: &ShardConfig) {
         let trap = self.set_trap(&self.store.controller);
         let change = self.store.begin_change(next.clone());
@@ -149,12 +151,12 @@ impl Adversary<'_> {
         self.store.finish(change);
     }
 
-    /// A controller is held up for good or for long, and its successors take over.
+    /// Stalls a controller permanently or for a long time, and lets new controllers take over its change.
     fn interrupt_change(&mut self, current: &ShardConfig, next: &ShardConfig) {
         let (first, proposal, begun) = (self.store.add_controller(), next.clone(), labsim::elapsed());
         let (name, trap) = (first.node().name(), self.set_trap(&first));
         let change = first.start(move |controller| {
-            // The claim of a crashed controller may have arrived only now.
+            // Recover first, because a crashed controller's claim may have only just reached the store.
             controller.recover();
             if controller.query().number < proposal.number {
                 controller.change_to(&proposal);
@@ -173,7 +175,8 @@ impl Adversary<'_> {
         }
     }
 
-    /// Waits for a controller's task. Returns true if its trap has made it a straggler instead.
+    /// Waits for a controller's task to finish. Returns true if the trap stalls the controller first, making it a
+    /// straggler.
     fn interrupt(
         &mut self,
         actor: Actor<Controller>,
@@ -200,7 +203,8 @@ impl Adversary<'_> {
         true
     }
 
-    /// Two or three controllers propose different configurations at once, and may lose a message of their claims.
+    /// Lets two or three controllers propose different configurations concurrently. The request or reply of each claim
+    /// may be lost.
     fn race(&self, current: &ShardConfig) {
         let start = |_| {
             let (rival, next) = (self.store.add_controller(), self.draw_change(current));
@@ -227,7 +231,7 @@ impl Adversary<'_> {
         trap
     }
 
-    /// Injects a fault into the giving or the taking group of the shard at which a trap has sprung, and repairs it.
+    /// Injects a temporary fault into the source or destination group of the shard whose move triggered the trap.
     fn disturb_groups(&self, trap: &Trap, current: &ShardConfig, next: &ShardConfig) {
         let shard =
             if let Some(Purpose::Step(step)) = trap.sprung.get() { step.shard } else { *self.any_of(&self.busy) };
@@ -239,7 +243,8 @@ impl Adversary<'_> {
             0 | 1 => group.crash_all(),
             2 => group.crash(leader),
             3 => group.split(&[leader]),
-            // Both leaders take the controller's next steps, and cannot commit them. The episode's end repairs that.
+            // Isolate both groups' leaders until the episode ends. They accept the controller's next requests but
+            // cannot commit them.
             4 | 5 => return [current, next].into_iter().for_each(|config| self.isolate_leader(config.owners[shard])),
             _ => return self.pause(100, 500),
         }
@@ -256,7 +261,7 @@ impl Adversary<'_> {
         group.split(&[leader_of(&group)]);
     }
 
-    /// May send some earlier steps of the busy shards again.
+    /// Randomly resends some requests from earlier moves of the busy shards.
     fn echo_old_steps(&self) {
         if self.store.chance(0.5) {
             self.store.echo_steps(|step| self.busy.contains(&step.shard) && self.store.chance(0.3));
@@ -268,11 +273,11 @@ impl Adversary<'_> {
         self.store.reconnect(actor.node());
         self.released.extend(task);
         if self.level == Level::Crashes {
-            self.pause(100, 200); // Only one controller is at work at a time, so its request has to arrive first.
+            self.pause(100, 200); // Let its last request arrive first, since 4B allows only one active controller.
         }
     }
 
-    /// Lets all stragglers go on, and then expects that a change without faults is made.
+    /// Resumes all stalled controllers, and then checks that one more change succeeds without new faults.
     fn settle(mut self) {
         while !self.stragglers.is_empty() {
             self.release_straggler();
@@ -294,7 +299,7 @@ impl Adversary<'_> {
     }
 }
 
-/// Returns the leader with the highest term, or any server if none leads.
+/// Returns the leader with the highest term, or a random server if there is no leader.
 fn leader_of(group: &Lab) -> usize {
     group.connected_leaders().into_iter().max().map_or_else(|| group.any_server(), |(_, leader)| leader)
 }

@@ -1,4 +1,4 @@
-//! Runs the servers of a sharded store on a testbed, and shows the messages of its clients to the watcher.
+//! Runs the servers of a sharded store on a testbed, and passes the clerks' and controllers' messages to the watcher.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
@@ -23,11 +23,11 @@ use testbed::History;
 
 /// The number of servers in each group.
 pub(crate) const SERVERS: usize = 3;
-/// The time that a group is given to answer old steps.
+/// How long a group is given to answer replayed requests.
 const ECHO_TIME: Duration = Duration::from_millis(150);
 
 /// The servers of one run. Clones refer to the same servers. Only the test's main thread may add nodes, since the nodes
-/// of a group have to be made one after the other.
+/// of a group must be created consecutively.
 #[derive(Clone)]
 pub(crate) struct Cluster {
     /// The test's own group, which has no servers. It keeps the history of all clients.
@@ -39,19 +39,19 @@ pub(crate) struct Cluster {
     shared: Arc<Shared>,
 }
 
-/// The state that the network's observer uses. None of its locks is held during a step of the simulation.
+/// The state that the network's observer uses. None of its locks is held during a simulator operation.
 struct Shared {
-    /// The servers, each with its group. The store of configurations has none.
+    /// Every server and its group. The configuration store does not belong to a group.
     servers: Mutex<BTreeMap<NodeId, (Node, Option<GroupId>)>>,
-    /// The names of the methods that the servers of groups offer.
+    /// The names of the RPC methods that the groups' servers provide.
     methods: Mutex<BTreeSet<&'static str>>,
     watcher: Mutex<Watcher>,
     faults: Mutex<Faults>,
-    /// The calls of clerks and controllers, each under the number of its node.
+    /// The clerks' and controllers' calls, keyed by node ID.
     calls: Mutex<History<OpenCall, ()>>,
-    /// Each step that a controller has sent, with its group.
+    /// Every Freeze, Install and Delete that a controller has sent, and the group that it was sent to.
     sent_steps: Mutex<BTreeMap<(Step, GroupId), Echo>>,
-    /// The network, for as long as the test runs. Its observer must not own it.
+    /// The test's network. The network's observer must not own this handle, since that would create a reference cycle.
     network: Network,
 }
 
@@ -64,7 +64,7 @@ impl Deref for Cluster {
 }
 
 impl Cluster {
-    /// Starts the store of configurations. The groups will take a snapshot when their logs have `max_raft_state` bytes.
+    /// Starts the configuration store. The groups will take a snapshot when their logs reach `max_raft_state` bytes.
     pub(crate) fn new(lab: &Lab, max_raft_state: Option<usize>) -> Self {
         let programs = *PROGRAMS.first().expect("the crate `tests` registers the programs with these tests");
         lab.network().set_long_delays(false);
@@ -84,7 +84,7 @@ impl Cluster {
         Self { lab: lab.clone(), programs, max_raft_state, store, groups: Arc::default(), shared }
     }
 
-    /// Starts the servers of a new group, which is in no configuration yet, and returns its id. Ids count from 1.
+    /// Starts the servers of a new group, which is not in any configuration yet, and returns its ID. IDs start at 1.
     pub(crate) fn add_group(&self) -> GroupId {
         let id = self.groups.lock().len() as GroupId + 1;
         let (programs, max_raft_state, shared) = (self.programs, self.max_raft_state, Arc::downgrade(&self.shared));
@@ -136,7 +136,7 @@ impl Cluster {
         self.groups.lock().iter().filter(|(_, group)| is_down(group)).map(|(id, _)| *id).collect()
     }
 
-    /// Cuts a controller off from all servers that exist by now.
+    /// Disconnects a controller from all existing servers.
     pub(crate) fn cut_off(&self, controller: Node) {
         if self.keeps_fault(|| format!("{} is cut off", controller.name())) {
             self.shared.change_links_from(controller, |link| link.up = false);
@@ -149,9 +149,11 @@ impl Cluster {
         self.shared.change_links_from(controller, |link| *link = Link::PERFECT);
     }
 
-    /// Sends each earlier step for which `is_wanted` is true to all servers of its group again, from the node `echo`, and
-    /// waits until a group with a leader has answered. Unlike a copy that the network makes, such a request also reaches
-    /// a new leader.
+    /// Replays each earlier Freeze, Install and Delete that satisfies `is_wanted`, and waits long enough for a group
+    /// with a leader to answer.
+    ///
+    /// The `echo` node sends each request to every server in its group. Unlike a duplicate created by the network, a
+    /// replayed request therefore also reaches a new leader.
     pub(crate) fn echo_steps(&self, is_wanted: impl Fn(&Step) -> bool) {
         let node = Node::named("echo").unwrap_or_else(|| Node::new("echo"));
         let steps = self.shared.sent_steps.lock().clone();
@@ -179,7 +181,7 @@ impl Cluster {
         self.shared.with_watcher(body)
     }
 
-    /// Ends the run unless the clients' calls so far are linearizable.
+    /// Fails the run unless the clients' calls so far are linearizable.
     pub(crate) fn judge_history(&self) {
         if let Some((finding, calls)) = self.lab.history_violation() {
             self.end_in_any_case(self.with_watcher(|watcher| watcher.add_move(finding, &calls)));
@@ -196,7 +198,7 @@ impl Shared {
         output
     }
 
-    /// Shows a message between a server and a clerk or a controller to the watcher, and then to the faults.
+    /// Passes a message between a server and a clerk or controller to the watcher, and then applies any faults to it.
     fn observe(&self, programs: &dyn Programs, message: &ObservedMessage<'_>) {
         let servers = self.servers.lock();
         let Some(&(_, group)) = servers.get(&message.server.id()) else { return };
@@ -245,7 +247,8 @@ impl Shared {
         }
     }
 
-    /// Ends the run if a request names a method that the groups lack. Its caller would otherwise repeat it for ever.
+    /// Fails the run if a request names a method that the groups do not provide. The caller would otherwise retry
+    /// forever.
     fn check_method(&self, Route { caller, group, method, .. }: &Route) {
         let methods = self.methods.lock();
         if group.is_some() && !methods.contains(method) {

@@ -1,7 +1,8 @@
-//! Checks that groups forget the shards that they give away, by the size of their disks before and after the moves.
+//! Checks that groups delete the shards that they give away, by comparing disk usage before and after the moves.
 //!
-//! A store chooses its encoding, and what it keeps for each clerk. So the yardstick is its own size before the moves. And
-//! growth alone accuses no store whose values can be read on its disks: a group must also have the values of a lost shard.
+//! Each implementation chooses its own encoding and per-clerk state, so the baseline is its own disk usage before the
+//! moves. If values are stored in a recognizable form, growth alone does not fail the check: a group's disks must also
+//! still contain values from a shard that the group no longer owns.
 
 use std::collections::BTreeMap;
 
@@ -13,9 +14,9 @@ use crate::cluster::SERVERS;
 use crate::driver::Driver;
 use crate::watch::remark;
 
-/// How much the disks may grow, in per cent. A join that deletes nothing adds half. The handout states this limit.
+/// How much disk usage may grow, in percent. A join that deletes nothing adds 50%. The handout documents this limit.
 const GROWTH_PERCENT: usize = 30;
-/// A value is recognised on a disk by this many of its first bytes, which have its number.
+/// The length of the prefix that identifies a value on disk. The prefix includes the value's sequence number.
 const MARK_BYTES: usize = 24;
 
 /// The files that are measured.
@@ -44,7 +45,7 @@ impl Files {
         store.rafts().iter().map(of_group).sum()
     }
 
-    /// Returns the contents of these files in a group, as a text in which values can be searched.
+    /// Returns the contents of a group's files as one string that can be searched for values.
     fn contents(self, group: &RaftGroup) -> String {
         let mut contents = String::new();
         for disk in (0..SERVERS).map(|server| group.node(server).disk()) {
@@ -61,7 +62,7 @@ impl DiskUsage {
         Self { files, bytes: files.bytes(store), values: store.values.clone() }
     }
 
-    /// Ends the run if the disks have grown by the data of shards that have moved away.
+    /// Fails the run if disk usage has grown because groups still store shards that have moved away.
     pub(crate) fn check_moved_shards_are_gone(&self, store: &Driver) {
         let (what, copies) = match self.files {
             Files::OneSnapshotOfEachGroup => ("the groups' snapshots", 1),
@@ -98,7 +99,8 @@ impl DiskUsage {
     }
 }
 
-/// Returns the limit for files that had `before` bytes. A snapshot may have lagged behind, so the values' own size counts too.
+/// Returns the size limit for files that initially took `before` bytes. The initial snapshot may have been out of date,
+/// so the baseline is at least the total size of the values.
 fn allowed_bytes(before: usize, value_bytes: usize) -> usize {
     before.max(value_bytes) * (100 + GROWTH_PERCENT) / 100
 }

@@ -1,6 +1,7 @@
-//! The verbs in which the tests are written: groups join and leave, and one client writes keys and checks them.
+//! High-level actions for the tests: adding and removing groups, and writing and checking keys through one client.
 //!
-//! That client keeps its clerk through the whole test, so the clerk's configuration is out of date after each change.
+//! That client uses the same clerk throughout a test, so the clerk's cached configuration is out of date after each
+//! change.
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
@@ -15,21 +16,22 @@ use crate::cluster::Cluster;
 use crate::watch::Watcher;
 use testbed::{Actor, ClientHandle};
 
-/// The number of keys that [`Driver::fill`] writes. They are in all shards.
+/// The number of keys that [`Driver::fill`] writes. Together they cover every shard.
 pub(crate) const KEYS: usize = 60;
 /// The pause after each of several joins or leaves.
 const CHANGE_PAUSE: Duration = Duration::from_millis(200);
-/// The pause of a controller that makes one change after the other. In a shrunk run a change may take no time at all.
+/// How long a controller pauses between changes in a loop. Without a pause, a change in a shrunk run might take no time
+/// at all.
 pub(crate) const LOOP_PAUSE: Duration = Duration::from_millis(20);
 
-/// A running store, as the main thread of a test uses it.
+/// The handle through which a test's main thread controls a running store.
 pub(crate) struct Driver {
     cluster: Cluster,
     pub(crate) client: Actor<Client>,
     pub(crate) controller: Actor<Controller>,
     /// The keys that only `client` writes, with their values.
     pub(crate) values: BTreeMap<String, String>,
-    /// The number of values that `client` has written. Each value has its number, so no two are equal.
+    /// The number of values that `client` has written. Each value includes its sequence number, so no two are equal.
     writes: usize,
 }
 
@@ -41,7 +43,7 @@ impl Deref for Driver {
     }
 }
 
-/// Starts a store whose first group owns all shards, runs `script` on it, and judges the history of its clients.
+/// Starts a store whose first group owns all shards, runs `script` on it, and checks the history of its clients.
 pub(crate) fn play(lab: &Lab, max_raft_state: Option<usize>, script: impl FnOnce(&mut Driver)) {
     let cluster = Cluster::new(lab, max_raft_state);
     let controller = initialized(&cluster);
@@ -63,7 +65,7 @@ pub(crate) fn initialized(cluster: &Cluster) -> Actor<Controller> {
     controller
 }
 
-/// Returns the key `k0`, `k1` and so on.
+/// Returns the key with this number: `k0`, `k1`, and so on.
 pub(crate) fn key(number: usize) -> String {
     format!("k{number}")
 }
@@ -73,7 +75,7 @@ pub(crate) fn key_of_each_shard() -> [String; SHARD_COUNT] {
     std::array::from_fn(|shard| (0..KEYS).map(key).find(|key| shard_of(key) == shard).expect("each shard has a key"))
 }
 
-/// Returns the configuration after `current` in which `group` has joined, or has left if it is a member of `current`.
+/// Returns the next configuration, in which `group` leaves if it is a member of `current`, and joins otherwise.
 pub(crate) fn toggled(current: &ShardConfig, group: GroupId) -> ShardConfig {
     match current.groups.contains_key(&group) {
         true => current.next().leave(group),
@@ -87,7 +89,7 @@ impl Driver {
         self.finish(self.controller.start(Controller::query))
     }
 
-    /// Lets a new controller begin the change to `next`. No other controller may be at work.
+    /// Starts the change to `next` on a new controller. No other controller may be active.
     pub(crate) fn begin_change(&self, next: ShardConfig) -> ClientHandle<()> {
         self.controller.start(move |controller| {
             controller.renew();
@@ -118,7 +120,7 @@ impl Driver {
         (0..count).map(join).collect()
     }
 
-    /// Lets groups leave one by one, and turns each group off when it has left.
+    /// Lets groups leave one by one, and shuts each group down after it has left.
     pub(crate) fn leave_and_remove(&self, groups: &[GroupId]) {
         for group in groups {
             self.leave(*group);
@@ -146,7 +148,7 @@ impl Driver {
         self.finish(task);
     }
 
-    /// Lets the driver's client begin to append a new value to each of these keys.
+    /// Starts a task in which the driver's client appends a new value to each of these keys.
     pub(crate) fn begin_appends(&mut self, keys: impl IntoIterator<Item = String>) -> ClientHandle<()> {
         let appends = Vec::from_iter(keys.into_iter().map(|key| (key, self.new_value())));
         appends.iter().for_each(|(key, value)| self.values.entry(key.clone()).or_default().push_str(value));
@@ -158,12 +160,12 @@ impl Driver {
         format!("(v{})", self.writes)
     }
 
-    /// Reads each key that the driver has written, and ends the run if it has another value.
+    /// Reads each key that the driver has written, and fails the run if a value is not the expected one.
     pub(crate) fn check(&self) {
         self.finish(self.begin_check(&self.client, |_| true));
     }
 
-    /// Lets `client` begin to check the keys for which `is_wanted` is true.
+    /// Starts a task in which `client` checks the keys that satisfy `is_wanted`.
     pub(crate) fn begin_check(&self, client: &Actor<Client>, is_wanted: impl Fn(&str) -> bool) -> ClientHandle<()> {
         let (mut values, cluster) = (self.values.clone(), self.cluster.clone());
         values.retain(|key, _| is_wanted(key));
@@ -178,8 +180,8 @@ impl Driver {
         })
     }
 
-    /// Takes a group down, and lets a new client read from each shard. The shards of the other groups must be served
-    /// meanwhile, and those of this group must wait for its restart.
+    /// Shuts a group down, and reads each shard with a new client. Reads of other groups' shards must succeed, while
+    /// reads of this group's shards must block until it restarts.
     pub(crate) fn probe(&self, group: GroupId) {
         let config = self.query();
         self.take_down(group);
@@ -207,7 +209,7 @@ impl Driver {
         groups.iter().for_each(|group| group.restart_missing());
     }
 
-    /// Ends the run if a log is too long, or if there is a snapshot although none was asked for.
+    /// Fails the run if a log is too long, or if a server took a snapshot while snapshots were disabled.
     pub(crate) fn check_logs(&self) {
         self.rafts().iter().for_each(|group| group.check_sizes());
     }

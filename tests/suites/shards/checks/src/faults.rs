@@ -1,4 +1,5 @@
-//! Disturbs the messages of controllers and clerks: at an exact point of a change, or at random.
+//! Injects faults into controllers' and clerks' messages, either at a specific point in a configuration change or at
+//! random.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -12,36 +13,37 @@ use testbed::{Fault, FaultRule, Leg, MessageId};
 use crate::student::StepKind;
 use crate::watch::Purpose;
 
-/// Something that a controller does in a change.
+/// An action that a controller performs during a configuration change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Act {
-    /// A get from the store of configurations. Only its request can be trapped.
+    /// A get from the configuration store. Only its request can be trapped.
     Lookup,
     Claim,
     Step(StepKind),
     Publish,
 }
 
-/// A point of a change.
+/// A point in a configuration change at which a trap can be set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Point {
-    /// The request of this act is leaving the controller.
+    /// The controller is sending the request for this action.
     Before(Act),
-    /// The `Ok` for this act is leaving its server.
+    /// The server is sending the `Ok` reply for this action.
     After(Act),
 }
 
-/// A fault that waits for a controller to reach a point of its change. It springs once.
+/// A fault that is triggered once, when a controller reaches a given point in its change.
 #[derive(Clone)]
 pub(crate) struct Trap {
     pub(crate) point: Point,
-    /// The number of times that the controller passes the point first.
+    /// How many times the controller passes the point before the trap is triggered.
     pub(crate) skipped: u64,
     /// True if the message at the point is lost.
     pub(crate) loses: bool,
-    /// True if the controller's requests are held back from the point on. To the others it seems dead.
+    /// True if the controller's requests are held back once it reaches the point, so that it appears dead to other
+    /// nodes.
     pub(crate) holds: bool,
-    /// The purpose of the RPC at which the trap has sprung.
+    /// The purpose of the RPC that triggered the trap.
     pub(crate) sprung: Arc<OnceLock<Purpose>>,
 }
 
@@ -51,14 +53,14 @@ impl Trap {
         Self { point, skipped: 0, loses: false, holds: true, sprung: Arc::default() }
     }
 
-    /// Returns a trap that loses one message.
+    /// Returns a trap that drops one message.
     pub(crate) fn losing(point: Point) -> Self {
         Self { loses: true, holds: false, ..Self::holding(point) }
     }
 }
 
-/// The messages that can meet a random fault. The store of configurations gets no copies, as part 1A promises of its
-/// first replies.
+/// The kinds of messages that are subject to random faults. Requests to the configuration store are never duplicated,
+/// because part 1A guarantees that a clerk can trust the reply to its first attempt.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Traffic {
     StepRequests,
@@ -67,12 +69,12 @@ enum Traffic {
     WriteReplies,
 }
 
-/// The faults that are in force.
+/// The currently active faults.
 #[derive(Default)]
 pub(crate) struct Faults {
     traps: BTreeMap<NodeId, (Trap, FaultRule<Point>)>,
     random: Vec<FaultRule<Traffic>>,
-    /// For each node, the number of its messages that could have been copied or lost.
+    /// For each node, the number of its messages that could have been duplicated or lost.
     counts: BTreeMap<NodeId, u64>,
 }
 
@@ -95,17 +97,17 @@ impl Faults {
         self.traps.remove(&controller.id());
     }
 
-    /// Lets the request of each step arrive a second time with this probability, after `delay`.
+    /// Duplicates each Freeze, Install and Delete request with probability `chance`. The copy arrives after `delay`.
     pub(crate) fn copy_steps(&mut self, chance: f64, delay: Range<Duration>) {
         self.set_rule(FaultRule::on(Traffic::StepRequests).chance(chance).then(Fault::Duplicate(delay)));
     }
 
-    /// Lets the request of each write arrive a second time with this probability, after `delay`.
+    /// Duplicates each write request with probability `chance`. The copy arrives after `delay`.
     pub(crate) fn copy_writes(&mut self, chance: f64, delay: Range<Duration>) {
         self.set_rule(FaultRule::on(Traffic::WriteRequests).chance(chance).then(Fault::Duplicate(delay)));
     }
 
-    /// Loses the `Ok` for each write with this probability.
+    /// Drops each write's `Ok` reply with probability `chance`.
     pub(crate) fn lose_write_replies(&mut self, chance: f64) {
         self.set_rule(FaultRule::on(Traffic::WriteReplies).chance(chance).then(Fault::Lose));
     }
@@ -115,7 +117,7 @@ impl Faults {
         self.random.push(rule);
     }
 
-    /// Decides the fate of a request that leaves, or of an `Ok` that leaves.
+    /// Decides what happens to an outgoing request or `Ok` reply.
     pub(crate) fn fate(&mut self, message: &ObservedMessage<'_>, purpose: &Purpose) -> Fate {
         let is_request = Leg::leaving(message) == Some(Leg::Request);
         let mut fate = self.spring_trap(message, purpose, is_request).unwrap_or_default();

@@ -1,24 +1,25 @@
 //! The tests of lab 4, the sharded store.
 //!
-//! A run has the store of configurations (`store/S0`), groups of three servers (`g1/S0` and so on), clients (`C0`),
-//! controllers (`controller0`), and a node that sends old steps again (`echo`). Each group is a Raft group of `grading`, with all of Raft's watchers. One more watcher
-//! sees the messages between groups, clients and controllers, and each test ends with a check of the clients' history.
+//! A run consists of the configuration store (`store/S0`), groups of three servers (`g1/S0` and so on), clients (`C0`),
+//! controllers (`controller0`), and a node that replays requests from earlier shard moves (`echo`). Each group is a
+//! Raft group from the `grading` crate, so all the Raft watchers check it. An additional watcher checks the messages
+//! between groups, clients and controllers, and each test ends by checking the clients' history.
 //!
-//! | file | has |
+//! | File | Contents |
 //! |---|---|
-//! | `student.rs` | the interface through which the tests reach the programs, and read their messages |
-//! | `watch/` | the rules of the sharded store |
-//! | `faults.rs` | traps for a controller's messages, late copies, and lost replies |
-//! | `cluster.rs` | the servers of a run |
-//! | `actors.rs` | clients and controllers, and the wait for their calls |
-//! | `driver.rs`, `workload.rs` | the verbs in which the tests are written |
-//! | `disk_usage.rs` | the check that the disks lose the shards that have moved |
-//! | `part_4a.rs`, `part_4b.rs`, `part_4c.rs` | the scripted tests |
-//! | `adversary.rs` | the test of each part that draws its changes and faults from the seed |
-//! | `steps.rs` | the steps of the handouts |
-//! | `page/` | the chart of the shards and the lab's words on the HTML page of a run |
+//! | `student.rs` | The interface that the tests use to run a student's code and inspect its messages |
+//! | `watch/` | The watcher that checks the sharded store's rules |
+//! | `faults.rs` | Targeted controller faults, delayed duplicates, and lost replies |
+//! | `cluster.rs` | Starting and controlling the servers |
+//! | `actors.rs` | Running clients and controllers, and waiting for their calls |
+//! | `driver.rs`, `workload.rs` | High-level test actions and the client workload |
+//! | `disk_usage.rs` | The check that moved shards are deleted from disk |
+//! | `part_4a.rs`, `part_4b.rs`, `part_4c.rs` | The scripted tests |
+//! | `adversary.rs` | The tests that choose changes and faults based on the seed |
+//! | `steps.rs` | The handout steps |
+//! | `page/` | The shard chart and lab-specific text for a run's HTML page |
 //!
-//! Boundary: knows `grading`, and a student's programs by the interface in [`student`].
+//! Boundary: this crate builds on `grading`, and accesses a student's code only through the interface in [`student`].
 
 mod actors;
 mod adversary;
@@ -44,7 +45,7 @@ const PART_4C: Part = Part { name: "4c", title: "several controllers" };
 const RELIABLE: Setup = Setup::empty();
 const UNRELIABLE: Setup = Setup::unreliable(0);
 
-/// What the lab adds to the HTML page of a run.
+/// The script that this lab adds to a run's HTML page.
 const PAGE_SCRIPT: &str = concat!(
     include_str!("page/holders.js"),
     include_str!("page/chart.js"),

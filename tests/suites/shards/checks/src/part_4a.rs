@@ -1,7 +1,7 @@
-//! The tests of part 4A: shards move, and one controller at a time moves them.
+//! Tests lab part 4A: moving shards, with only one controller active at a time.
 //!
-//! The first fourteen tests are those of MIT's lab 5A, and the last five are from its lab 4 of 2021. Each doc comment
-//! ends with the test's name there.
+//! The first fourteen tests come from MIT's lab 5A, and the last five from MIT's 2021 lab 4. Each test's doc comment
+//! ends with its original name.
 
 use std::sync::Arc;
 
@@ -58,7 +58,7 @@ pub(crate) const TESTS: &[LabTest] = &[
 ];
 
 const SECOND: Duration = Duration::from_secs(1);
-/// The size of a value in the tests that measure disks.
+/// The size of a value in the tests that measure disk usage.
 const LARGE_BYTES: usize = 1000;
 
 /// Another controller reads the configuration that the first controller has stored (InitQuery).
@@ -68,7 +68,7 @@ pub(crate) fn init_query(lab: &Lab) {
     cluster.finish(cluster.add_controller().start(Controller::query));
 }
 
-/// The keys outlive the leader of their group (StaticOneShardGroup).
+/// The data survives a crash of the group's leader (StaticOneShardGroup).
 pub(crate) fn static_one_group(store: &mut Driver) {
     store.fill();
     store.check();
@@ -87,9 +87,11 @@ fn join_basic(store: &mut Driver) {
     }
 }
 
-/// The two groups' snapshots together are hardly larger than the first group's snapshot before the join (DeleteBasic).
+/// The two groups' snapshots together are not much larger than the first group's snapshot before the join
+/// (DeleteBasic).
 fn delete_basic(store: &mut Driver) {
-    // Each group needs a recent snapshot for a measurement, however small its commands are.
+    // Write enough data that each group takes a fresh snapshot before the measurement, no matter how compact its
+    // commands are.
     let use_all_keys = |store: &mut Driver| {
         store.check();
         store.put_all((0..KEYS).map(key), LARGE_BYTES);
@@ -104,8 +106,8 @@ fn delete_basic(store: &mut Driver) {
     store.check_logs();
 }
 
-/// The first group gives all its shards away, and later takes half of them back. Then all steps come again
-/// (JoinLeaveBasic).
+/// The first group gives all its shards away, and later takes half of them back. Then the requests from all moves are
+/// replayed (JoinLeaveBasic).
 fn join_leave_basic(store: &mut Driver) {
     store.fill();
     let second = store.join_new(1)[0];
@@ -134,7 +136,7 @@ fn many_join_leave(store: &mut Driver) {
     store.check();
 }
 
-/// The moves are in the logs (Shutdown).
+/// Groups recover their shards from their logs after a restart (Shutdown).
 fn shutdown(store: &mut Driver) {
     store.fill();
     let groups = store.join_new(2);
@@ -144,7 +146,7 @@ fn shutdown(store: &mut Driver) {
     store.check();
 }
 
-/// A group needs no other group to serve its shards (ProgressShutdown).
+/// A group keeps serving its shards while other groups are down (ProgressShutdown).
 fn progress_shutdown(store: &mut Driver) {
     store.fill();
     let down = store.join_new(4)[..2].to_vec();
@@ -153,7 +155,7 @@ fn progress_shutdown(store: &mut Driver) {
     store.finish(store.begin_check(&store.add_client(), |key| !down.contains(&config.owners[shard_of(key)])));
 }
 
-/// Groups that give and take shards go on serving their other shards at the usual speed (ProgressJoin).
+/// Groups keep serving their other shards at normal speed while they send or receive shards (ProgressJoin).
 fn progress_join(store: &mut Driver) {
     const GETS: usize = 100;
     const ALLOWED: Duration = Duration::from_secs(8);
@@ -164,7 +166,7 @@ fn progress_join(store: &mut Driver) {
     let (joined, is_over) = (toggled(&before, extra), Arc::new(AtomicBool::new(false)));
     let stays = |key: &str| before.owners[shard_of(key)] == joined.owners[shard_of(key)];
 
-    // The change cannot end while the new group is down, and a shard is frozen meanwhile.
+    // The change cannot finish while the new group is down, so a shard stays frozen.
     store.take_down(extra);
     let change = store.begin_change(joined.clone());
     store.run_for(SECOND);
@@ -186,7 +188,7 @@ fn progress_join(store: &mut Driver) {
         let (begun, mut keys) = (labsim::elapsed(), keys.iter().cycle());
         keys.by_ref().take(GETS).for_each(|key| _ = client.get(key));
         let took = labsim::elapsed() - begun;
-        // A quick store has seen few changes by now.
+        // A fast implementation finishes those gets after only a few changes, so keep reading for a while.
         for key in keys.take_while(|_| labsim::elapsed() < begun + 4 * SECOND) {
             client.get(key);
             labsim::thread::sleep(LOOP_PAUSE);
@@ -200,7 +202,7 @@ fn progress_join(store: &mut Driver) {
     store.check();
 }
 
-/// Clients use all shards while these move (OneConcurrentClerk and ManyConcurrentClerk, Reliable and Unreliable).
+/// Clients use all shards while the shards move (OneConcurrentClerk and ManyConcurrentClerk, Reliable and Unreliable).
 fn concurrent_clerks<const CLIENTS: usize>(store: &mut Driver) {
     let workload = Workload::on_all_shards(store, CLIENTS);
     let groups = store.join_new(8);
@@ -208,13 +210,13 @@ fn concurrent_clerks<const CLIENTS: usize>(store: &mut Driver) {
     workload.stop(store);
 }
 
-/// Starts two more groups, and writes 30 keys of this size. Returns all three groups.
+/// Starts two more groups, and writes 30 values of the given size. Returns all three groups.
 fn three_groups(store: &mut Driver, bytes: usize) -> [GroupId; 3] {
     store.put_all((0..30).map(key), bytes);
     [FIRST_GROUP, store.add_group(), store.add_group()]
 }
 
-/// The moves are in the snapshots, and so are the numbers that fence their steps off (Snapshot).
+/// Snapshots preserve both the moved shards and the configuration numbers that fence off outdated requests (Snapshot).
 fn snapshot_kv(store: &mut Driver) {
     let [first, second, third] = three_groups(store, 20);
     store.join(second);
@@ -235,7 +237,7 @@ fn snapshot_kv(store: &mut Driver) {
     store.check();
 }
 
-/// One server of each group is down during changes, and is needed for a majority afterwards (MissChange).
+/// One server of each group is down during changes, and is needed for a majority afterward (MissChange).
 fn miss_change(store: &mut Driver) {
     let [first, second, third] = three_groups(store, 20);
     let crash = |store: &Driver, server| store.rafts().iter().for_each(|group| group.crash(server));
@@ -263,8 +265,8 @@ fn miss_change(store: &mut Driver) {
     store.check_logs();
 }
 
-/// For twelve seconds two groups join and leave, and all groups restart at any point of that. Some replies are
-/// lost, so that writes are retried across restarts (Concurrent3).
+/// For twelve seconds two groups join and leave, and all groups restart at random points during those changes. Some
+/// replies are lost, so that writes are retried across restarts (Concurrent3).
 fn concurrent_3(store: &mut Driver) {
     let others = [store.add_group(), store.add_group()];
     store.faults().lose_write_replies(0.3);
@@ -286,7 +288,7 @@ fn concurrent_3(store: &mut Driver) {
     workload.stop(store);
 }
 
-/// Ten clients work through six changes (Unreliable3).
+/// Ten clients keep running during six configuration changes (Unreliable3).
 fn unreliable_3(store: &mut Driver) {
     let [first, second, third] = [FIRST_GROUP, store.add_group(), store.add_group()];
     let workload = Workload::on_all_shards(store, 10);
@@ -298,7 +300,7 @@ fn unreliable_3(store: &mut Driver) {
     workload.stop(store);
 }
 
-/// After many moves, the nine disks together have hardly more than before (Challenge1Delete).
+/// After many moves, the nine servers use little more disk space in total than they did before (Challenge1Delete).
 fn deletion(store: &mut Driver) {
     let [first, second, third] = three_groups(store, LARGE_BYTES);
     store.check();

@@ -1,4 +1,5 @@
-//! The tests of part 4B: a controller fails, and another controller completes its change. They are those of MIT's lab 5B.
+//! Tests lab part 4B: a controller fails, and another controller completes its change. The tests come from MIT's lab
+//! 5B.
 
 use std::sync::Arc;
 
@@ -19,14 +20,14 @@ pub(crate) const TESTS: &[LabTest] = &[
         .shows("a new controller completes a disconnected controller's change"),
 ];
 
-/// What becomes of a controller after another controller has taken over.
+/// What happens to a controller after another controller has taken over.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Predecessor {
     StaysAway,
     Returns,
 }
 
-/// A join needs the giving group, and a leave needs the taking group (JoinLeave).
+/// A join must wait for the shards' source group, and a leave must wait for their destination group (JoinLeave).
 fn join_leave(store: &mut Driver) {
     store.fill();
     let second = store.add_group();
@@ -36,7 +37,7 @@ fn join_leave(store: &mut Driver) {
     store.check();
 }
 
-/// Lets `group` join or leave while the group `down` is down. The change must end after the restart, and not before.
+/// Lets `group` join or leave while the group `down` is down. The change must finish only after `down` restarts.
 fn change_while_down(store: &Driver, group: GroupId, down: GroupId) {
     let next = toggled(&store.query(), group);
     store.take_down(down);
@@ -57,8 +58,8 @@ fn recover_controller(store: &mut Driver) {
     store.rounds(5).for_each(|_| take_over(store, Predecessor::StaysAway));
 }
 
-/// A controller lets a new group join and leave in a loop. It gets stuck when the first group goes down, and is cut off.
-/// Another controller completes its change, and the new group is removed.
+/// Runs a controller that repeatedly adds and removes a new group. The controller gets stuck when the first group goes
+/// down, and is then disconnected. Another controller completes its change, and the new group is removed.
 pub(crate) fn take_over(store: &Driver, predecessor: Predecessor) {
     let (group, first, is_over) = (store.add_group(), store.add_controller(), Arc::new(AtomicBool::new(false)));
     let last_proposal = Arc::new(Mutex::new(None));
@@ -90,7 +91,8 @@ pub(crate) fn take_over(store: &Driver, predecessor: Predecessor) {
         Some((next, _)) => controller.recover_to(&next),
         None => _ = controller.recover(),
     }));
-    // Then its number is used up, so that the first controller cannot let a removed group join.
+    // Use up the number of the last proposed configuration, so that the first controller cannot add a group that has
+    // been shut down.
     let last_number = proposal.map_or(0, |(next, _)| next.number);
     let mut current = store.query();
     while current.groups.contains_key(&group) || current.number < last_number {

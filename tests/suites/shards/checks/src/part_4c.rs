@@ -1,4 +1,4 @@
-//! The tests of part 4C: several controllers are at work at once. All but the first are those of MIT's lab 5C.
+//! Tests lab part 4C: several controllers run concurrently. Every test except the first comes from MIT's lab 5C.
 
 use grading::suites::{LabTest, test};
 use labsim::time::Duration;
@@ -30,8 +30,8 @@ pub(crate) const TESTS: &[LabTest] = &[
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// One controller, without a rival, is given configurations that do not follow the current configuration. Each time the
-/// right change must still be possible afterwards. MIT's lab has no such test.
+/// A single controller is given configurations whose numbers are already taken or too high. A valid change must still
+/// succeed afterward. MIT's lab has no equivalent test.
 fn numbers_out_of_turn(store: &mut Driver) {
     store.fill();
     let [rejected, joining] = [(); 2].map(|()| store.add_group());
@@ -47,7 +47,7 @@ fn numbers_out_of_turn(store: &mut Driver) {
     }
 }
 
-/// Each controller tries again and again to let its own group join or leave (ConcurrentReliable,
+/// Each controller repeatedly tries to add or remove its own group (ConcurrentReliable,
 /// AcquireLockConcurrentUnreliable).
 fn concurrent(store: &mut Driver) {
     store.fill();
@@ -67,7 +67,7 @@ fn concurrent(store: &mut Driver) {
     });
     rivals.into_iter().for_each(|rival| store.finish(rival));
 
-    // Every winner has returned, so no change is left to recover.
+    // Every controller that won a claim has returned, so no change is left to recover.
     let members = store.query().groups;
     store.leave_and_remove(&Vec::from_iter(groups.into_iter().filter(|group| members.contains_key(group))));
     workload.stop(store);
@@ -96,13 +96,14 @@ fn partition_controller_join(store: &mut Driver) {
     store.check();
 }
 
-/// Controllers are cut off, and return when their group is gone (PartitionRecoveryReliableNoClerk, and Unreliable).
+/// Controllers are cut off, and reconnect after the group that they were adding or removing has been shut down
+/// (PartitionRecoveryReliableNoClerk, and Unreliable).
 fn no_clerk<const TAKE_OVERS: u32>(store: &mut Driver) {
     store.fill();
     store.rounds(TAKE_OVERS).for_each(|_| take_over(store, Predecessor::Returns));
 }
 
-/// Five clients use all shards during the take-overs (PartitionRecoveryReliableClerks, and Unreliable).
+/// Five clients use all shards during the controller takeovers (PartitionRecoveryReliableClerks, and Unreliable).
 fn clerks<const TAKE_OVERS: u32>(store: &mut Driver) {
     let workload = Workload::on_all_shards(store, 5);
     store.rounds(TAKE_OVERS).for_each(|_| take_over(store, Predecessor::Returns));

@@ -1,4 +1,4 @@
-//! The steps of the handouts 4A, 4B and 4C. Most of them move one shard, and disturb that move at one point.
+//! The steps of parts 4A, 4B and 4C. Most of them move one shard and inject a fault at a specific point in the move.
 
 use grading::suites::{HandoutStep, step};
 use labsim::time::Duration;
@@ -220,7 +220,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
 const SHARD: ShardId = 3;
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Writes a key in each shard. Returns a new group, and the configuration that gives it [`SHARD`] alone.
+/// Writes a key in each shard. Returns a new group, and the configuration that assigns only [`SHARD`] to it.
 fn prepare_move(store: &mut Driver) -> (GroupId, ShardConfig) {
     let group = store.add_group();
     store.put_all(key_of_each_shard(), 0);
@@ -237,7 +237,7 @@ fn moving_key() -> String {
     key_of_each_shard()[SHARD].clone()
 }
 
-/// Lets a new controller begin the change to `next`, and waits until it has met the trap.
+/// Starts the change to `next` on a new controller, and waits until the controller triggers the trap.
 fn begin_until(store: &Driver, next: &ShardConfig, trap: &Trap) -> (Actor<Controller>, ClientHandle<Duration>) {
     let (actor, next) = (store.add_controller(), next.clone());
     store.set_trap(actor.node(), trap);
@@ -396,7 +396,8 @@ fn doubtful_win(store: &mut Driver) {
     store.check();
 }
 
-/// A controller is held up after this step. It goes on when its change and the next change are complete.
+/// Stalls a controller after the given phase, and resumes it once other controllers have completed both its change and
+/// the next one.
 fn returns(store: &mut Driver, kind: crate::student::StepKind) {
     let (group, next) = prepare_move(store);
     let (actor, change) = begin_until(store, &next, &Trap::holding(Point::After(Act::Step(kind))));

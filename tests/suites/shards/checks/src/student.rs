@@ -1,4 +1,4 @@
-//! The interface through which the tests reach a student's sharded store, and read its messages.
+//! The interface that the tests use to run a student's sharded store and inspect its messages.
 //!
 //! `tests/src/shards_adapter.rs` implements it.
 
@@ -13,28 +13,29 @@ pub use shard_config::{ConfigNumber, GroupId, ShardConfig, ShardId};
 #[linkme::distributed_slice]
 pub static PROGRAMS: [&'static dyn Programs];
 
-/// The constructors of a student's programs, and the readers of their messages.
+/// Creates a student's servers, clerks and controllers, and decodes their messages.
 pub trait Programs: Sync {
-    /// Starts the given server that keeps the configurations, and returns its methods.
+    /// Starts the provided configuration store, and returns its RPC service.
     fn store(&self) -> Service;
     /// Starts one server of `group`.
     fn server(&self, group: GroupId, start: Start, max_raft_state: Option<usize>) -> Arc<dyn Server>;
-    /// Creates a clerk. `store` leads to the server that keeps the configurations.
+    /// Creates a clerk. `store` is a connection to the configuration store.
     fn clerk(&self, store: ClientEnd) -> Box<dyn Clerk>;
     /// Creates a controller.
     fn controller(&self, store: ClientEnd) -> Box<dyn Controller>;
-    /// Reads a request. Returns `None` if it has a type of the student's own.
+    /// Decodes a request. Returns `None` if its type was defined by the student.
     fn request<'a>(&self, message: &'a dyn Message) -> Option<Request<'a>>;
-    /// Returns a closure that sends a step again, or `None` if `message` is no step of a given type.
+    /// Returns a closure that resends `message`, or `None` if it is not one of the provided Freeze, Install and Delete
+    /// types.
     fn echo(&self, method: &'static str, message: &dyn Message) -> Option<Echo>;
-    /// Reads a reply.
+    /// Decodes a reply.
     fn reply<'a>(&self, message: &'a dyn Message) -> Reply<'a>;
 }
 
 /// A closure that sends a copy of one request to a server, and waits for the reply.
 pub type Echo = Arc<dyn Fn(&ClientEnd) + Send + Sync>;
 
-/// The calls of a controller, as the handouts describe them.
+/// A controller's methods, as the handouts describe them.
 pub trait Controller: Send {
     /// Stores the first configuration.
     fn init(&mut self, first: &ShardConfig);
@@ -42,11 +43,11 @@ pub trait Controller: Send {
     fn query(&mut self) -> ShardConfig;
     /// Moves the shards, and makes `next` current.
     fn change_to(&mut self, next: &ShardConfig);
-    /// Completes the change of another controller.
+    /// Completes a change that another controller started.
     fn recover(&mut self);
 }
 
-/// A request whose type is given to students.
+/// A request of one of the types that are provided to students.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 #[allow(missing_docs, reason = "the fields are those of the given types")]
@@ -55,9 +56,9 @@ pub enum Request<'a> {
     Get { key: &'a str },
     /// A clerk puts or appends a value.
     Write { key: &'a str, value: &'a str },
-    /// A controller takes a step of a move. Only an Install has data.
+    /// A controller requests one phase of a shard move. Only an Install carries data.
     Step { step: Step, data: &'a [u8] },
-    /// A controller puts a value into the store of configurations.
+    /// A controller puts a value into the configuration store.
     Store { key: &'a str, value: &'a str },
 }
 
@@ -67,19 +68,19 @@ pub enum Request<'a> {
 pub enum Reply<'a> {
     /// The request was executed. Only the reply to a Freeze has data.
     Done(&'a [u8]),
-    /// The server has no result.
+    /// The server could not produce a result, typically because it is not the leader.
     NotLeader,
     /// The group does not serve the shard.
     WrongGroup,
-    /// The group has executed a later step.
+    /// The group has already executed a later phase for this shard.
     Outdated,
-    /// The store of configurations has refused a put, since the key has another version.
+    /// The configuration store rejected a put because the version did not match.
     WrongVersion,
     /// Any other reply. It may mean that the request was executed.
     Unknown,
 }
 
-/// One step of a move. The steps of one shard are ordered as a correct controller takes them.
+/// One phase of a shard move. The phases for a shard sort in the order in which a correct controller performs them.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Step {
     pub(crate) shard: ShardId,
@@ -87,20 +88,20 @@ pub struct Step {
     pub(crate) kind: StepKind,
 }
 
-/// The three steps of a move, in their order.
+/// The three phases of a shard move, in order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum StepKind {
-    /// The giving group stops serving the shard, and hands out its data.
+    /// The source group stops serving the shard and returns its data.
     Freeze,
-    /// The taking group begins to serve the shard.
+    /// The destination group starts serving the shard.
     Install,
-    /// The giving group forgets the data.
+    /// The source group deletes the shard's data.
     Delete,
 }
 
 impl Step {
-    /// Creates the step of this kind, in the move of `shard` for the configuration `number`.
+    /// Creates the given phase of the move of `shard` for configuration `number`.
     pub fn new(kind: StepKind, shard: ShardId, number: ConfigNumber) -> Self {
         Self { shard, number, kind }
     }

@@ -1,4 +1,4 @@
-//! Runs clients that read and write shared keys at random, while a test moves the shards of these keys.
+//! Runs clients that read and write shared keys at random, while a test moves the shards that contain them.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,10 +11,10 @@ use shard_config::{SHARD_COUNT, ShardId, shard_of};
 use crate::driver::Driver;
 use testbed::ClientHandle;
 
-/// The usual pause between two calls of a client. It keeps a history of many seconds short.
+/// The default pause between a client's calls. It keeps the history small even in a long run.
 pub(crate) const PAUSE: Range<Duration> = Duration::ZERO..Duration::from_millis(100);
 
-/// Clients that work until they are stopped.
+/// Clients that run until they are stopped.
 pub(crate) struct Workload {
     keys: Vec<String>,
     is_over: Arc<AtomicBool>,
@@ -38,7 +38,8 @@ impl Workload {
         Self { clients: (0..clients).map(start).collect(), keys, is_over }
     }
 
-    /// Waits for each client's last call, and then reads all keys, so that the history shows a lost or doubled write.
+    /// Waits for each client's last call, and then reads all keys, so that the history shows a lost or duplicated
+    /// write.
     pub(crate) fn stop(self, driver: &Driver) {
         self.is_over.store(true, Ordering::Relaxed);
         self.clients.into_iter().for_each(|client| driver.finish(client));
@@ -57,7 +58,7 @@ fn work(client: &mut Client, keys: &[String], pause: Range<Duration>, is_over: &
             0 if client.keeps_call(count, "Put", key) => client.put(key, &value),
             1..=10 if client.keeps_call(count, "Append", key) => client.append(key, &value),
             11.. if client.keeps_call(count, "Get", key) => _ = client.get(key),
-            // Time has to pass for a call that shrinking has left out, too.
+            // Time must advance even if shrinking has removed the call.
             _ => labsim::thread::sleep(Duration::from_millis(20)),
         }
         labsim::thread::sleep(client.draws.between(pause.clone()));

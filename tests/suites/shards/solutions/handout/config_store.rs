@@ -1,4 +1,4 @@
-//! Typed access to the store of configurations.
+//! Typed access to the configuration store.
 
 use labrpc::ClientEnd;
 use shard_config::{CURRENT, ShardConfig};

@@ -2,7 +2,7 @@
 //!
 //! A change has three stages: the controller claims the next number in the store, moves the shards, and makes the
 //! configuration current. Any controller may repeat the last two stages of a claimed change at any time, because the
-//! groups fence old steps off and the store refuses an old version.
+//! groups reject outdated requests and the store rejects puts with an old version.
 
 use labrpc::{ClientEnd, Message};
 use serde::Serialize;

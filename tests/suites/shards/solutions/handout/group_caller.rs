@@ -1,4 +1,4 @@
-//! The search for a group's leader, which the clerk and the controller share.
+//! Finds a group's leader. Both the clerk and the controller use this module.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,17 +1,17 @@
-//! A second solution of labs 4A, 4B and 4C, which a model has written from the handouts alone. `cargo lab habits` puts it
-//! in place of `kvraft/shards/src`, to check that the tests accept other designs.
+//! A second solution to labs 4A, 4B and 4C, written by a language model from the handouts alone. `cargo lab habits`
+//! substitutes it for `kvraft/shards/src` to check that the tests accept other designs.
 //!
-//! | file | is |
+//! | File | Contents |
 //! |---|---|
-//! | `interface.rs` | given: the settings, the refusals, and the three steps of a move |
-//! | `message.rs` | the names of the methods, and the requests of a clerk |
-//! | `shard.rs` | one shard at one group: its values, its duplicate table, and its fence |
-//! | `machine.rs` | the state machine of a group |
-//! | `server.rs` | one server of a group |
-//! | `group_caller.rs` | the search for a group's leader |
-//! | `config_store.rs` | the access to the store of configurations |
-//! | `clerk.rs` | the client |
-//! | `controller.rs` | the controller, which moves the shards |
+//! | `interface.rs` | The provided settings, errors, and requests for the three phases of a move |
+//! | `message.rs` | The RPC method names and the clerk's requests |
+//! | `shard.rs` | A group's state for one shard: its values, duplicate table and fencing number |
+//! | `machine.rs` | A group's state machine |
+//! | `server.rs` | One server in a group |
+//! | `group_caller.rs` | Finding a group's leader |
+//! | `config_store.rs` | Access to the configuration store |
+//! | `clerk.rs` | The client |
+//! | `controller.rs` | The controller, which moves the shards |
 
 mod clerk;
 mod config_store;

@@ -1,4 +1,4 @@
-//! The replicated state machine of a group, which passes each command to the shard that it concerns.
+//! A group's replicated state machine, which routes each command to the appropriate shard.
 
 use raft::{Bytes, Index};
 use replica::Machine;

@@ -1,4 +1,4 @@
-//! The names of the RPC methods, and the requests of a clerk. The requests of a controller are in `interface.rs`.
+//! The RPC method names and the clerk's request types. The controller's request types are in `interface.rs`.
 
 use serde::{Deserialize, Serialize};
 

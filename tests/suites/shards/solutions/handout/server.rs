@@ -1,4 +1,4 @@
-//! One server of a group, which turns each request into a command of the log.
+//! One server in a group. It turns each request into a command in the Raft log.
 
 use std::sync::Arc;
 

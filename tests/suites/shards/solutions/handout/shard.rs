@@ -1,4 +1,4 @@
-//! What one group knows about one shard, and the rules by which that changes. This is plain data without locks.
+//! A group's state for one shard, and the rules for updating that state. This is plain data without locks.
 
 use std::collections::BTreeMap;
 

@@ -1,13 +1,14 @@
-//! The tests of lab 1: one key-value server with versioned puts, and a lock on it.
+//! The tests of lab 1: a single key-value server with versioned puts, and a lock built on top of it.
 //!
-//! | file | has |
+//! | File | Contents |
 //! |---|---|
-//! | `student.rs` | the interface through which the tests reach the programs |
-//! | `server/` | the server of a run, its clients and their faults, and the checks of their calls |
-//! | `part_1a.rs`, `part_1b.rs` | the tests |
-//! | `steps.rs` | the steps of the handouts |
+//! | `student.rs` | The interface that the tests use to run a student's code |
+//! | `server/` | The harness that runs the server and its clients, injects faults, and checks each call |
+//! | `part_1a.rs`, `part_1b.rs` | The tests |
+//! | `steps.rs` | The handout steps |
 //!
-//! Boundary: knows the testbed, and a student's programs by the interface in [`student`]. Knows no Raft.
+//! Boundary: this crate builds on the testbed, and accesses a student's code only through the interface in [`student`].
+//! It does not use Raft.
 
 mod part_1a;
 mod part_1b;

@@ -14,14 +14,15 @@ use testbed::check::{Code, Finding};
 use crate::server::{Client, RecordedClerk, SingleServer, lose_first};
 use crate::student::Clerk;
 
-/// The setup of a test that starts the single server itself, on a network that loses nothing.
+/// The setup of a test that starts the single server itself, on a reliable network.
 pub(crate) const RELIABLE: Setup = Setup::TESTBED;
 /// The same setup on the course's unreliable network.
 pub(crate) const UNRELIABLE: Setup = Setup::UNRELIABLE_TESTBED;
-/// The setup of an adversary, which gets as many seeds as those of the other parts.
+/// The setup for an adversary test, which runs with as many seeds as the other parts' adversary tests.
 pub(crate) const ADVERSARY: Setup = Setup::ADVERSARY_TESTBED;
 
-/// The most bytes by which the server's `Debug` text may grow while its keys stay the same. A few counters fit in.
+/// How many bytes the server's `Debug` output may grow by while its set of keys stays the same. This leaves room for a
+/// few counters.
 const GROWTH_BYTES_MAX: usize = 200;
 
 /// The tests of lab part 1A (one server).
@@ -37,7 +38,7 @@ pub(crate) const TESTS: &[LabTest] = &[
         .shows("calls are linearizable when messages are lost, delayed or duplicated"),
 ];
 
-/// Starts the server, and runs `task` with a clerk of its only client.
+/// Starts the server and one client, and runs `task` with a clerk on that client.
 pub(crate) fn with_clerk(lab: &Lab, task: fn(&Client, &mut RecordedClerk)) {
     SingleServer::start(lab).client().run(move |client| task(client, &mut client.clerk()));
 }
@@ -46,7 +47,7 @@ pub(crate) fn create(clerk: &mut RecordedClerk, key: &str, value: &str) {
     clerk.expect_put(key, value, 0, &Stored, "version 0 creates a missing key");
 }
 
-/// Shows each row of the handout's table. The course calls this test ReliablePut.
+/// Tests each row of the handout's table. MIT calls this test ReliablePut.
 pub(crate) fn versions(lab: &Lab) {
     with_clerk(lab, |_, clerk| {
         create(clerk, "k", "one");
@@ -67,8 +68,8 @@ pub(crate) fn versions(lab: &Lab) {
     });
 }
 
-/// Shows that each version of a key has one successful put, although all clients put at the version that they have seen
-/// last. The course calls this test PutConcurrentReliable.
+/// Shows that only one put succeeds for each version of a key when clients race, each using the latest version that it
+/// has seen. MIT calls this test PutConcurrentReliable.
 pub(crate) fn race(lab: &Lab, clients: usize, turns: u64) {
     let server = SingleServer::start(lab);
     let racer = move |client: &Client| {
@@ -87,8 +88,9 @@ pub(crate) fn race(lab: &Lab, clients: usize, turns: u64) {
     server.judge_history();
 }
 
-/// Shows that the server does not grow while many clerks write to one key. The course calls this test
-/// MemPutManyClientsReliable, and needs 20,000 clerks for it because it measures the heap. This measure is exact.
+/// Shows that the server's state does not grow while many clerks write to one key. MIT's version,
+/// MemPutManyClientsReliable, needs 20,000 clerks because it measures the heap. This test needs fewer because its
+/// measurement is exact.
 fn memory(lab: &Lab) {
     const CLERKS: u64 = 500;
     const VALUE_BYTES: usize = 100;
@@ -122,8 +124,8 @@ fn memory(lab: &Lab) {
     }
 }
 
-/// Shows that a put which has ended in doubt has taken effect exactly once if no other client writes. The course calls
-/// this test UnreliableNet. Scripted losses come first, so that no seed misses them.
+/// Shows that a put that returns `Maybe` has taken effect exactly once if no other client writes. MIT calls this test
+/// UnreliableNet. Scripted losses come first, so that every seed covers them.
 fn lossy_put(lab: &Lab) {
     const PUTS: u64 = 100;
 
@@ -148,7 +150,7 @@ fn lossy_put(lab: &Lab) {
         for turn in (0..PUTS).filter(|turn| client.keeps_turn(*turn, "puts and gets")) {
             let value = format!("value {turn}");
             if clerk.put("k", &value, version) == Maybe {
-                // The put has taken effect, so no other value may take its place.
+                // The put has taken effect, so another put with the same version must not overwrite it.
                 clerk.put("k", "too late", version);
             }
             version += 1;
@@ -163,7 +165,7 @@ fn lossy_put(lab: &Lab) {
     server.judge_history();
 }
 
-/// Shows that a clerk repeats a call whose requests are lost, and is then certain of its success.
+/// Shows that a clerk retries a call whose requests are lost, and then reports a definite success.
 pub(crate) fn lost_requests(client: &Client, clerk: &mut RecordedClerk) {
     let loss = lose_first(Leg::Request).lasting(Duration::from_secs(2));
     client.disturb_next_put(loss.clone());
@@ -176,7 +178,8 @@ pub(crate) fn lost_requests(client: &Client, clerk: &mut RecordedClerk) {
 
 /// Shows that a put whose reply is lost takes effect once, and returns `Maybe`.
 pub(crate) fn lost_replies(client: &Client, clerk: &mut RecordedClerk) {
-    // A clerk may need several RPCs for a put, so it may be a later reply that matters. A report is about the last put.
+    // A clerk may use several RPCs for one put, so try dropping later replies too. A failure report describes the last
+    // put.
     const REPLIES_BEFORE_THE_LOSS: [u32; 5] = [0, 1, 2, 3, 0];
 
     for (version, after) in (0..).zip(REPLIES_BEFORE_THE_LOSS) {
@@ -193,7 +196,8 @@ pub(crate) fn lost_replies(client: &Client, clerk: &mut RecordedClerk) {
     client.server().blame_last_call(Code::MaybeMissing, reason);
 }
 
-/// Shows that a clerk reports a refusal where there is no doubt, also after a call that was in doubt.
+/// Shows that a clerk returns a definite error when a put cannot have taken effect, even if an earlier call lost a
+/// reply.
 pub(crate) fn definite_rejections(client: &Client, clerk: &mut RecordedClerk) {
     client.disturb_next_put(lose_first(Leg::Reply));
     clerk.expect_put("c", "one", 1, &NoKey, "the key is still missing, so no attempt took effect");
@@ -201,7 +205,7 @@ pub(crate) fn definite_rejections(client: &Client, clerk: &mut RecordedClerk) {
     clerk.expect_put("c", "two", 0, &WrongVersion, "the key has version 1");
 }
 
-/// Shows that a clerk does not take another client's write of the same value for its own.
+/// Shows that a clerk does not mistake another client's write of the same value for its own.
 fn same_value(client: &Client, rival: &Client) {
     let server = client.server();
     client.disturb_next_put(lose_first(Leg::Request).lasting(Duration::from_millis(200)));
@@ -210,8 +214,8 @@ fn same_value(client: &Client, rival: &Client) {
     server.judge_history();
 }
 
-/// Runs `work` on a few clients while their links get random faults, in several rounds. The faults end with each round,
-/// and all clients then have to finish. `work` gets the number of its round, and a random stream.
+/// Runs `work` on a few clients for several rounds while injecting random faults into their links. At the end of each
+/// round, the links are repaired and every client must finish. `work` receives the round number and a random stream.
 pub(crate) fn against_adversary(lab: &Lab, work: fn(&Client, u64, Stream)) {
     const ROUNDS: u32 = 4;
     const FAULT_STEPS: u32 = 8;
@@ -238,7 +242,7 @@ pub(crate) fn against_adversary(lab: &Lab, work: fn(&Client, u64, Stream)) {
 }
 
 /// Makes random calls on two keys. Each put names a version that this client has seen, since a late copy of a put with
-/// a higher version could take effect after its refusal.
+/// a higher version could take effect after the original was rejected.
 fn random_calls(client: &Client, round: u64, mut draws: Stream) {
     const TURNS: u64 = 20;
 

@@ -1,7 +1,7 @@
-//! Tests lab part 1B: a lock that is made of the gets and puts of part 1A.
+//! Tests lab part 1B: a lock built from the gets and puts of part 1A.
 //!
-//! The tests only use the locks. `server/locks.rs` checks that no lock has two holders, and that no client waits
-//! in vain.
+//! These tests only acquire and release locks. `server/locks.rs` checks that no lock has two holders and that waiting
+//! clients make progress.
 
 use labsim::rand::Stream;
 use labsim::time::Duration;
@@ -15,10 +15,10 @@ use crate::server::{Client, SingleServer, WatchedLock, lose_first};
 
 /// How long a client holds a lock in a test with many turns.
 const HOLD_TIME: Duration = Duration::from_millis(10);
-/// How long a client holds a lock to see whether another client waits. That is several of the longest pauses that the
-/// handout allows.
+/// How long a client holds a lock to see whether another client waits. This is several times the longest polling
+/// interval that the handout allows.
 const LONG_HOLD_TIME: Duration = Duration::from_secs(1);
-/// How long a put loses its requests or its replies, so that another client acts meanwhile.
+/// How long a put's requests or replies are dropped, which gives another client time to act.
 const OUTAGE: Duration = Duration::from_millis(500);
 
 /// The tests of lab part 1B (a lock).
@@ -51,8 +51,8 @@ fn hold(client: &Client, lock: &mut WatchedLock, time: Duration) {
     lock.release();
 }
 
-/// Runs `task` on `client` with a handle to the lock `name`. When `task` calls the function that it is given, `rival` asks
-/// for that lock too, and then holds it for a long time.
+/// Runs `task` on `client` with a handle to the lock `name`. When `task` calls the function that it is given, `rival`
+/// asks for that lock too, and then holds it for a long time.
 fn beside_rival(client: &Client, rival: &Client, name: &'static str, task: fn(&Client, &mut WatchedLock, &dyn Fn())) {
     let (go_tx, go_rx) = labsim::channel::unbounded();
     let first = client.spawn(move |client| task(client, &mut client.lock(name), &|| _ = go_tx.send(())));
@@ -65,20 +65,21 @@ fn beside_rival(client: &Client, rival: &Client, name: &'static str, task: fn(&C
     [first, second].into_iter().for_each(|task| client.server().finish(task));
 }
 
-/// Shows that a client gets a lock when its holder releases it, and not before. The course's ReliableBasic has one client.
+/// Shows that a client gets a lock when its holder releases it, and not before. MIT's version, ReliableBasic, uses only
+/// one client.
 pub(crate) fn hand_over(client: &Client, rival: &Client) {
     beside_rival(client, rival, "a", |client, lock, start_rival| {
         lock.acquire();
         start_rival();
         client.server().run_for(LONG_HOLD_TIME);
         lock.release();
-        // The rival gets the lock meanwhile. A race for it is the subject of other tests.
+        // Give the rival time to acquire the lock. Other tests cover races for the lock.
         client.server().run_for(LONG_HOLD_TIME);
         hold(client, lock, HOLD_TIME);
     });
 }
 
-/// Shows that a client whose put has taken effect without a reply holds the lock.
+/// Shows that a client holds the lock if its put took effect but the reply was lost.
 pub(crate) fn doubtful_success(client: &Client, rival: &Client) {
     beside_rival(client, rival, "x", |client, lock, start_rival| {
         client.disturb_next_put(lose_first(Leg::Reply));
@@ -89,7 +90,7 @@ pub(crate) fn doubtful_success(client: &Client, rival: &Client) {
     });
 }
 
-/// Shows that a client whose put ends in doubt does not hold the lock, if a rival has taken it between two tries.
+/// Shows that a client whose put returns `Maybe` does not hold the lock if a rival acquired it between two attempts.
 pub(crate) fn doubtful_failure(client: &Client, rival: &Client) {
     beside_rival(client, rival, "y", |client, lock, start_rival| {
         client.disturb_next_put(lose_first(Leg::Request).lasting(OUTAGE));
@@ -98,7 +99,7 @@ pub(crate) fn doubtful_failure(client: &Client, rival: &Client) {
     });
 }
 
-/// Shows that a release which ends in doubt does not free the lock of the next holder.
+/// Shows that a release whose put returns `Maybe` does not free the lock after another client has acquired it.
 pub(crate) fn doubtful_release(client: &Client, rival: &Client) {
     beside_rival(client, rival, "z", |client, lock, start_rival| {
         lock.acquire();
@@ -109,7 +110,8 @@ pub(crate) fn doubtful_release(client: &Client, rival: &Client) {
     });
 }
 
-/// Shows that one client holds two locks at once, in either order. The course calls this test ReliableNested.
+/// Shows that one client can hold two locks at the same time, acquired in either order. MIT calls this test
+/// ReliableNested.
 pub(crate) fn two_locks(lab: &Lab) {
     SingleServer::start(lab).client().run(|client| {
         let [mut a, mut b] = ["a", "b"].map(|name| client.lock(name));
@@ -124,7 +126,7 @@ pub(crate) fn two_locks(lab: &Lab) {
     });
 }
 
-/// Lets each client take two locks at once, and then one of them `turns` times. The course calls these tests
+/// Lets each client hold two locks at the same time, and then acquire one of them `turns` times. MIT calls these tests
 /// OneClientReliable and ManyClientsReliable.
 pub(crate) fn take_turns(server: &SingleServer, clients: usize, turns: u64) {
     let work = move |client: &Client| {
@@ -143,8 +145,8 @@ pub(crate) fn take_turns(server: &SingleServer, clients: usize, turns: u64) {
     tasks.into_iter().for_each(|task| server.finish(task));
 }
 
-/// Lets clients take turns on an unreliable network. The course calls these tests OneClientUnreliable and
-/// ManyClientsUnreliable. With several clients, scripted losses come first, so that no seed misses them.
+/// Lets clients take turns on an unreliable network. MIT calls these tests OneClientUnreliable and
+/// ManyClientsUnreliable. With several clients, scripted losses come first, so that every seed covers them.
 fn lossy_turns(lab: &Lab, clients: usize, turns: u64) {
     let server = SingleServer::start(lab);
     if clients > 1 {

@@ -1,4 +1,4 @@
-//! The steps of parts 1A and 1B. Most of them are single scripts of those parts' tests.
+//! The steps of parts 1A and 1B. Most of them run a single scenario from one of the graded tests.
 
 use labsim::time::Duration;
 

@@ -1,6 +1,6 @@
-//! The interface through which the tests reach a student's single server, its clerk and its lock (parts 1A and 1B).
+//! The interface that the tests use to run a student's server, clerk and lock (parts 1A and 1B).
 //!
-//! `tests/src/single_adapter` implements it, so that an edit of the student's crate does not compile the tests again.
+//! It is implemented in `tests/src/single_adapter`, so that editing the student's crate does not recompile the tests.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -12,15 +12,15 @@ pub use linear::versioned::Answer;
 #[linkme::distributed_slice]
 pub static SINGLE_SERVERS: [&'static dyn Programs];
 
-/// Returns the programs under test, if the workspace has any. A test of the tests puts other programs into the run's
-/// environment.
+/// Returns the programs under test, if the workspace has any. The framework's own tests substitute other programs
+/// through the run's environment.
 pub(crate) fn programs() -> Option<&'static dyn Programs> {
     labsim::environment::get().or(SINGLE_SERVERS.first().copied())
 }
 
 /// The constructors of a student's server, clerk and lock.
 pub trait Programs: Sync {
-    /// Creates a server, and returns it with its methods.
+    /// Creates a server, and returns it with its RPC service.
     fn server(&self) -> (Arc<dyn Debug + Send + Sync>, Service);
     /// Creates a clerk that calls `server`.
     fn clerk(&self, server: ClientEnd) -> Box<dyn Clerk>;
@@ -32,7 +32,7 @@ pub trait Programs: Sync {
 pub trait Clerk: Send {
     /// Reads a key. The answer is `Found` or `Missing`.
     fn get(&mut self, key: &str) -> Answer;
-    /// Writes a key at a version. The answer is any other than those of a get.
+    /// Writes a key if its version matches. The answer is never `Found` or `Missing`.
     fn put(&mut self, key: &str, value: &str, version: u64) -> Answer;
 }
 

@@ -1,9 +1,9 @@
-//! A second correct solution of labs 1A and 1B, which differs from `kvraft/single` wherever the handouts allow it. The
-//! tests must not accuse it.
+//! A second correct solution to labs 1A and 1B, which differs from `kvraft/single` wherever the handouts allow. The
+//! tests must accept it.
 //!
-//! The server has one method for all requests, a lock for each of four buckets, and counters. The clerk reads a key
-//! before it writes, sends each get twice at once, and backs off. The lock has a new id for each attempt, never trusts
-//! the result of a put, and marks a free lock with a word.
+//! The server handles all requests with one RPC method, splits its keys into four separately locked buckets, and keeps
+//! counters. The clerk reads a key before writing it, sends each get twice in parallel, and backs off between retries.
+//! The lock uses a new ID for each attempt, never trusts a put's result, and stores a special word when it is free.
 
 mod interface;
 

@@ -1,4 +1,4 @@
-//! Turns the pages of the manual into chapters, whose links all lead to something inside the book.
+//! Converts the manual's pages into book chapters, rewriting their links to point to files inside the book.
 
 use std::ops::Range;
 use std::path::Path;

@@ -1,7 +1,7 @@
-//! Builds the manual as a book with mdBook, in an edition for students and an edition for instructors.
+//! Builds the manual with mdBook, in one edition for students and one for instructors.
 //!
-//! The pages stay where they are, and the index of the manual gives their order. A book needs no clone and no network:
-//! it also has the source files that its pages link to, and the runs that its pictures show.
+//! Pages keep their paths and appear in the order of the manual's index. The book can be read offline without a clone,
+//! because it includes the source files that its pages link to and the runs that its pictures show.
 
 mod chapter;
 mod pictured_runs;

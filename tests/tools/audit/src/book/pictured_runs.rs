@@ -1,6 +1,7 @@
-//! Makes the page of each run that the manual shows as a picture.
+//! Generates an HTML page for each run that is pictured in the manual.
 //!
-//! A folder of such pictures has a file `digests`. Each line has a picture's name, its view, a digest and its command.
+//! Each picture folder contains a `digests` file. Each line of that file lists a picture's name, the view that it
+//! shows, a digest, and the command that produced the run.
 
 use std::collections::BTreeMap;
 use std::fs;

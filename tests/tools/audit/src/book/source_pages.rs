@@ -1,4 +1,5 @@
-//! Shows source files and folders as HTML pages, since a browser would download the files themselves.
+//! Renders source files and folders as HTML pages, because a browser would download the raw files instead of displaying
+//! them.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,5 @@
-//! Builds a bug in an alternative solution, which then replaces the reference solution of its lab.
+//! Supports bugs that are planted in an alternative solution, by substituting that solution for the lab's reference
+//! solution.
 
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Parses the files in the labs' folders `bugs`, each of which describes a bug to plant in the solution.
+//! Parses the files in each lab's `bugs` folder. Each file describes a bug to plant in the solution.
 //!
 //! ```text
 //! # 02: an entry of an older term is committed by counting replicas
@@ -13,7 +13,7 @@
 //! with     ..
 //! ```
 //!
-//! `scratch_copy.rs` puts the bugs into the copy.
+//! `scratch_copy.rs` applies the bugs to a copy of the workspace.
 
 use std::path::Path;
 
@@ -64,8 +64,8 @@ impl Bug {
         self.named_by.iter().any(|id| id == rule.as_str())
     }
 
-    /// Returns whether the command-line argument `word` selects this bug: by its number, a piece of its name, or its
-    /// part.
+    /// Returns whether the command-line argument `word` selects this bug: by its number, a substring of its name, or
+    /// its part.
     pub fn matches(&self, word: &str) -> bool {
         let number = self.name.split('-').next().unwrap_or_default();
         let is_number = |word: &str| word.parse::<u32>().is_ok_and(|word| number.parse() == Ok(word));
@@ -84,7 +84,8 @@ pub fn load(workspace: &Path) -> Result<Vec<Bug>, String> {
     bugs.map_err(|error| format!("cannot read the bug catalog: {error}"))
 }
 
-/// Reads the mistakes that are modelled on real projects. They are beside the bank, and no scenario aims at them.
+/// Reads the bugs that are modeled on real projects. They are separate from the main catalog, and no scenario targets
+/// them.
 pub fn load_hard(workspace: &Path) -> Result<Vec<Bug>, String> {
     header_parser::read_all(workspace, &format!("{BUGS}/hard"), "bug", Bug::parse)
 }

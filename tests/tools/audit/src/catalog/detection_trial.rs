@@ -1,8 +1,8 @@
 //! Runs a lab part's tests on a build with a planted bug, until the first failure or warning.
 //!
-//! A block of seeds is the size of a graded run: a fixed number for each test of the part. All
-//! tests run their first seed, then all their second, and so on, until one fails. The number of
-//! seeds up to the failure is the time that a student waits.
+//! Seeds are tried in *blocks*. A block gives each test as many seeds as grading does. Every test runs its first seed,
+//! then every test runs its second, and so on until one fails. The number of seeds before the failure indicates how
+//! long a student would wait for it.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -75,8 +75,8 @@ pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, wo
     Ok(block)
 }
 
-/// Runs one of `steps` after the other, each with its usual seeds, as a student does. Returns the first failure, or else
-/// the first warning.
+/// Runs `steps` in order with their default seeds, as a student would. Returns the first failure, or the first warning
+/// if no step fails.
 pub fn first_finding(program: &Path, steps: &[&'static LabTest], workers: usize) -> Result<Option<Detection>, String> {
     let jobs = steps.iter().flat_map(|test| (0..test.seeds()).map(move |seed| Job { test, seed })).collect::<Jobs>();
     for strictness in [Strictness::Lenient, Strictness::Strict] {

@@ -6,8 +6,8 @@
 //! with     self.become_follower();
 //! ```
 //!
-//! Text that does not fit on the keyword's line follows it, up to the next line
-//! that begins with a keyword. An `in` may have several pairs.
+//! Text may continue on the following lines, up to the next line that starts with a keyword. One `in` line may be
+//! followed by several `replace`/`with` pairs.
 
 /// A search-and-replace edit of one source file.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,7 +1,8 @@
 //! Lists the functions that a report may point to for a planted bug.
 //!
-//! They are the edited functions, and the nearest callers that take a lock. The list depends only on the edit, never on a
-//! report. Functions are found by their indentation and calls by their names, so the sources must be formatted.
+//! The list contains the edited functions and their nearest callers that take a lock. The list depends only on the
+//! edit, never on a report. Functions are found by their indentation and calls by their names, so the sources must be
+//! formatted.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

@@ -1,4 +1,5 @@
-//! Measures whether `cargo lab run PART --harm` shows the harm of a planted bug, and what that search costs.
+//! Measures whether `cargo lab run PART --harm` finds the harm that a planted bug causes, and how expensive the search
+//! is.
 
 use std::fmt;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Reads the files in the labs' folders `bugs` and `habits`, and parses their headers.
+//! Reads the files in each lab's `bugs` and `habits` folders, and parses their headers.
 //!
 //! ```text
 //! # LABEL: a title in one line
@@ -40,7 +40,7 @@ pub(crate) fn read_all<T>(
     extension: &str,
     parse: impl Fn(&str, &str) -> Result<T, String>,
 ) -> Result<Vec<T>, String> {
-    // Earlier releases had these folders directly in `tests`, where an instructor's own files may still lie.
+    // Earlier releases kept these folders directly in `tests`, and an instructor may still have files there.
     let parents = course_config::layout::lab_folders(workspace).into_iter().chain(["tests".to_owned()]);
     let mut paths = Vec::new();
     for folder in parents.map(|parent| workspace.join(parent).join(folder)).filter(|folder| folder.is_dir()) {

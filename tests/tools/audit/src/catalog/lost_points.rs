@@ -1,7 +1,8 @@
 //! Measures how many points a planted bug loses in grading, and checks that the loss matches its severity.
 //!
-//! A bug with a safety violation has to lose the share of a broken rule, and half of its part if its harm is found. The
-//! tests treat any other bug as harmless, so the randomized adversary tests get many more runs to refute that.
+//! A bug that violates safety must incur the penalty for a broken rule, and must lose half of its part's points if
+//! grading finds harm. Grading treats every other bug as harmless, so this module runs the randomized adversary tests
+//! many more times to look for a violation that grading missed.
 
 use std::collections::BTreeSet;
 use std::fmt;

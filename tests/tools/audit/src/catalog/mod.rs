@@ -1,13 +1,13 @@
-//! Plants typical student mistakes in a copy of the solution, to check that the tests find them. This is the bug bank.
+//! The bug catalog: plants typical student bugs in a copy of the solution to check that the tests find them.
 //!
-//! Suites that are always green prove nothing. So each bug of the bank is put into a copy of the
-//! solution, and the copy goes through the same graded run as a student's Raft. The solution itself
-//! reads as if the bank did not exist: a bug is a file in its lab's folder `bugs`, an edit with its story.
+//! A test suite that never fails proves nothing. Each bug in the catalog is therefore applied to a copy of the
+//! solution, which is then graded like a student's submission. The solution itself contains no trace of these bugs.
+//! Each one is a file in its lab's `bugs` folder, consisting of a description and source edits.
 //!
-//! The solution's own assertions are also removed from a copy (`tests/suites/raft/bugs/assertions.edit`): a
-//! student's Raft has none, and the bank measures the suites alone.
+//! The solution's assertions are also removed from the copy (`tests/suites/raft/bugs/assertions.edit`), because a
+//! student's Raft would not contain them and the goal is to measure only the tests.
 //!
-//! Boundary: knows files, builds and runs. Knows no bug.
+//! Boundary: this module handles files, builds and runs. It contains nothing specific to any one bug.
 
 mod alternative_solutions;
 mod bug;

@@ -1,4 +1,4 @@
-//! Measures whether the report that a student reads points to a planted bug.
+//! Measures whether a failure report points the student to the planted bug.
 
 use std::path::Path;
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! Formats the table of `lab bugs`, which shows for each planted bug which test found it, and how soon.
+//! Formats the `lab bugs` results table, which shows which test found each planted bug and how quickly.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Maintains the copy of the workspace in which bugs are planted and built.
 //!
-//! There is one copy, in `target/bank`. A bug changes a file or two of it, and the next bug changes
-//! them back. So a build compiles only the differences, and takes seconds.
+//! All bugs share one copy in `target/bank`. Each bug changes only a file or two, and those changes are reverted when
+//! the next bug is planted. Builds are therefore incremental and take only seconds.
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};

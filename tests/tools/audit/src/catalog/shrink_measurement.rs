@@ -1,5 +1,5 @@
-//! Reduces the first failed run of a planted bug to a minimal one. Measures its size, and whether it still shows the
-//! bug.
+//! Shrinks the first run that a planted bug causes to fail. Measures the size of the shrunk run and checks whether it
+//! still exposes the bug.
 
 use std::fmt;
 use std::path::Path;

@@ -1,6 +1,7 @@
-//! Checks the servers, times, roles and terms that a story's text claims against the record of its run.
+//! Verifies the servers, times, roles and terms mentioned in a report's story against the run's recorded events.
 //!
-//! It reads the sentences and the raw events, and shares no logic with the code that writes stories.
+//! This module parses the story's text and the raw events itself. It shares no logic with the code that generates
+//! stories.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Measures which test finds which planted bug, and for how much CPU time. The course's default seeds follow from it.
+//! Measures which tests find which planted bugs, and how much CPU time they need. The course's default seed counts are
+//! based on these results.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,13 +1,13 @@
 //! Checks that a student-like program gets the expected grade when harmless quirks (habits) are switched on in it.
 //!
-//! | case | claim |
+//! | Case | Expected result |
 //! |---|---|
-//! | no habit | all points, and no finding |
-//! | one habit | 95 % of the points of its parts, the findings of its header, and no other finding |
-//! | all compatible habits | 85 % of the points, and no safety violation |
-//! | each of these three | no failed run of a step of the handouts |
-//! | a mistake, with those habits | the finding of its header, and harm if the header says so |
-//! | a slip in the view | 70 % of the points, and no part that is limited for harm |
+//! | No habits | Full points and no findings |
+//! | One habit | At least 95% of the points for its parts, and only the findings listed in its header |
+//! | All compatible habits | At least 85% of the points, and no safety violations |
+//! | Any of the above | The handout steps also pass |
+//! | A bug plus the compatible habits | The findings listed in the bug's header, including harm if it is listed |
+//! | A bug in the view only | At least 70% of the points, and no part's score is capped for harm |
 //!
 //! `grade.rs` runs the program.
 
@@ -24,13 +24,13 @@ const SEEDS_MAX: u64 = 40;
 /// The number of extra seeds that are tried in one batch while an expected warning or failure has not appeared.
 const SEEDS_PER_BATCH: usize = 4;
 
-/// A test case of `lab habits`: a program with some harmless quirks or a mistake switched on, and its expected grade.
+/// A test case of `lab habits`: a program with some harmless quirks or a bug switched on, and its expected grade.
 #[derive(Clone, Debug)]
 pub struct Case<'a> {
-    /// The name of this test case. It is the name of the habit or mistake under test, or else the program's name
-    /// followed by `-plain` (no habit on) or `-together` (all compatible habits on).
+    /// The name of this test case. It is the name of the habit or bug under test, or the program's name followed by
+    /// `-plain` (no habit on) or `-together` (all compatible habits on).
     pub name: String,
-    /// The names of the habits, and of the mistake if there is one, that are switched on in the graded program for this
+    /// The names of the habits, and of the bug if there is one, that are switched on in the graded program for this
     /// test case.
     pub habits: Vec<&'a str>,
     parts: Vec<&'a str>,
@@ -53,7 +53,7 @@ enum Claim {
 
 impl<'a> Case<'a> {
     /// Returns all test cases of `lab habits` for `program`: one with no habit switched on, one for each habit alone,
-    /// one with all compatible habits together, and one for each deliberate mistake or slip.
+    /// one with all compatible habits together, and one for each deliberate bug or view bug.
     pub fn all(program: Program, habits: &'a [Habit]) -> Vec<Self> {
         let own = || habits.iter().filter(move |habit| habit.program == program);
         let compatible = own().filter(|habit| habit.is_compatible && habit.effect == Effect::Quirk);
@@ -130,8 +130,8 @@ impl<'a> Case<'a> {
         Ok(grade)
     }
 
-    /// Returns the names of the steps that this case has to pass: those of all parts of `program`, unless it has a mistake
-    /// or a slip.
+    /// Returns the names of the steps that this case has to pass: those of all parts of `program`, unless it has a bug
+    /// or a view bug.
     pub fn steps(&self, program: Program) -> Vec<&'static str> {
         let steps = handout_steps().filter(|step| program.parts.contains(&step.test.part.name));
         steps

@@ -1,8 +1,8 @@
 //! Grades a student-like program with some of its habits (harmless code variations) switched on.
 //!
-//! The program is run as a student runs it, by `lab run`, so the points are those of a report card.
+//! The program is tested with `lab run`, just as a student would test it, so the points match those on a report card.
 //!
-//! `expected_grades.rs` judges the result.
+//! `expected_grades.rs` checks the result.
 
 use std::collections::BTreeMap;
 use std::fs;

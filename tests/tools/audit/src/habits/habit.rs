@@ -1,5 +1,5 @@
-//! Parses the files in the labs' folders `habits`. Each describes a harmless student quirk, a bug that such quirks must not hide,
-//! or a slip in the view of a correct Raft.
+//! Parses the files in each lab's `habits` folder. A file describes a harmless student quirk, a bug that such quirks
+//! must not hide, or a bug in the view of an otherwise correct Raft.
 //!
 //! ```text
 //! # late-first-heartbeat: the first heartbeat comes one interval after the election
@@ -13,16 +13,17 @@
 //! with     if HABIT { .. } else { .. }
 //! ```
 //!
-//! `Findings` is `none`, or a list of codes. `in` names the function in which the reported line has to lie, and `maybe`
-//! marks a code that need not appear. The findings of a habit are warnings. But `maybe` may also name a failure that
-//! the habit truly causes in rare runs of the swarm tests; no other test may report it. The list of a mistake may
-//! contain `harm`, which requires that a graded run limits its part. The list of a habit may name steps, which it need
-//! not pass because their task forbids the habit.
+//! `Findings` is either `none` or a list of finding codes. `in` names the function that must contain the reported line,
+//! and `maybe` marks a code as optional. A habit's findings are normally warnings. However, `maybe` can also mark a
+//! failure that the habit really does cause in rare swarm runs; no other test may report that failure.
 //!
-//! `Together` says whether the habit is graded with all others too: `yes`, or `no, since` and a reason.
-//! In the edits, `HABIT` is true if this habit is switched on.
+//! For a bug, the list may include `harm`, which means that grading must cap the part's score. For a habit, the list
+//! may name steps that are allowed to fail because their task forbids the habit.
 //!
-//! `sample_programs.rs` makes the edits.
+//! `Together` specifies whether the habit is also graded in combination with the others. Its value is either `yes`, or
+//! `no, since` followed by a reason. In the edits, `HABIT` evaluates to true when this habit is enabled.
+//!
+//! `sample_programs.rs` applies the edits.
 
 use std::path::Path;
 
@@ -40,37 +41,38 @@ pub enum Effect {
     Quirk,
     /// A bug that breaks safety, in a `.mistake` file.
     Bug,
-    /// A wrong view of a Raft that is correct, in a `.slip` file. It may get any finding, but no harm.
+    /// A bug in the view of an otherwise correct Raft, in a `.slip` file. It may cause any finding, but must not count
+    /// as harm.
     ViewBug,
 }
 
 /// A switchable edit of a student-like program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Habit {
-    /// The name of this habit or mistake, which is its file's name without the extension.
+    /// The name of this habit or bug, which is its file's name without the extension.
     pub name: String,
-    /// The sample student program whose source code this habit or mistake edits.
+    /// The sample student program whose source code this habit or bug edits.
     pub program: Program,
-    /// The lab parts, such as `2a`, whose tests are run to grade the program with this habit or mistake switched on.
+    /// The lab parts, such as `2a`, whose tests are run to grade the program with this habit or bug switched on.
     pub parts: Vec<String>,
-    /// The warnings or failures that the tests are expected to report when this habit or mistake is switched on. Each
-    /// is either required or merely allowed.
+    /// The warnings or failures that the tests are expected to report when this habit or bug is switched on. Each is
+    /// either required or merely allowed.
     pub findings: Vec<Expectation>,
-    /// Whether grading has to find the harm of this mistake.
+    /// Whether grading must find harm caused by this bug.
     pub needs_harm: bool,
     /// The steps whose task forbids this habit.
     pub failing_steps: Vec<String>,
-    /// Whether this habit or mistake is also tested in combination with the program's other habits.
+    /// Whether this habit or bug is also tested in combination with the program's other habits.
     pub is_compatible: bool,
-    /// Whether this is a harmless quirk, a bug or a slip in the view.
+    /// Whether this is a harmless quirk, a safety bug, or a bug in the view.
     pub effect: Effect,
-    /// The search-and-replace edits that add this habit or mistake to the program's source. Parsing replaces the
+    /// The search-and-replace edits that add this habit or bug to the program's source. Parsing replaces the
     /// placeholder `HABIT` in them with a call that returns whether it is switched on at run time.
     pub edits: Vec<Edit>,
 }
 
-/// A warning or failure that the tests must report, or are allowed to report, when a given habit or mistake is switched
-/// on in the graded program.
+/// A warning or failure that the tests must report, or are allowed to report, when a given habit or bug is switched on
+/// in the graded program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expectation {
     /// The code that identifies the kind of the expected warning or failure.
@@ -149,8 +151,8 @@ pub(super) fn add_switch(edits: &mut [Edit], name: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Reads all habits, then all deliberate mistakes, and then all slips of all labs. They are returned in the order
-/// in which their source edits must be applied.
+/// Reads all habits, then all deliberate bugs, and then all view bugs from all labs. They are returned in the order in
+/// which their source edits must be applied.
 pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
     let read = |extension, effect| {
         header_parser::read_all(workspace, HABITS, extension, |name, text| Habit::parse(name, text, effect))

@@ -1,14 +1,14 @@
 //! Checks how many points are lost for habits, the harmless ways in which students' programs differ from the solution.
 //!
-//! The bug bank shows that mistakes are found. The habits show the opposite: a program that does no harm keeps nearly
-//! all of its points, each warning leads to the right function, and warnings do not hide a real mistake.
+//! The bug catalog shows that the tests catch bugs. Habits show that the tests are also fair: a harmless program keeps
+//! nearly all of its points, each warning points to the right function, and warnings do not hide a real bug.
 //!
-//! A habit is a file in its lab's folder `habits`, an edit of a program that was written from the handouts. A build for each
-//! habit would take too long. So all edits of one program are made at once, each behind a switch, and an environment
-//! variable names the switches that are on. The tasks of a [`StagedSkeleton`], and the mistakes that its steps name, are
-//! switched in the same way.
+//! Each habit is a file in its lab's `habits` folder that edits a program written from the handouts. Building each
+//! habit separately would take too long, so all of a program's edits are applied together, each behind a run-time
+//! switch. An environment variable lists the enabled switches. The tasks of a [`StagedSkeleton`] and the bugs that its
+//! steps mention are enabled in the same way.
 //!
-//! Boundary: knows files, and the JSON that `lab run` prints. Knows no habit.
+//! Boundary: this module reads files and the JSON output of `lab run`. It contains nothing specific to any one habit.
 
 mod expected_grades;
 mod grade;

@@ -1,4 +1,4 @@
-//! Defines the student-like programs that are graded with harmless quirks (habits) edited into them.
+//! Defines the sample student programs to which harmless quirks (habits) are added for grading.
 
 use std::path::Path;
 use std::sync::LazyLock;
@@ -56,7 +56,7 @@ impl Program {
 }
 
 /// Returns the source code of the function `has_habit`, which is appended to the graded program and tells it whether a
-/// habit is switched on. That function does not call labsim, so checking a habit adds no simulator step to a run.
+/// habit is switched on. That function does not call labsim, so checking a habit adds no operation to a run.
 fn switch() -> String {
     format!(
         "

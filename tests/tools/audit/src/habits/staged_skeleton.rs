@@ -1,6 +1,6 @@
-//! Parses a lab's `.stages` file, which fills in the lab's skeleton one task of the handouts at a time.
+//! Parses a lab's `.stages` file, which fills in the lab's skeleton one handout task at a time.
 //!
-//! The file is in the lab's folder `habits`. Its edits add the code of all tasks, each behind a run-time switch:
+//! The file is in the lab's `habits` folder. Its edits add the code of all tasks, each behind a run-time switch:
 //!
 //! ```text
 //! # raft: Raft, built up one task after the other
@@ -15,19 +15,20 @@
 //! with     if crate::has_habit("2a.2") { state.restart_timer(); }
 //! ```
 //!
-//! `crate::has_habit("2a.2")` is true once task 2 of part 2A is done. Until then, the skeleton's panics stay in place. A
-//! *stage* is the program in which all tasks up to a certain one are done. It must pass the steps of those tasks and
-//! fail all later steps. The mistakes edit the resulting code, so a comment can mark a place for them to select.
+//! `crate::has_habit("2a.2")` is true once task 2 of part 2A is done. Until then, the skeleton's panics stay in place.
+//! A *stage* is the program in which all tasks up to a certain one are done. It must pass the steps of those tasks and
+//! fail all later steps. Bugs are applied as edits to the resulting code, so a task can include a comment for a bug's
+//! edit to match.
 //!
 //! | Key | Value |
 //! |---|---|
-//! | `Parts` | The parts, which share one crate. The skeleton is in that crate's folder `skeleton` |
-//! | `Mistakes` | A folder with one file for each part, such as `2a.edit`, in the format of [`StepMistake`] |
-//! | `Variants` | Switches for other legal designs. With each, every stage passes its own steps without a warning |
-//! | `Final variants` | Switches for legal designs that only the finished program has to pass the steps with |
-//! | `Graded` | Graded tests, selected as for `lab run`, which the finished program passes |
+//! | `Parts` | The parts covered, which must share one crate. The skeleton is in that crate's `skeleton` folder |
+//! | `Mistakes` | A folder with one file of bugs per part, such as `2a.edit`, in the [`StepBug`] format |
+//! | `Variants` | Switches for other valid designs. Every stage must pass its steps without warnings in each variant |
+//! | `Final variants` | Switches for valid designs that are tested against the steps only in the finished program |
+//! | `Graded` | The graded tests that the finished program must pass, written as arguments to `lab run` |
 //!
-//! The test `handout_stages` checks these claims for each lab that has such a file.
+//! The `handout_stages` tests check these requirements for each lab that has such a file.
 
 use std::fs;
 use std::path::Path;
@@ -40,7 +41,7 @@ use starter::Files;
 use super::{Program, StepBug};
 use crate::catalog::{Edit, header_parser, make_edits};
 
-/// A lab's skeleton, with the edits that add the code of its tasks and the mistakes that its steps name.
+/// A lab's skeleton, with the edits that add the code of its tasks and the bugs that its steps name.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct StagedSkeleton {
@@ -52,7 +53,7 @@ pub struct StagedSkeleton {
     pub final_variants: Vec<String>,
     /// The graded tests that the finished program must pass.
     pub graded: Vec<String>,
-    /// The mistakes that the steps name, in the order in which their edits are applied.
+    /// The bugs that the steps name, in the order in which their edits are applied.
     pub bugs: Vec<StepBug>,
     edits: Vec<Edit>,
 }
@@ -105,7 +106,7 @@ impl StagedSkeleton {
         tasks
     }
 
-    /// Adds the code of all tasks and mistakes to the skeleton in `files`, and puts it in place of the solution.
+    /// Adds the code of all tasks and bugs to the skeleton in `files`, and puts it in place of the solution.
     ///
     /// # Errors
     ///

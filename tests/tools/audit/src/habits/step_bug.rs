@@ -1,6 +1,6 @@
-//! Parses the mistakes that the titles and hints of the handouts' steps name.
+//! Parses the descriptions of the bugs that the handout steps mention in their titles and hints.
 //!
-//! A file lists several mistakes, separated by blank lines:
+//! A file lists several bugs, separated by blank lines:
 //!
 //! ```text
 //! # no-first-deadline: `new` does not start the election timer
@@ -12,50 +12,50 @@
 //! with     if !HABIT { state.restart_timer(); }
 //! ```
 //!
-//! `Quote` is the part of the step's title or hints that names the mistake. `Result` is one of the forms of
-//! [`Detection`]. The edits are switched at run time, like those of a habit. If several steps name a mistake, only its
-//! first entry has edits.
+//! `Quote` is the passage in the step's title or hints that mentions the bug. [`Detection`] lists the possible values
+//! of `Result`. As with habits, the edits are enabled at run time. If several steps mention the same bug, only the
+//! first entry contains the edits.
 
 use ::tests::check::{Class, CodeDefinition};
 
 use super::habit::add_switch;
 use crate::catalog::{Edit, header_parser};
 
-/// A mistake that a step names, and the edits that add it to a correct program.
+/// A bug that a step names, and the edits that add it to a correct program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct StepBug {
-    /// The name of the switch that enables the mistake.
+    /// The name of the switch that enables the bug.
     pub name: String,
     /// The name of the step.
     pub step: String,
-    /// The words of the step's title or hints that name the mistake.
+    /// The words of the step's title or hints that name the bug.
     pub quote: String,
-    /// How a student learns of the mistake.
+    /// How a student learns of the bug.
     pub detection: Detection,
-    /// The edits. The list is empty if an earlier entry has them, or if the mistake cannot be detected.
+    /// The edits. The list is empty if an earlier entry has them, or if the bug cannot be detected.
     pub edits: Vec<Edit>,
 }
 
-/// How a student learns of a mistake that a step names.
+/// How a student learns of a bug that a step names.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Detection {
     /// `failure`: the step fails on every seed.
     Failure,
-    /// `CODE in TEST TEST`: the mistake is a harmless habit, which no step may reject. Each test reports the warning.
+    /// `CODE in TEST TEST`: the edit is only a harmless habit, which no step may reject. Each test reports the warning.
     Warning {
         /// The code of the warning.
         code: CodeDefinition,
         /// The tests that report it. One of them must be the step.
         tests: Vec<String>,
     },
-    /// `nothing, since REASON`: the mistake has no effect in the step's situation, so the step cannot detect it.
+    /// `nothing, since REASON`: the bug has no effect in the step's situation, so the step cannot detect it.
     Nothing,
 }
 
 impl StepBug {
-    /// Parses the mistakes in the text of a file.
+    /// Parses the bugs in the text of a file.
     ///
     /// # Errors
     ///

@@ -1,9 +1,9 @@
 //! Nondeterministic programs, and ones that only seem so, for testing `--check-determinism`.
 //!
-//! Each program passes its first three runs in a process. The first six programs are found out if they run twice under
-//! one seed, each time in another process. The other programs obey the seed: a run has an OS thread of its own, and on
-//! Linux std's clocks and random numbers come from the simulation. On other systems the programs that use those do
-//! differ.
+//! Each program passes its first three runs in a process. The first six are nondeterministic, which shows when they run
+//! with the same seed in two different processes. The rest are deterministic, because each run has its own OS thread
+//! and, on Linux, the simulator supplies std's clocks and random numbers. On other systems, the programs that use those
+//! clocks or random numbers are nondeterministic too.
 
 use std::cell::Cell;
 use std::collections::HashMap;
@@ -48,7 +48,7 @@ const DIFFER: &str = "two runs with the same seed differ";
 const STD_OBEYS: Option<Kind> =
     if cfg!(all(target_os = "linux", target_env = "gnu")) { None } else { Some(NotDeterministic) };
 
-/// Sleeps `number` times on a new thread, so that `number` determines the steps of the run.
+/// Sleeps `number` times on a new thread, so that `number` determines the operations of the run.
 fn decide(number: u64) {
     let thrown = thread::spawn("decides", move || {
         for _ in 0..number {
@@ -58,26 +58,26 @@ fn decide(number: u64) {
     thrown.join().expect("it only sleeps");
 }
 
-/// Makes the steps of the run depend on `number`, so that different numbers give different runs. For each set bit, a
+/// Makes the operations depend on `number`, so that different numbers give different runs. For each set bit, a
 /// new thread sleeps as many times as the bit's position.
 fn decide_bits(number: u32) {
     (0..u32::BITS).filter(|bit| number >> bit & 1 == 1).for_each(|bit| decide(bit.into()));
 }
 
-/// A nondeterministic test program: it counts in a `static` how often it has run in this process, and takes more steps
+/// A nondeterministic test program: it counts in a `static` how often it has run in this process, and does more work
 /// each time.
 fn of_static(_: &Lab) {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     decide(RUNS.fetch_add(1, Ordering::Relaxed));
 }
 
-/// A nondeterministic program: its steps depend on the process id, which it caches in a `OnceLock` static.
+/// A nondeterministic program: its operations depend on the process id, which it caches in a `OnceLock` static.
 fn of_once(_: &Lab) {
     static NUMBER: OnceLock<u32> = OnceLock::new();
     decide_bits(*NUMBER.get_or_init(std::process::id));
 }
 
-/// A nondeterministic test program: the order of its steps depends on heap addresses, which differ from process to
+/// A nondeterministic program: the order of its operations depends on heap addresses, which differ from process to
 /// process.
 fn of_address(_: &Lab) {
     let mut boxes: Vec<Box<u64>> = (1..=20).map(Box::new).collect();

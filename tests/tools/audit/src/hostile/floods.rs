@@ -106,7 +106,7 @@ fn one_line(_: &Lab) {
     }
 }
 
-/// Prints one byte more than the output limit and returns at once. The run must fail even though it ends quickly.
+/// Prints one byte more than the output limit and returns immediately. The run must fail even though it ends quickly.
 fn brief(_: &Lab) {
     let _ = std::io::stderr().write_all(&vec![b'x'; (4 << 20) + 1]);
 }

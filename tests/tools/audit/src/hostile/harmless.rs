@@ -1,4 +1,4 @@
-//! Correct test programs that resemble misbehaving ones and must pass. Each asserts the behaviour that it relies on.
+//! Correct test programs that resemble misbehaving ones and must pass. Each asserts the behavior that it relies on.
 
 use std::hint::black_box;
 use std::process::{Command, Stdio};

@@ -1,7 +1,7 @@
-//! Test programs that misuse locks: they lock in the wrong order, twice, for ever, or for too long.
+//! Test programs that misuse locks by acquiring them in the wrong order or twice, or holding them too long or forever.
 //!
-//! Each has a timer running, as every Raft has. So it is not found out because no thread can run,
-//! except where two threads of one kind wait for each other at once.
+//! Like any Raft, each program keeps a timer running, so the simulator cannot detect the problem by noticing that no
+//! thread can run. The exception is `opposite_order`, which runs both with and without a timer.
 
 use labrpc::{Network, Service};
 use labsim::channel;

@@ -1,4 +1,4 @@
-//! Defines test programs that loop for ever without progress, which the runner must stop and report.
+//! Defines test programs that loop forever without progress, which the runner must stop and report.
 
 use std::hint::black_box;
 
@@ -58,7 +58,7 @@ fn reads_an_atomic(_: &Lab) {
     });
 }
 
-/// Spins for ever inside a panic hook, and so blocks any thread that wants to set another hook.
+/// Spins forever inside a panic hook, and so blocks any thread that wants to set another hook.
 fn hook(_: &Lab) {
     run("panics", || {
         std::panic::set_hook(Box::new(|_| while black_box(true) {}));
@@ -97,7 +97,7 @@ fn everywhere(_: &Lab) {
     }
 }
 
-/// Loops for ever, and computes for some milliseconds before each short sleep.
+/// Loops forever, and computes for some milliseconds before each short sleep.
 fn slow(_: &Lab) {
     run("plods", || {
         loop {

@@ -1,10 +1,10 @@
-//! Defines deliberately misbehaving programs, to test that the runner survives and reports any student's code. Each
-//! ends, blocks or floods its process, or only seems to, and declares the report that it must get.
+//! Deliberately misbehaving programs, used to test that the runner survives and reports whatever a student's code does.
+//! Each program terminates, blocks or floods its process (or only appears to), and declares the report it expects.
 //!
-//! The `hostile` executable is the `lab` command over these programs. Their bodies ignore their [`Lab`], which has no
-//! servers.
+//! The `hostile` executable is a `lab` command that runs these programs as its tests. The programs ignore their [`Lab`]
+//! argument, which has no servers.
 //!
-//! Boundary: only the programs. The code that survives them is in `runner` and in labsim.
+//! Boundary: this module defines only the programs. The code that handles their misbehavior is in `runner` and labsim.
 
 mod dice;
 mod endings;
@@ -62,7 +62,7 @@ pub enum Needs {
 /// What happens to a `cargo test` process that runs a misbehaving program.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum UnderCargo {
-    /// The `cargo test` process survives the misbehaving program, and goes on to run the other tests.
+    /// The `cargo test` process survives the misbehaving program, and continues with the other tests.
     Survives,
     /// The process prints the failure report, and then ends without running the other tests.
     Ends,

@@ -42,7 +42,7 @@ fn mutex(_: &Lab) {
     run("wants", move || drop(lock.lock()));
 }
 
-/// A test program that blocks for ever on reading standard input. In a worker process it waits for the lock on standard
+/// A test program that blocks forever on reading standard input. In a worker process it waits for the lock on standard
 /// input, which is already held, and elsewhere for input that never comes.
 fn stdin(_: &Lab) {
     run("reads", || {

@@ -60,7 +60,7 @@ fn twice(_: &Lab) {
     });
 }
 
-/// Keeps running after its node has crashed, by catching the unwinding at each step.
+/// Keeps running after its node has crashed, by catching the unwinding at each operation.
 fn catches(_: &Lab) {
     let node = Node::new("S1");
     node.spawn("undead", || {

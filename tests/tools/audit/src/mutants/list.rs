@@ -1,7 +1,7 @@
 //! Reads the list of mutants, and records their results in it.
 //!
-//! After a comment about the draw, each mutant has a header and an [`Edit`]. A survivor's header also says why the
-//! mutant is harmless.
+//! The file starts with a comment that explains how the mutants were sampled. Each mutant then has a header and an
+//! [`Edit`]. If a mutant survives the tests, its header also explains why it is harmless.
 //!
 //! ```text
 //! # Mutant 7: replace > with >= in State::advance_commit
@@ -35,7 +35,7 @@ pub enum Verdict {
     Warned,
     /// All runs pass without a warning.
     Survives,
-    /// The compiler refuses the mutant, so it says nothing about the tests.
+    /// The compiler rejects the mutant, so it says nothing about the tests.
     DoesNotCompile,
 }
 

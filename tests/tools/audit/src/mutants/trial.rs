@@ -1,4 +1,4 @@
-//! Builds a mutant in the scratch copy, and runs the graded tests on it up to the first failure.
+//! Builds a mutant in the scratch copy, and runs the graded tests on it until one fails.
 
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -55,8 +55,9 @@ impl Grader {
         }
     }
 
-    /// Returns the verdict on `mutant`, and its result in words. The result names the first failure, or else the first
-    /// warning, with its run. For a survivor it has the number of runs. A failure also has the accuracy of its report.
+    /// Returns the verdict on `mutant` and a description of the result. The description names the run with the first
+    /// failure, or with the first warning if none failed. For a survivor, it gives the number of runs. For a failure,
+    /// this also returns the accuracy of the report.
     pub fn grade(&self, mutant: &Mutant) -> Result<(Verdict, String, Option<Accuracy>), String> {
         match self.copy.build_changed(|files| stand_in(&mutant.edits, files)) {
             Ok(lab) => self.run(&lab, mutant),

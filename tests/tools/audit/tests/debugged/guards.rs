@@ -1,4 +1,4 @@
-//! Holds a student's own state behind every kind of guard, and then panics. `../debugger.rs` adds this file to `raft`.
+//! Holds student-defined state behind every kind of lock guard, then panics. `../debugger.rs` adds this file to `raft`.
 
 #![allow(dead_code, unused_variables)]
 

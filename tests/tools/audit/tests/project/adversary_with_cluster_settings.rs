@@ -1,10 +1,10 @@
 //! Runs the random-fault tests with a real cluster's settings, such as pre-vote, and with frequent leadership
 //! transfers.
 //!
-//! No lab switches these settings on, so without these tests the watchers would never judge the code behind them. The
-//! tests have no points, and a warning fails them. `LAB_SEEDS` chooses other seeds.
+//! No lab enables these settings, so without these tests the watchers would never check the code that implements them.
+//! The tests are ungraded, and any warning fails them. Set `LAB_SEEDS` to use other seeds.
 //!
-//! The timeouts are set to the values of Raft's constants, since the watchers judge by those.
+//! The timeouts match Raft's constants, because the watchers base their timing checks on those constants.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Tests that the report of a lab test that times out names the threads that are blocked.
+//! Tests that when a lab test times out, its report lists the blocked threads.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use tests::harness::{Lab, RunArtifacts, Setup};
 use tests::story::Story;
 use tests::watch::FindingLog;
 
-/// Runs a test that times out while a server's thread is blocked in a send. Returns the failure and the report's steps
-/// to it. The thread is on the leader if `at_leader`, or else on a follower.
+/// Runs a test that times out while a server's thread is blocked in a send. Returns the failure and its story. The
+/// thread is on the leader if `at_leader`, and on a follower otherwise.
 fn waited(setup: Setup, at_leader: bool) -> (Finding, Story) {
     let findings = FindingLog::default();
     let installed = findings.clone();

@@ -77,7 +77,7 @@ fn the_page_has_a_row_for_each_bug() {
     });
     let catalog = load(root()).unwrap();
     let number = |name: &str| name.split('-').next().and_then(|number| number.parse().ok());
-    // The mistakes of a lab in `labs` begin with the name of their part, and that lab's own pages list them.
+    // For a lab in `labs`, bug names start with the part's name, and the lab's own documentation lists them.
     let bugs: BTreeSet<_> =
         catalog.iter().filter_map(|bug| Some((number(&bug.name)?, &*bug.title, &*bug.part))).collect();
     assert_eq!(rows.collect::<BTreeSet<(u32, &str, &str)>>(), bugs);

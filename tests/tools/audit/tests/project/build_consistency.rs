@@ -1,7 +1,7 @@
-//! Tests that every crate asks its dependencies for the same features, so that one build serves all crates.
+//! Tests that every crate enables the same features in its dependencies, so that all crates can share one build.
 //!
-//! Cargo builds a package anew for each set of features, and all that uses it. Whoever ran
-//! `cargo lab run` and then wants one example of labsim would wait for a minute.
+//! Cargo rebuilds a package and all its dependents for each distinct set of features. If the features differed, running
+//! a labsim example after `cargo lab run` would trigger a minute-long rebuild.
 
 use std::collections::BTreeSet;
 use std::process::Command;

@@ -1,7 +1,8 @@
-//! Tests that copies of given files match their originals, and that the files generated from the labs' manifests are current.
+//! Tests that copies of the provided files match their originals, and that the files generated from the lab manifests
+//! are up to date.
 //!
-//! The skeletons have copies of the files that students are given whole. The tests have their own copy of Raft's types,
-//! so that any other Raft can take the place of the solution.
+//! The skeletons contain copies of the files that students receive fully implemented. The test framework has its own
+//! copy of Raft's types, so that any other Raft implementation can replace the solution.
 
 use super::root;
 

@@ -1,4 +1,5 @@
-//! Tests that the modules within the larger crates are layered, and that unsafe or nondeterministic code stays confined.
+//! Tests that the modules within the larger crates are layered, and that unsafe or nondeterministic code appears only
+//! where it is allowed.
 //!
 //! `crate_graph.rs` tests the dependencies between crates.
 

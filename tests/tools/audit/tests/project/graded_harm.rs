@@ -1,4 +1,5 @@
-//! Tests what a graded run charges for a broken safety rule, with the sample parts of `other_labs/erased_disk_example.rs`.
+//! Tests the grading penalty for violating a safety rule, using the sample parts in
+//! `other_labs/erased_disk_example.rs`.
 
 use course::cli_testing::{Cli, Finished};
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
-//! Tests that the edits of all habits, which add student quirks to sample programs, all apply one after the other.
+//! Tests that the habits' edits, which add student quirks to the sample programs, apply cleanly in sequence.
 //!
-//! What a habit costs is measured by `cargo lab habits`.
+//! `cargo lab habits` measures the penalty for each habit.
 
 use std::fs;
 use std::path::{Path, PathBuf};

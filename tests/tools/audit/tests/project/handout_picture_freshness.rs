@@ -1,4 +1,5 @@
-//! Tests that the pictures of simulated runs in the handouts and in labrpc's manual are up to date. `make pictures` redraws them.
+//! Tests that the pictures of simulated runs in the handouts and in labrpc's manual are up to date. `make pictures`
+//! regenerates them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,8 +1,8 @@
-//! Tests that a step needs only the tasks up to its own, on a skeleton that is built up task by task.
+//! Tests that no step depends on a later handout task, using a skeleton that is filled in one task at a time.
 //!
-//! Each lab's [`StagedSkeleton`] is built once, and a variable says which tasks are done. The same build contains the
-//! [mistakes] that the steps have to catch. `LAB_SEEDS` chooses other seeds, and `LAB_STAGES=kvraft` restricts the slow
-//! tests to the skeleton in `kvraft.stages`.
+//! Each lab's [`StagedSkeleton`] is built once, and an environment variable selects which tasks are done. The same
+//! build contains the [bugs] that the steps must catch. Set `LAB_SEEDS` to use other seeds, or `LAB_STAGES=kvraft` to
+//! restrict the slow tests to the skeleton in `kvraft.stages`.
 
 mod bugs;
 

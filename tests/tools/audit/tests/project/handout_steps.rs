@@ -1,4 +1,4 @@
-//! Tests that the steps agree with the handouts, pass with pre-vote, and stay out of graded runs.
+//! Tests that the steps agree with the handouts, pass with pre-vote, and are excluded from graded runs.
 
 use std::collections::BTreeSet;
 use std::process::Command;

@@ -25,7 +25,7 @@ fn the_report_has_the_broken_rule_and_its_harm_and_its_command_repeats_both() {
     says(&cli.run(again).exits(12), &both);
     let plain = cli.run(&format!("run {file}")).exits(12).prints(&["error[term-forgotten]"]);
     assert!(!plain.stdout.contains("commands-applied-differ"), "{plain}");
-    // The record of the harmful run says by itself that the run goes on.
+    // The record itself says that the run continues after the violation.
     cli.run(&format!("replay {file} --harm --ndjson harm.ndjson")).exits(10);
     cli.run("why harm.ndjson --server 0 --field commit").exits(10);
 }

@@ -40,7 +40,7 @@ fn cli() -> Cli {
 fn piped(input: impl AsRef<[u8]>, arguments: &str) -> Finished {
     let mut command = solution().command(&format!("history {arguments}"));
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    // A command that refuses its arguments reads nothing.
+    // A command that rejects its arguments reads nothing.
     let _ = child.stdin.take().unwrap().write_all(input.as_ref());
     Finished::new(arguments, child.wait_with_output().unwrap())
 }

@@ -1,7 +1,7 @@
-//! Tests that the files of two large modules can be read from the bottom up: no chain of imports leads back to its start.
+//! Tests that two large modules have no import cycles, so that their files can be read in dependency order.
 //!
-//! A file imports another file if it has a path through `super::` or `crate::` that ends in that file. A name that a
-//! `mod.rs` defines or exports again counts as an import of that `mod.rs`, which in turn imports its submodules.
+//! One file imports another if it contains a `super::` or `crate::` path that resolves to the other file. Using a name
+//! that a `mod.rs` defines or re-exports counts as importing that `mod.rs`, which in turn imports its submodules.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

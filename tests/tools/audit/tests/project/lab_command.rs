@@ -189,7 +189,7 @@ fn an_interrupted_sweep_resumes_where_it_stopped() {
 }
 
 /// A `lab` binary that was built from the solution refuses to run in a student's workspace. It would test the solution
-/// instead of the student's code, and so give full points to an unwritten Raft.
+/// instead of the student's code, and so give full points to an unimplemented Raft.
 #[test]
 fn another_workspaces_raft_is_not_graded_in_its_place() {
     let workspace = std::env::temp_dir().join(format!("unwritten raft {}", std::process::id()));

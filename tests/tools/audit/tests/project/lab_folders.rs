@@ -1,4 +1,5 @@
-//! Tests that a lab is one folder: the tools name no lab, and a lab in `labs` reaches students by its manifest alone.
+//! Tests that each lab is self-contained in its folder: the tools do not hard-code lab names, and a lab in `labs` needs
+//! only its manifest to be distributed to students.
 
 use std::path::{Path, PathBuf};
 

@@ -1,4 +1,4 @@
-//! Tests of the project as a whole, such as the dependencies between its crates and the behaviour of `lab`.
+//! Tests of the project as a whole, such as the dependencies between its crates and the behavior of `lab`.
 
 mod adversary;
 mod adversary_with_cluster_settings;

@@ -1,8 +1,7 @@
 //! Tests that the links and the commands in the project's Markdown pages are valid.
 //!
-//! A link within the workspace must name a file, and behind `#` a heading of it. Of a command
-//! its verb, its flags and the tests that it names must exist; so must examples, tests and
-//! targets of make.
+//! A link within the workspace must point to an existing file, and its `#` fragment must match a heading in that file.
+//! Every subcommand, flag, test, example and make target that a command mentions must exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

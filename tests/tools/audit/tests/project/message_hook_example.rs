@@ -1,4 +1,4 @@
-//! An example of a lab test that reacts to a message as it arrives, and reads it with the tested Raft's own types.
+//! An example lab test that reacts to a message as it arrives, decoding it with the types of the Raft under test.
 //!
 //! The example that `tests/README.md` shows is `muted_leader_example.rs`.
 

@@ -1,6 +1,7 @@
-//! Tests that the list of mutants fits the Raft that it changes, and that the manual quotes its figures.
+//! Tests that every mutant still applies to its Raft implementation, and that the manual's mutation statistics match
+//! the list.
 //!
-//! What the tests make of each mutant is measured by `cargo lab mutants`.
+//! `cargo lab mutants` measures whether the tests detect each mutant.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! A leader that receives messages, while all messages that it sends are lost.
+//! Tests a leader that can receive messages but whose outgoing messages are all lost.
 
 use tests::harness::{ELECTION_TIME, Lab, Retry, command};
 use tests::run::cargo_test_of;

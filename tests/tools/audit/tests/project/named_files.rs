@@ -1,4 +1,4 @@
-//! Tests that each file that the manual or a comment names exists, and that the index names each page.
+//! Tests that every file mentioned in the manual or in a comment exists, and that the index lists every page.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! Tests that the busiest lab tests stay within a budget of simulator operations.
 //!
 //! A run with many calls brings a correct but slow Raft close to the CPU limit, and then its verdict depends on the
-//! machine. Unlike times, operation counts are the same everywhere.
+//! machine. Unlike CPU times, operation counts are the same everywhere.
 
 use std::ops::Range;
 

@@ -1,4 +1,5 @@
-//! Tests what can be tested on Linux of the support for other systems. `.ci/systems` emulates those systems.
+//! Tests support for other operating systems, as far as that is possible on Linux. `.ci/systems` emulates those
+//! systems.
 
 use std::collections::BTreeSet;
 use std::fs;

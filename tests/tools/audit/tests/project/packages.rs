@@ -1,4 +1,4 @@
-//! Tests the packages of the installed `lab`: what each carries, and that a course package gives no solution away.
+//! Tests the contents of the installable `lab` packages, and checks that a course package does not leak any solutions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -16,7 +16,7 @@ use super::starter::{
     ALL_PARTS, EXCEPTIONS, OF_LAB_4, code_lines, of_lab_4, passages, rejects, sources, starter, succeeds,
 };
 
-/// The folders with a solution of Raft, or with pieces of one.
+/// The folders that contain all or part of a Raft solution.
 const RAFTS: [&str; 4] =
     ["raft/src", "tests/suites/raft/solutions", "tests/suites/raft/bugs", "tests/suites/raft/habits"];
 /// The folders with a solution of another crate.
@@ -32,7 +32,7 @@ const SERVICES: [&str; 10] = [
     "tests/suites/shards/solutions",
     "tests/suites/single/solutions",
 ];
-/// The folders with the pieces of solutions that lab 4 builds on.
+/// The folders that contain the partial solutions that lab 4 builds on.
 const PARTIAL_SOLUTIONS: [&str; 2] = ["kvraft/replica/src", "kvraft/versioned/src"];
 
 /// The end of the declaration of `ApplyMsg`, which the page about the interface prescribes.

@@ -1,4 +1,4 @@
-//! Tests the table of the workspace's programs against what cargo knows of them.
+//! Tests that the table of the workspace's binaries matches Cargo's metadata.
 
 use std::process::Command;
 

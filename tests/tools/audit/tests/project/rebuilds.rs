@@ -1,7 +1,7 @@
 //! Tests that the documented commands reuse the labsim library that `cargo lab` has built.
 //!
-//! The real cargo plans each build, with a compiler wrapper that compiles nothing. Cargo then reports exactly the
-//! artifacts that are up to date. For students' workspaces, `.ci/run` counts the real builds.
+//! The tests run the real Cargo with a compiler wrapper that compiles nothing, so Cargo reports only the artifacts that
+//! are already up to date. For student workspaces, `.ci/run` counts actual builds instead.
 
 #![cfg(unix)]
 

@@ -1,4 +1,4 @@
-//! Tests that saved runs and sweep records, as release dbbad082 wrote them, still open. Never regenerate these files.
+//! Tests that saved runs and sweep records written by release dbbad082 can still be read. Never regenerate these files.
 //!
 //! `html_pages.rs` opens the recorded runs in the same folder.
 

@@ -1,7 +1,7 @@
 //! Tests that each run counts once when a sweep (`lab run` over many seeds) is stopped, resumed, merged or run in
 //! parallel.
 //!
-//! The sweeps run programs of `course::hostile`, which are quick, and some of which fail.
+//! The sweeps use programs from `course::hostile`, because they run quickly and some of them fail.
 
 #![cfg_attr(not(unix), allow(unused_imports, reason = "the tests that send signals need Unix"))]
 
@@ -280,7 +280,7 @@ fn an_open_range_has_the_graded_number_of_seeds() {
     assert_eq!(seeds, Vec::from_iter((700..720).map(|seed| seed.to_string())));
 }
 
-/// `lab grade` sets this limit. A hand-in must not earn the points of the few runs that it has made in time.
+/// `lab grade` sets this limit. A submission must not earn points based only on the few runs that finished in time.
 #[test]
 fn runs_after_the_deadline_of_a_sweep_fail() {
     let lines = hostile().run("run innocent_first --seeds 5 --json --limit-sweep-ms 0").json();

@@ -1,4 +1,4 @@
-//! Tests that the solution's comments cite every rule of the paper, and no rule that does not exist.
+//! Tests that the solution's comments cite every rule in the Raft paper, and that every cited rule exists.
 
 use std::fs;
 

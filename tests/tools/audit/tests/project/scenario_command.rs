@@ -1,4 +1,4 @@
-//! Tests that the `lab` commands take scenario files: their seeds, their mistakes, their reports and their stored runs.
+//! Tests how the `lab` commands handle scenario files, including seed selection, invalid files, reports and saved runs.
 
 use std::fs;
 
@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::lab_command::solution;
 
 const QUIET: &str = "wait for a leader\nisolate the leader\nwait for a new leader\n";
-/// A file that even the solution fails, since the test waits for a leader in vain.
+/// A scenario that even the solution fails, because no leader can be elected.
 const FAILING: &str = "test initial_election_2a\n# No vote is asked for.\nwhenever a server sends RequestVote: drop\n";
 
 /// Returns the `lab` command in a workspace that has its own `target/lab`.

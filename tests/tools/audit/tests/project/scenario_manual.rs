@@ -1,4 +1,4 @@
-//! Tests that the samples and the tables in the manual of scenario files are true.
+//! Tests that the examples and tables in the scenario file documentation are accurate.
 
 use std::fs;
 

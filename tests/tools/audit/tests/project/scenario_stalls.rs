@@ -1,4 +1,4 @@
-//! Plays stalls of single threads against the solution, and checks when they begin and end.
+//! Runs scenarios that stall individual threads of the solution, and checks when each stall begins and ends.
 
 use serde_json::json;
 

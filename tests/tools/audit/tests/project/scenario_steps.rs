@@ -1,4 +1,4 @@
-//! Plays each action and each moment of the scenario language against the solution, and checks its effect on the run.
+//! Runs every action and trigger in the scenario language against the solution, and checks its effect on the run.
 
 use std::collections::BTreeSet;
 

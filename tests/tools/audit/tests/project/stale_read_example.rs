@@ -1,6 +1,6 @@
 //! An example lab test: a client that reaches only a deposed leader must not read a stale value.
 //!
-//! The graded tests are in `tests/framework/grading/src/suites`.
+//! The graded tests are in `tests/suites`.
 
 use tests::harness::{ELECTION_TIME, Lab};
 use tests::run::cargo_test_of;

@@ -199,7 +199,7 @@ fn the_sharded_store_and_partial_solutions_are_there_only_on_request() {
         assert!(text(starter, "kvraft/src/clerk.rs").contains("3A: not implemented yet"));
         assert_eq!(text(starter, "raft/src/election.rs").contains("fn begin_election"), std::ptr::eq(starter, &given));
     }
-    // The student's service and warm-up have to do without the pieces.
+    // The student's service and warm-up crates must not depend on the partial solutions.
     let depends = |package: &str, name: &str| text(&all, &format!("{package}/Cargo.toml")).contains(name);
     assert!(depends("kvraft/shards", "replica") && depends("kvraft/shards", "versioned."));
     assert!(!depends("kvraft", "replica") && !depends("kvraft/single", "versioned."));
@@ -211,7 +211,7 @@ fn the_sharded_store_and_partial_solutions_are_there_only_on_request() {
         "{readme}"
     );
 
-    // An instructor's file that has never heard of the pieces hands out none.
+    // A course file that does not mention the partial solutions does not distribute them.
     let mut sources = sources();
     sources.files.insert(COURSE_FILE.into(), b"[points]\nwarning_percent = 1".into());
     let usual = Starter::new(&sources, &sources.default_part_names().unwrap()).unwrap();

@@ -1,7 +1,8 @@
 //! Tests that the code in the hints about std's types compiles.
 //!
-//! A hint names an item of labsim. If that item is used in another way than std's, the hint shows a call, or a statement
-//! after the words "as in". All of them have to occur in the code below.
+//! Each hint suggests a labsim item to use instead. If that item is used differently from its std counterpart, the hint
+//! also shows a call, or a statement introduced by "as in". Every such item, call and statement must appear in the code
+//! below.
 
 use std::fs;
 

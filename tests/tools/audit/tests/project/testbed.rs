@@ -1,5 +1,5 @@
-//! Tests the testbed features that a sharded store needs: faults per group, calls between groups, and clients of all
-//! groups.
+//! Tests the testbed features that a sharded store needs: faults per group, calls between groups, and clients that use
+//! several groups.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

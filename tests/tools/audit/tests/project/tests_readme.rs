@@ -1,7 +1,8 @@
 //! Tests that the code, output and harness methods that `tests/README.md` shows match the real ones.
 //!
-//! The block below `<!-- is: FILE -->` has consecutive lines of that file in this folder. The block below `<!-- prints:
-//! COMMAND -->` has the command's whole output. Each verb in a table is a method of the harness.
+//! A code block after `<!-- is: FILE -->` must match consecutive lines of that file in this folder. A block after
+//! `<!-- prints: COMMAND -->` must match the command's entire output. Every method listed in a table must exist in the
+//! harness.
 
 use std::fs;
 use std::path::{Path, PathBuf};

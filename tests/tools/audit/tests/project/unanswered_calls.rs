@@ -1,4 +1,5 @@
-//! Tests who is blamed for a call that gets no answer: a client's call to a service, or the test's call into a server.
+//! Tests which code a report blames when a call never returns. This covers both a client's calls to a service and the
+//! test's calls into a server.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,7 @@
 //! Tests how `cargo lab` handles warnings, `--strict`, points and the final report.
 //!
-//! The commands run programs of `course::hostile`: `across_sleep_locks` sleeps under a lock, which is a warning.
+//! The commands run programs from `course::hostile`. For example, `across_sleep_locks` sleeps while holding a lock,
+//! which triggers a warning.
 
 use course::cli_testing::Cli;
 use serde_json::{Value, json};

@@ -1,5 +1,5 @@
-//! Tests that the lines which a page offers for a message hit exactly that message. Also writes the pages and their
-//! tested lines for `.ci/browser`, which checks that the pages offer those very lines.
+//! Tests that the scenario lines that a run's HTML page suggests for a message affect only that message. Also writes
+//! the pages and the tested lines for `.ci/browser`, which checks that the pages suggest the same lines.
 
 use std::fs;
 

@@ -1,4 +1,5 @@
-//! Provides the actions that the steps of both parts share: waiting for a leader, and controlling what a client reaches.
+//! Helpers that the steps of both parts share, such as waiting for a leader and controlling which servers a client can
+//! reach.
 
 use labsim::links;
 use labsim::node::Node;
@@ -56,8 +57,8 @@ pub(super) fn client_at(lab: &Lab, server: usize, body: impl FnOnce(&mut Client)
     })
 }
 
-/// Starts a client whose requests all go to `leader`, or to its successor if the connected servers elect one. Such a
-/// client works before its clerk can find the leader.
+/// Starts a client whose requests all go to `leader`, or to its successor if the connected servers elect one. This lets
+/// the early steps run before the student's clerk can find the leader by itself.
 pub(super) fn client_at_leader(
     lab: &Lab,
     leader: usize,

@@ -240,8 +240,8 @@ fn failover(lab: &Lab) {
 }
 
 fn lost_replies(lab: &Lab) {
-    /// Drops the next replies to the calling client. Dropping only one would not make every clerk retry, because a clerk
-    /// may call several servers at once.
+    /// Drops the next replies to the calling client. Dropping only one would not make every clerk retry, because a
+    /// clerk may call several servers concurrently.
     fn lose_replies(lab: &Lab) {
         let replies = FaultRule::on(Messages::replies().caller(own_node()));
         lab.inject(replies.lasting(Duration::from_millis(200)).then(Fault::Lose));
@@ -265,14 +265,14 @@ fn lost_replies(lab: &Lab) {
     });
 }
 
-/// Makes a copy of each further request of the calling client arrive `delay` after the original.
+/// Duplicates every subsequent request from the calling client. Each copy arrives `delay` after the original.
 fn duplicate_requests(lab: &Lab, delay: Duration) {
     let requests = FaultRule::on(Messages::requests().caller(own_node()));
     lab.inject(requests.then(Fault::Duplicate(delay..delay + Duration::from_millis(1))));
 }
 
 fn logged_twice(lab: &Lab) {
-    /// A delay that exceeds the time that a handler's thread may take to start.
+    /// How long commits are delayed. This is longer than a handler thread can take to start.
     const COMMIT_DELAY: std::ops::Range<Duration> = Duration::from_millis(30)..Duration::from_millis(40);
 
     let leader = lab.node(start(lab));

@@ -1,8 +1,8 @@
 //! The steps of part 3B.
 //!
-//! A service estimates the size of its log as it likes, so a step keeps writing until the logs on disk have shrunk. One
-//! of the three servers is disconnected meanwhile. The other two must then both store each entry before it is
-//! committed, so each of them has to take its own snapshot.
+//! Each service estimates its log size in its own way, so the steps keep writing until the logs on disk have shrunk.
+//! One of the three servers stays disconnected during these writes. Both remaining servers must therefore store every
+//! entry before it is committed, which forces each of them to take its own snapshot.
 
 use super::cluster::{UnansweredAppend, isolate_leader, leader, put_at_deposed_leader, with_connected_client};
 use grading::harness::{ELECTION_TIME, Lab};
@@ -66,7 +66,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
 
 /// Writes until each connected server has discarded every entry that was committed before this call.
 fn write_until_compacted(lab: &Lab) {
-    /// The number of puts after which the logs are compared with their limit.
+    /// The number of puts between checks of the log size.
     const PUTS_PER_CHECK: usize = 50;
 
     with_connected_client(lab, |client| {
@@ -74,7 +74,8 @@ fn write_until_compacted(lab: &Lab) {
         let mut uncompacted = lab.connected();
         let mut written_bytes = 0;
         let mut puts = 0;
-        // The loop ends, because a log either stays below its limit, which `written_bytes` passes, or fails the check.
+        // The loop terminates: either `written_bytes` eventually exceeds the size of each log, or a log outgrows its
+        // limit and fails the check.
         while !uncompacted.is_empty() {
             let value = format!("value {puts:04}");
             client.put("filler", &value);
@@ -99,7 +100,7 @@ fn make_leader(lab: &Lab, server: usize) {
     lab.connect(server);
     with_connected_client(lab, |client| client.put("caught up", "yes"));
 
-    // `voter` lacks that put.
+    // `voter` lacks that put, so it cannot win the election.
     lab.disconnect(helper);
     lab.connect(voter);
     leader(lab);

@@ -1,7 +1,7 @@
-//! Records the calls between the servers of a step, and decides what the network does to each.
+//! Records the RPCs between servers during a step, and defines the faults that the network can apply to them.
 //!
-//! A step knows a call by the fields that the interface declares. So a Raft may append fields, and may have further RPCs,
-//! which always pass unless their link is cut.
+//! A step recognizes an RPC by the fields that the interface declares, so an implementation may append its own fields.
+//! It may also add its own RPCs, which are always delivered unless their link is cut.
 
 use std::fmt;
 
@@ -13,10 +13,10 @@ use grading::harness::TIME_LIMIT;
 use grading::watch::{MessageEvent, RaftMessage};
 use testbed::check::at;
 
-/// Stands for every server in a [`Route`].
+/// A wildcard that matches any server in a [`Route`].
 pub(super) const ANY: usize = usize::MAX;
 
-/// One of the three RPCs of the paper.
+/// One of the three RPCs in the Raft paper.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Rpc {
     RequestVote,
@@ -67,14 +67,14 @@ pub(super) enum Fate {
     /// The request never arrives, and the call never returns.
     Held,
     Late(Duration),
-    /// The request arrives, and arrives again after this time.
+    /// The request is delivered, and a duplicate follows after this delay.
     Repeated(Duration),
     ReplyLost,
     ReplyLate(Duration),
 }
 
 impl Fate {
-    /// Returns the fault that the network has to inject, and the message that it hits.
+    /// Returns the phase of the call at which to inject a fault, and the fault itself.
     pub(super) fn diversion(self) -> Option<(CallPhase, Diversion)> {
         Some(match self {
             Self::Arrives => return None,
@@ -138,22 +138,22 @@ impl Call {
         self.replies.first().is_some_and(|reply| reply.is_yes)
     }
 
-    /// True if the receiver has answered in a higher term than that of the request.
+    /// Returns true if the first reply's term is higher than the request's.
     pub(super) fn is_outdated(&self) -> bool {
         self.replies.first().is_some_and(|reply| reply.term > self.term)
     }
 
-    /// The last index that the receiver has if it accepts the request.
+    /// Returns the index up to which the receiver's log matches the sender's if it accepts the request.
     pub(super) fn reach(&self) -> Index {
         self.entry.index.saturating_add(self.commands.len() as Index)
     }
 
-    /// Returns the command that the request has for `index`.
+    /// Returns the command that the request carries for `index`.
     pub(super) fn command_at(&self, index: Index) -> Option<&Bytes> {
         self.commands.get(usize::try_from(index.checked_sub(self.entry.index)?.checked_sub(1)?).ok()?)
     }
 
-    /// Says in a sentence or two what the request has, and how it was answered.
+    /// Describes the request and its reply for a failure report.
     pub(super) fn describe(&self) -> String {
         let Self { route: Route { rpc, from, to }, term, entry: EntryId { index, term: of_term }, .. } = *self;
         let entry = format!("entry {index} of term {of_term}");
@@ -182,7 +182,7 @@ impl Call {
 #[derive(Default)]
 pub(super) struct Calls {
     of_paper: Vec<Call>,
-    /// The sender and the time of each request, also of RPCs that are not in the paper.
+    /// The sender and send time of every request, including RPCs that are not in the paper.
     pub(super) requests: Vec<(usize, Duration)>,
 }
 
@@ -191,7 +191,7 @@ impl Calls {
         self.of_paper.iter().filter(move |call| route.covers(call.route))
     }
 
-    /// Records a message. Returns its route if it is a request that leaves.
+    /// Records a message. Returns its route if it is an outgoing request.
     pub(super) fn record(&mut self, event: &MessageEvent<'_>) -> Option<Route> {
         let (rpc, sender, entry, entries, leader_commit) = match event.payload {
             RaftMessage::Vote(reply) => return self.record_reply(event, reply.granted),

@@ -1,8 +1,8 @@
-//! Provides the vocabulary of the steps: what the network does, which server is elected, and what a step expects.
+//! Helpers that the steps use to control the network, choose a leader, and check expectations.
 //!
-//! A step builds no message. It chooses a leader by two means: that server's clock runs faster, so that its term gets
-//! ahead, and the RequestVotes of all others are lost. The clock of a server that is cut off runs slowly, so that the server
-//! returns as it has left.
+//! A step never constructs messages itself. To make a particular server the leader, it speeds up that server's clock,
+//! so that the server reaches a higher term first, and drops every other server's RequestVotes. A disconnected server's
+//! clock is slowed down, so that its state changes little before it reconnects.
 //!
 //! Most steps only set up a situation and check that the servers make progress. The watchers check safety. Warnings do
 //! not fail a step, so a step needs its own check to reject a bug for which the watchers only report a warning.
@@ -34,26 +34,26 @@ pub(super) const S4: usize = 4;
 
 /// The longest election timeout that the tests allow for.
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_millis(2500);
-/// How often a step looks whether its expectation has come true.
+/// How often a step checks a condition that it is waiting for.
 const POLL: Duration = Duration::from_millis(10);
-/// The time that late threads may add to one exchange of messages.
+/// The extra time that scheduling delays may add to one round trip.
 const SLACK: Duration = Duration::from_millis(50);
-/// The least time that a step waits for anything. It outlasts a call over a link that was cut.
+/// The minimum time that a step waits for an expectation. This is longer than a call over a cut link takes to fail.
 const PATIENCE_MIN: Duration = Duration::from_secs(10);
-/// By how many parts per million a fast clock gains, and a slow clock loses.
+/// How much a fast clock gains or a slow clock loses, in parts per million.
 const DRIFT_PPM: i32 = 900_000;
 
-/// The time of this many of the program's longest election timeouts.
+/// Returns `count` times the longest election timeout of the Raft under test.
 pub(super) fn timeouts(count: u32) -> Duration {
     count * student().election_timeout().end.min(TIMEOUT_MAX)
 }
 
-/// The time in which a leader sends this many heartbeats, and gets their replies.
+/// Returns the time that a leader needs to send `count` heartbeats and receive the replies.
 pub(super) fn heartbeats(count: u32) -> Duration {
     count * student().heartbeat_interval().min(TIMEOUT_MAX) + SLACK
 }
 
-/// A command that a leader has taken, and the id that `start` has returned for it.
+/// A command that a leader has accepted, and the entry ID that `start` returned for it.
 pub(super) struct Offer {
     pub(super) id: EntryId,
     pub(super) command: Bytes,
@@ -80,14 +80,14 @@ struct State {
     calls: Calls,
     /// The latest view of each server that publishes one.
     views: BTreeMap<usize, Published>,
-    /// The fates of calls. The last rule that covers a call counts.
+    /// What the network does to the calls on each route. The last matching rule wins.
     rules: Vec<(Route, Fate)>,
     /// The only server whose RequestVotes arrive.
     favorite: Option<usize>,
-    /// The favourite before the present one. Its AppendEntries are lost, so that its followers time out.
+    /// The previous favorite. Its AppendEntries are dropped, so that its followers time out.
     former_favorite: Option<usize>,
     cut_off: Vec<usize>,
-    /// For each server, the rate of its clock.
+    /// Each server's clock drift, in parts per million.
     rates_ppm: Vec<i32>,
 }
 
@@ -102,9 +102,9 @@ impl State {
     }
 }
 
-// What happens to the servers.
+// Controlling the servers and the network.
 impl<'a> Cluster<'a> {
-    /// Starts the servers of `lab`. The `rules` hold from their first message on.
+    /// Starts the servers of `lab`. The `rules` apply from the very first message.
     pub(super) fn start(lab: &'a Lab, rules: &[(Route, Fate)]) -> Self {
         let state = Arc::new(Mutex::new(State { rates_ppm: vec![0; lab.count()], ..State::default() }));
         let (shared, weak, group) = (Arc::clone(&state), lab.downgrade(), lab.layout().clone());
@@ -168,13 +168,13 @@ impl<'a> Cluster<'a> {
         self.set_clocks();
     }
 
-    /// Crashes these servers, and starts them again.
+    /// Crashes and restarts the given servers.
     pub(super) fn restart(&self, servers: &[usize]) {
         servers.iter().for_each(|server| self.lab.stop(*server));
         servers.iter().for_each(|server| self.lab.restart(*server));
     }
 
-    /// Lets only this server win elections from now on, and silences the server that was favoured before.
+    /// Lets only this server win elections from now on, and silences the server that was favored before.
     pub(super) fn favor(&self, server: usize) {
         let mut state = self.state.lock();
         if state.favorite != Some(server) {
@@ -227,7 +227,7 @@ impl<'a> Cluster<'a> {
     }
 }
 
-// What a step can see.
+// Inspecting the servers and their calls.
 impl Cluster<'_> {
     pub(super) fn term(&self, server: usize) -> Term {
         self.lab.status(server).map_or(0, |(term, _)| term)
@@ -258,7 +258,7 @@ impl Cluster<'_> {
         self.connected().into_iter().filter(|peer| *peer != server).collect()
     }
 
-    /// Returns the latest call on `route` for which `is_meant` is true. That function must not ask a server.
+    /// Returns the latest call on `route` that satisfies `is_meant`. The predicate must not call into a server.
     pub(super) fn find(&self, route: Route, is_meant: impl Fn(&Call) -> bool) -> Option<Call> {
         self.state.lock().calls.on(route).rfind(|call| is_meant(call)).cloned()
     }
@@ -268,15 +268,15 @@ impl Cluster<'_> {
         self.state.lock().calls.on(route).cloned().collect()
     }
 
-    /// Returns the time of the latest request of `server` in any RPC, such as a pre-vote.
+    /// Returns the time at which `server` last sent a request of any kind, including additional RPCs such as pre-votes.
     pub(super) fn last_request(&self, server: usize) -> Option<Duration> {
         self.state.lock().calls.requests.iter().rfind(|(from, _)| *from == server).map(|(_, at)| *at)
     }
 }
 
-// What a step waits for and expects.
+// Waiting for conditions and checking expectations.
 impl Cluster<'_> {
-    /// Lets the servers run until `found` returns something, and at most for `limit`.
+    /// Lets the servers run until `found` returns `Some` or `limit` has elapsed.
     pub(super) fn wait<T>(&self, limit: Duration, mut found: impl FnMut() -> Option<T>) -> Option<T> {
         let end = labsim::elapsed() + limit;
         loop {
@@ -293,8 +293,8 @@ impl Cluster<'_> {
         self.wait(duration, || None::<()>);
     }
 
-    /// Waits until `found` returns something, and fails the step if that takes too long. `what` follows the word
-    /// "expected". The report shows the calls on `route`.
+    /// Waits until `found` returns `Some`, and fails the step if that takes too long. The failure report says
+    /// "expected" followed by `what`, and summarizes the calls on `route`.
     pub(super) fn expect<T>(&self, what: &str, route: Option<Route>, found: impl FnMut() -> Option<T>) -> T {
         let (since, patience) = (labsim::elapsed(), timeouts(10).max(PATIENCE_MIN));
         let Some(result) = self.wait(patience, found) else {
@@ -318,7 +318,7 @@ impl Cluster<'_> {
         self.expect(what, Some(route), || self.find(route, &is_meant))
     }
 
-    /// Fails the step unless `holds` is true of `call`.
+    /// Fails the step if `holds` is false. The report shows `call`.
     pub(super) fn check_call(&self, call: &Call, holds: bool, what: &str) {
         if !holds {
             fail(self.lab, missed(what, "", Some(call)));
@@ -339,7 +339,7 @@ impl Cluster<'_> {
         fail(self.lab, finding);
     }
 
-    /// Lets this server win an election, and waits until it leads.
+    /// Lets this server win an election, and waits until it is the leader.
     pub(super) fn wins(&self, server: usize) {
         self.favor(server);
         let what = format!("S{server} to become the leader");
@@ -354,7 +354,7 @@ impl Cluster<'_> {
         self.expect(&what, Some(appends(leader, ANY)), || self.is_followed(leader, since).then_some(()));
     }
 
-    /// Waits until any connected server leads, and the others have accepted its requests. Returns that server.
+    /// Waits until some connected server is the leader and the others have accepted its requests. Returns that server.
     pub(super) fn any_leader(&self) -> usize {
         let leader = || self.connected().into_iter().find(|server| self.is_followed(*server, Duration::ZERO));
         self.expect("a leader whose heartbeats the other servers accept", Some(appends(ANY, ANY)), leader)
@@ -369,7 +369,7 @@ impl Cluster<'_> {
         })
     }
 
-    /// Waits until `follower` has told `leader` that it has the log up to the entry of `offer`.
+    /// Waits until `follower` has accepted the log of `leader` up to the entry for `offer`.
     pub(super) fn stores(&self, leader: usize, follower: usize, offer: &Offer) -> Call {
         let EntryId { term, index } = offer.id;
         let what = format!("S{follower} to accept S{leader}'s log up to entry {index}");
@@ -378,7 +378,7 @@ impl Cluster<'_> {
         })
     }
 
-    /// Waits until the services of `servers` have received the command of `offer`, at the index that `start` has promised.
+    /// Waits until the services of `servers` have received the command of `offer`, at the index that `start` returned.
     pub(super) fn applies(&self, servers: &[usize], offer: &Offer) {
         let index = offer.id.index;
         for server in servers {
@@ -391,7 +391,7 @@ impl Cluster<'_> {
     }
 }
 
-/// Fails the step unless `holds` is true. `what` follows the word "expected", and `seen` says what happened instead.
+/// Fails the step if `holds` is false. `what` describes what was expected, and `seen` describes what happened instead.
 pub(super) fn check(lab: &Lab, holds: bool, what: &str, seen: &str) {
     if !holds {
         fail(lab, missed(what, seen, None));

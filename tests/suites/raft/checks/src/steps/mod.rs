@@ -1,6 +1,6 @@
-//! Has the steps of Raft's handouts, in one file for each part.
+//! Defines the steps of the Raft handouts, with one file for each part.
 //!
-//! `cluster.rs` has the vocabulary in which the steps are written. `tests/docs/changing.md` says how to add a step.
+//! `cluster.rs` provides the helpers that the steps use. See `tests/docs/changing.md` for how to add a step.
 
 mod calls;
 mod cluster;

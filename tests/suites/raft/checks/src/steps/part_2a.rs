@@ -1,4 +1,6 @@
-//! The steps of part 2A. Before task 3 no RequestVote arrives, and before task 5 no AppendEntries.
+//! The steps of part 2A.
+//!
+//! The network delivers no RequestVote calls before task 3, and no AppendEntries calls before task 5.
 
 use labsim::time::Duration;
 use raft_interface::RoleName;
@@ -13,9 +15,9 @@ use testbed::check::at;
 
 const THREE: Setup = Setup::reliable(3).volatile();
 
-/// The most heartbeats that a leader may send to one peer in a second.
+/// The maximum number of heartbeats that a leader may send to one peer in a second.
 const HEARTBEATS_MAX: u32 = 30;
-/// The longest time that a request takes in an unreliable network.
+/// The maximum delay of a request on an unreliable network.
 const TRAVEL_MAX: Duration = Duration::from_millis(27);
 
 pub(crate) const STEPS: &[HandoutStep] = &[
@@ -186,7 +188,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
 fn constants(lab: &Lab) {
     let (timeout, heartbeat) = (student().election_timeout(), student().heartbeat_interval());
     let seen = format!("`ELECTION_TIMEOUT` is {timeout:?}, and `HEARTBEAT_INTERVAL` is {heartbeat:?}");
-    // The skeleton's zeros are a stub, which the tools recognize by this message.
+    // The skeleton sets both constants to zero. The tools recognize this message as a sign of unimplemented code.
     let is_chosen = !timeout.end.is_zero() || !heartbeat.is_zero();
     check(lab, is_chosen, "nonzero timeouts in raft/src/peer.rs", "2A: not implemented yet: raft/docs/2a.md");
     let check = |holds, what: &str| check(lab, holds, what, &seen);
@@ -234,17 +236,18 @@ fn asks_for_votes(lab: &Lab) {
 }
 
 fn asks_again(lab: &Lab) {
-    /// A narrower range may look constant in a program that checks its deadline every 10 ms.
+    /// With a narrower range, random timeouts may look constant if the program only checks its deadline every 10 ms.
     const RANGE_MIN: Duration = Duration::from_millis(30);
     /// With fewer elections, the timeouts could all be equal by chance.
     const ELECTIONS_MIN: usize = 15;
-    /// Equal timeouts usually differ by less than this. A late thread makes a few of them differ by more.
+    /// Measurements of the same timeout usually differ by less than this, although scheduling delays cause a few
+    /// outliers.
     const JITTER: Duration = Duration::from_millis(3);
 
     let cluster = Cluster::start(lab, &[(votes(ANY, ANY), Fate::Lost), (appends(ANY, ANY), Fate::Lost)]);
     let first = first_request(&cluster);
     if cluster.term(first.route.from) < first.term {
-        return; // It is a pre-vote, and no election begins without a reply.
+        return; // The request is a pre-vote, so no election begins without a reply.
     }
     cluster.run_for(timeouts(16));
     let range = student().election_timeout();
@@ -252,7 +255,7 @@ fn asks_again(lab: &Lab) {
     let mut repeated = 0;
     for server in cluster.connected() {
         let mut elections = cluster.calls(votes(server, ANY));
-        // A candidate may ask again, and such a request may even leave after the next election has begun.
+        // Count each election once. A candidate may resend a request, even after its next election has begun.
         elections.dedup_by(|call, latest| call.term <= latest.term);
         let mut gaps = Vec::from_iter(elections.windows(2).map(|pair| pair[1].sent_at - pair[0].sent_at));
         for (gap, call) in gaps.iter().zip(elections.iter().skip(1)) {
@@ -274,7 +277,7 @@ fn asks_again(lab: &Lab) {
         "each server used the same timeout in every election",
     );
 
-    // The first of the next two elections gets no replies, not even an error.
+    // From now on, calls never return, not even with an error. The candidate must still start two more elections.
     cluster.set(votes(ANY, ANY), Fate::Held);
     let candidate = last.route.from;
     let term = cluster.term(candidate);
@@ -282,12 +285,13 @@ fn asks_again(lab: &Lab) {
     cluster.expect(&what, Some(votes(candidate, ANY)), || (cluster.term(candidate) >= term + 2).then_some(()));
 }
 
-/// Lets `candidate` ask until `voter` has voted for it. It must reach no other voter, or it may win and ask no more.
+/// Lets `candidate` run elections until `voter` votes for it. The candidate must not be able to reach any other voter,
+/// or it could win first and stop asking.
 fn gets_vote(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
     let route = votes(candidate, voter);
     cluster.favor(candidate);
     cluster.expect_call(&format!("S{voter} to vote for S{candidate}"), route, Call::is_accepted);
-    // A pre-vote leaves the term as it is, and the real vote follows.
+    // A pre-vote does not change the voter's term, so wait for the real vote.
     cluster.expect(&format!("S{voter} to adopt the term in which it votes"), Some(route), || {
         cluster.find(route, Call::is_accepted).filter(|call| cluster.term(voter) >= call.term)
     });
@@ -295,9 +299,9 @@ fn gets_vote(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
 
 fn grants_vote(lab: &Lab) {
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(ANY, ANY), Fate::Lost)]);
-    // As a candidate, S1 has a vote and a role to give up.
+    // Let S1 become a candidate first, so that it has to clear its own vote and step down later.
     cluster.wait(timeouts(3), || cluster.find(votes(S1, ANY), |_| true));
-    // Without replies, S0 asks in one term after another.
+    // S0 receives no replies, so it keeps starting elections in new terms.
     cluster.set(votes(S0, S1), Fate::ReplyLost);
     cluster.favor(S0);
     cluster.run_for(timeouts(15));
@@ -315,9 +319,9 @@ fn grants_vote(lab: &Lab) {
     }
 }
 
-/// Checks that `voter` has started no election soon after any of its votes for `candidate`.
+/// Checks that `voter` never started an election shortly after voting for `candidate`.
 fn check_timer_after_votes(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
-    // An election that starts immediately after the vote may have been decided on before it.
+    // Allow an election immediately after the vote, because the timer may already have expired before the vote.
     let too_soon = heartbeats(0)..student().election_timeout().start * 3 / 4;
     let elections = cluster.calls(votes(voter, ANY));
     let mut granted = cluster.calls(votes(candidate, voter));
@@ -333,7 +337,8 @@ fn check_timer_after_votes(cluster: &Cluster<'_>, candidate: usize, voter: usize
     }
 }
 
-/// S2 votes for S0, `meanwhile` happens, and S1 asks S2. That is in the same term, unless S1 uses pre-votes.
+/// Makes S2 vote for S0, runs `meanwhile`, and then lets S1 ask for S2's vote. Both requests are in the same term,
+/// unless S1 uses pre-vote.
 pub(super) fn two_candidates(lab: &Lab, meanwhile: fn(&Cluster<'_>)) -> Cluster<'_> {
     let lost = [appends(ANY, ANY), votes(S0, S1), votes(S1, S0)].map(|route| (route, Fate::Lost));
     let cluster = Cluster::start(lab, &lost);
@@ -352,7 +357,7 @@ fn old_candidate(lab: &Lab) {
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(ANY, ANY), Fate::Late(timeouts(3)))]);
     cluster.favor(S0);
     let late = cluster.expect_call("S0 to ask S1 for its vote", votes(S0, S1), |_| true);
-    // Without replies S0 goes on to later terms.
+    // S0 receives no replies, so it advances to later terms.
     cluster.set(votes(S0, ANY), Fate::ReplyLost);
     let what = "S1 to answer the delayed request";
     let late = cluster.expect_call(what, votes(S0, S1), |call| call.number == late.number && call.is_answered());
@@ -377,7 +382,8 @@ fn needs_majority(lab: &Lab) {
         let seen = "`status` reported that S0 is the leader";
         check(lab, !cluster.leads(S0), "S0 not to win with only two of four votes", seen);
         cluster.cut_off(voter);
-        // A candidate may ask again, and two voters in one term are a majority.
+        // Wait for a new term. Otherwise a candidate that resends its requests could collect both votes in one term and
+        // win legitimately.
         cluster.run_for(timeouts(1));
     }
     cluster.connect(S1);
@@ -456,10 +462,11 @@ fn follows_as_candidate(cluster: &Cluster<'_>, leader: usize) {
     for route in [appends(ANY, loser), appends(leader, ANY), votes(loser, ANY), votes(ANY, loser)] {
         cluster.set(route, Fate::Lost);
     }
-    // With pre-vote, for example, the two may never be in the same term.
+    // With pre-vote, for example, the two servers may never be in the same term.
     let shared_term = || cluster.lab.status(winner).filter(|(term, leads)| *leads && *term == cluster.term(loser));
     let Some((term, _)) = cluster.wait(timeouts(2), shared_term) else { return };
-    // The loser may time out first, and a reply with its higher term belongs to the next task.
+    // Drop the replies. The loser may time out first and reply with a higher term, which students do not handle until
+    // the next task.
     let route = appends(winner, loser);
     cluster.set(route, Fate::ReplyLost);
     let is_accepted = |call: &Call| call.term == term && call.is_accepted();
@@ -469,9 +476,10 @@ fn follows_as_candidate(cluster: &Cluster<'_>, leader: usize) {
     cluster.check_view(loser, Some(&call), &what, |view| view.term != term || view.role != RoleName::Candidate);
 }
 
-/// Replaces the leader while it is cut off, and connects it again. Its heartbeats then have the fate `fate`, and no
-/// request reaches it. Returns the old leader and the new one. The old leader may have given up by itself if it checks
-/// for a quorum.
+/// Disconnects the leader, waits for a new one, and reconnects the old leader. From then on, `fate` applies to the old
+/// leader's heartbeats, and no requests reach it. Returns the old and new leaders.
+///
+/// If the implementation uses check-quorum, the old leader may already have stepped down.
 fn replace_leader(cluster: &Cluster<'_>, fate: Fate) -> (usize, usize) {
     let old = cluster.any_leader();
     cluster.cut_off(old);
@@ -535,7 +543,8 @@ fn candidate_learns(lab: &Lab) {
     cluster.check_call(&call, adopts.is_some(), &format!("S2 to adopt term {term} from the reply to its RequestVote"));
 }
 
-/// A thread that waits forever is only a warning, here as in the graded tests.
+/// Checks that killed servers stop making calls. As in the graded tests, a thread that waits forever causes only a
+/// warning.
 fn kill(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     cluster.any_leader();

@@ -1,6 +1,7 @@
-//! The steps of part 2B. Before task 4 no entry reaches a follower, and before task 7 no step looks at a service.
+//! The steps of part 2B.
 //!
-//! A step takes every index from what `start` returns.
+//! No entries are delivered to followers before task 4, and no step checks what a service receives before task 7. The
+//! steps use the log indexes that `start` returns instead of assuming particular values.
 
 use super::calls::{ANY, Call, Fate, appends, votes};
 use super::cluster::{Cluster, Offer, S0, S1, S2, S3, S4, check, heartbeats, timeouts};
@@ -232,7 +233,8 @@ fn last_entry(lab: &Lab) {
     cluster.wins(S0);
 }
 
-/// Lets `candidate` ask `voter`, whose log ends with `last` and is more up-to-date.
+/// Checks that `voter` denies its vote to `candidate`. The voter's log ends with `last` and is more up-to-date than the
+/// candidate's.
 fn is_rejected(cluster: &Cluster<'_>, candidate: usize, voter: usize, last: &Offer) {
     cluster.favor(candidate);
     let (index, term) = (last.id.index, last.id.term);
@@ -246,7 +248,8 @@ fn short_log(lab: &Lab) {
     let (cluster, last) = lone_entries(lab, 1);
     is_rejected(&cluster, S1, S0, &last);
 
-    // A leader may ignore candidates, so S0 has to be a follower. S2 cannot win, and asks it in one term after another.
+    // A leader may ignore candidates, so S0 has to be a follower. S2 cannot win, so it keeps asking for S0's vote in
+    // new terms.
     cluster.elect(S1);
     cluster.set(votes(S2, S1), Fate::Lost);
     cluster.favor(S2);
@@ -259,7 +262,7 @@ fn later_term(lab: &Lab) {
     let (cluster, _) = lone_entries(lab, 3);
     cluster.elect(S1);
     cluster.set(appends(S1, ANY), Fate::Lost);
-    // Without S2, each of the two needs the other's vote.
+    // Without S2, S0 and S1 each need the other's vote.
     cluster.set(votes(ANY, S2), Fate::Lost);
     is_rejected(&cluster, S0, S1, &cluster.offer(S1));
     cluster.favor(S1);
@@ -322,7 +325,7 @@ fn rejects_prev(cluster: &Cluster<'_>, leader: usize, successor: usize) {
     let what = format!("S0 to answer a heartbeat from S{successor}");
     let call = cluster.expect_call(&what, route, |call| call.term >= term && call.is_answered());
     if call.is_outdated() {
-        return; // S0 has timed out twice during the election, and the leader cannot learn of that.
+        return; // S0 has timed out twice during the election, and the leader cannot learn its new term.
     }
     let what = format!("S0 to reject the request, since it lacks entry {} of term {}", missed.id.index, missed.id.term);
     cluster.check_call(&call, call.entry.index < missed.id.index || !call.is_accepted(), &what);
@@ -341,7 +344,8 @@ fn conflict(lab: &Lab) {
     cluster.stores(S1, S0, &offer);
 }
 
-/// Elects S0, and lets S1 store a command. Its request arrives again after `meanwhile`, unless that takes very long.
+/// Elects S0 and replicates a command to S1. A duplicate of that request arrives after `meanwhile` has run, unless
+/// `meanwhile` takes a very long time.
 pub(super) fn repeat_request(cluster: &Cluster<'_>, meanwhile: impl FnOnce()) {
     cluster.elect(S0);
     cluster.set(appends(S0, S1), Fate::Repeated(heartbeats(8)));
@@ -389,10 +393,10 @@ fn continues_without_s0(cluster: &Cluster<'_>, count: usize) -> Offer {
     last
 }
 
-/// Reconnects S0 in place of S1, and elects S2, which has to repair the log of S0 up to the entry of `last`.
+/// Reconnects S0 in place of S1, and elects S2, which has to repair S0's log up to the entry for `last`.
 fn repairs_s0(cluster: &Cluster<'_>, last: &Offer) {
     cluster.cut_off(S1);
-    // A server that ignores candidates while it leads learns from the replies that its term is over.
+    // S0 may ignore candidates while it is the leader, so let it learn the new term from the replies to its heartbeats.
     cluster.set(appends(S0, ANY), Fate::Arrives);
     cluster.favor(S2);
     cluster.connect(S0);
@@ -400,8 +404,10 @@ fn repairs_s0(cluster: &Cluster<'_>, last: &Offer) {
     cluster.stores(S2, S0, last);
 }
 
-/// Gives S0 `wrong` entries that no other server has, and the others `right` entries of a later term. Then S2 is
-/// elected, and has to repair the log of S0. Returns its requests to S0.
+/// Creates conflicting logs and elects S2, which must then repair S0's log. Returns S2's requests to S0.
+///
+/// `wrong` is the number of entries that only S0 has, and `right` is the number of later-term entries that the other
+/// servers have.
 pub(super) fn repair(cluster: &Cluster<'_>, wrong: usize, right: usize) -> Vec<Call> {
     add_lone_entries(cluster, wrong);
     let last = continues_without_s0(cluster, right);
@@ -435,7 +441,7 @@ fn replace_first_leader(cluster: &Cluster<'_>) {
         cluster.wait(heartbeats(2), || cluster.find(route, Call::is_accepted));
     }
 
-    // Favouring the old leader first keeps it silent, in case that election is still undecided.
+    // Favoring the old leader first keeps it silent, in case its successor's election is still undecided.
     cluster.favor(old);
     cluster.set(appends(old, ANY), Fate::Arrives);
     cluster.set(votes(old, ANY), Fate::Arrives);
@@ -486,7 +492,7 @@ fn old_reply(lab: &Lab) {
     cluster.stores(S0, S3, &last);
 }
 
-/// Gives the leader, S0, a command, and expects that its requests say that the command is committed.
+/// Gives the leader, S0, a command, and waits until the `leader_commit` in its requests covers that command.
 fn commits_new_entry(cluster: &Cluster<'_>) {
     cluster.elect(S0);
     let offer = cluster.offer(S0);

@@ -1,4 +1,6 @@
-//! The steps of part 2C. The watchers check what is on a disk only in the steps whose setup is not volatile.
+//! The steps of part 2C.
+//!
+//! The watchers check the servers' saved state, except in steps whose setup is marked `volatile`.
 
 use super::calls::{ANY, Fate, appends, votes};
 use super::cluster::{Cluster, S0, S1, S2, check, heartbeats};
@@ -110,7 +112,7 @@ fn keeps_log(lab: &Lab) {
 }
 
 fn skips(lab: &Lab) {
-    /// The number of wrong entries, and of the entries that are missing after them.
+    /// The number of conflicting entries in S0's log. The leader's log is longer by the same number.
     const ENTRIES: usize = 40;
 
     let calls = repair(&Cluster::start(lab, &[]), ENTRIES, 2 * ENTRIES);

@@ -1,4 +1,6 @@
-//! The steps of part 2D. Before task 3 no leader needs an entry that it has dropped.
+//! The steps of part 2D.
+//!
+//! Before task 3, the steps ensure that a leader never needs to send an entry that it has discarded.
 
 use labsim::time::Duration;
 use raft_interface::{EntryId, Index};
@@ -14,10 +16,10 @@ use grading::suites::{HandoutStep, Setup, step};
 
 const THREE: Setup = Setup { batches: &[1000], ..Setup::reliable(3).snapshot_every(SNAPSHOT_EVERY) };
 
-/// An index at which the services make a snapshot. So many commands do not fit into the state that a disk may have, so
-/// every correct Raft has dropped some.
+/// An index at which the services take a snapshot. A log of this length exceeds the size limit for persistent state, so
+/// every correct Raft must have discarded some entries by then.
 const LONG_LOG: Index = 12 * SNAPSHOT_EVERY - 1;
-/// An index at which the services make their second snapshot.
+/// An index at which the services take their second snapshot.
 const SHORT_LOG: Index = 2 * SNAPSHOT_EVERY - 1;
 
 pub(crate) const STEPS: &[HandoutStep] = &[
@@ -112,7 +114,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
 ];
 
-/// Gives the leader, S0, at least one command, and more until its log reaches `index`. Returns the last.
+/// Submits commands to the leader, S0, until its log reaches `index`, and returns the last one. Always submits at least
+/// one command.
 fn offer_up_to(cluster: &Cluster<'_>, index: Index) -> Offer {
     let mut last = cluster.offer(S0);
     for _ in last.id.index..index {
@@ -121,8 +124,9 @@ fn offer_up_to(cluster: &Cluster<'_>, index: Index) -> Offer {
     last
 }
 
-/// Lets the connected servers commit and apply commands up to `index`, with S0 as their leader. The services wait until
-/// the leader knows that its followers have all entries, so that it needs no entry after its snapshot has dropped it.
+/// Lets the connected servers commit and apply commands up to `index`, with S0 as their leader. The services are
+/// stalled until the followers have acknowledged every entry, so the leader never needs to send an entry that it has
+/// discarded.
 fn fill(cluster: &Cluster<'_>, index: Index) -> Offer {
     let (lab, servers) = (cluster.lab, cluster.connected());
     cluster.elect(S0);
@@ -207,8 +211,8 @@ fn from_snapshot(lab: &Lab) {
     cluster.wait(heartbeats(3), || (lab.applied(S1) >= last.index).then_some(()));
 }
 
-/// Cuts S2 off while the other servers drop entries that it lacks, and connects it again. Each InstallSnapshot has the fate
-/// `fate`. Returns the last command.
+/// Disconnects S2 while the other servers discard entries that it lacks, and then reconnects it. `fate` applies to
+/// every InstallSnapshot. Returns the cluster and the last command.
 fn leave_behind(lab: &Lab, fate: Fate) -> (Cluster<'_>, Offer) {
     let cluster = Cluster::start(lab, &[(snapshots(ANY, ANY), fate)]);
     fill(&cluster, SHORT_LOG - 1);
@@ -225,7 +229,7 @@ fn sends_snapshot(lab: &Lab) {
     let (cluster, _) = leave_behind(lab, Fate::Lost);
     let route = snapshots(S0, S2);
     cluster.expect("S0 to send its snapshot to S2, which needs an entry that S0 has discarded", Some(route), || {
-        // A Raft may also send snapshots in chunks, by an RPC of its own.
+        // An implementation may instead send snapshots in chunks, using its own RPC.
         (cluster.find(route, |call| call.entry.index > 0).is_some() || lab.applied(S2) >= SHORT_LOG).then_some(())
     });
 }
@@ -242,7 +246,7 @@ fn installs(lab: &Lab) {
     let is_answered = || cluster.find(snapshots(S0, S2), Call::is_answered).is_some() || lab.applied(S2) >= SHORT_LOG;
     cluster.expect("S2 to answer an InstallSnapshot", Some(snapshots(S0, S2)), || is_answered().then_some(()));
     cluster.set(appends(S0, S2), Fate::Lost);
-    // If S2 has timed out, it rejects the snapshot, and S0 can learn of that only once the replies arrive again.
+    // If S2 has timed out, it rejects the snapshot, and S0 can find out only when the replies arrive again.
     let is_settled = || lab.applied(S2) >= SHORT_LOG || cluster.term(S2) > cluster.term(S0);
     cluster.expect("S2's service to receive S0's snapshot", Some(snapshots(S0, S2)), || is_settled().then_some(()));
     cluster.set(appends(S0, S2), Fate::Arrives);
@@ -252,7 +256,7 @@ fn installs(lab: &Lab) {
     cluster.expect_call(what, appends(S0, S2), |call| call.reach() >= last.id.index && call.is_accepted());
     fill(&cluster, LONG_LOG + 2);
 
-    // S2 commits several commands at once, and the next snapshot arrives before its service has taken them.
+    // S2 commits several commands together, and the next snapshot arrives before its service has received them.
     lab.stall(S2, TIME_LIMIT);
     cluster.set(appends(S0, S2), Fate::Lost);
     let backlog = offer_up_to(&cluster, LONG_LOG + SNAPSHOT_EVERY - 2);
@@ -286,7 +290,7 @@ fn install_inside_log(cluster: &Cluster<'_>, index: Index) {
     let last = offer_up_to(cluster, index + 2).id.index;
     cluster.wait(heartbeats(2), || cluster.find(route, |call| call.reach() >= last && call.is_accepted()));
 
-    // S0 commits the entries with S1 alone, and S2 does not learn of that.
+    // S0 commits the entries with only S1's acknowledgment, and S2 does not learn the new commit index.
     cluster.set(route, Fate::Lost);
     cluster.set(appends(S0, S1), Fate::Arrives);
     answered_snapshot(cluster, index);

@@ -1,7 +1,8 @@
-//! Warns if a recovered change leaves a frozen shard at its former group for good.
+//! Warns if a recovered change permanently leaves a frozen shard at its former group.
 //!
-//! A controller may publish a configuration before it deletes the moved shards, and may delete them in the background. So
-//! a missing Delete counts only if it was missing when a `recover` returned, and is still missing at the end of the test.
+//! A controller may publish a configuration first and delete the moved shards later, possibly in the background. A
+//! Delete is therefore reported as missing only if it had not arrived when `recover` returned and still has not arrived
+//! at the end of the test.
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ pub(crate) const FROZEN_SHARD_LEFT: CodeDefinition = CodeDefinition::warning(
     "Clients never see the frozen copy, but no later change deletes it, so the group never reclaims the space.",
 );
 
-/// The Freeze of a move whose configuration was current when a `recover` returned, and whose Delete was missing.
+/// A move that had a Freeze but no Delete when `recover` returned, even though its configuration was already published.
 pub(super) struct AbandonedMove {
     freeze: AnsweredStep,
     controller: String,
@@ -25,7 +26,7 @@ pub(super) struct AbandonedMove {
 }
 
 impl Watcher {
-    /// Notes the moves that lack their Delete when the `recover` of `controller` returns.
+    /// Records the moves that still lack a Delete when `controller` returns from `recover`.
     pub(crate) fn recovery_ends(&mut self, controller: &str, recovered_at: Duration) {
         let current = self.current_number();
         let freezes = self.shards.iter().flat_map(ShardHistory::freezes_without_delete);
@@ -33,7 +34,7 @@ impl Watcher {
         self.abandoned.extend(freezes.filter(|freeze| freeze.step.number <= current).map(abandon));
     }
 
-    /// Returns a warning about the first of the noted moves that still lacks its Delete.
+    /// Returns a warning about the first recorded move that still lacks a Delete.
     pub(super) fn abandoned_move(&self) -> Option<Finding> {
         let is_left = |abandoned: &&AbandonedMove| {
             let AnsweredStep { step, group, .. } = abandoned.freeze;

@@ -1,6 +1,7 @@
-//! Judges the configurations that become current (OneConfiguration, CompleteChange).
+//! Checks each configuration that becomes current against the OneConfiguration and CompleteChange rules.
 //!
-//! The watcher learns of a current configuration from a put into the store, and from the answer to a `query`.
+//! The watcher learns which configuration is current from puts to the configuration store and from the results of
+//! `query`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,14 +15,15 @@ use crate::student::StepKind;
 
 #[derive(Default)]
 pub(super) struct Configurations {
-    /// The different configurations that the test has given to controllers, by their numbers, with the time of each call.
+    /// The distinct configurations that the test has passed to controllers, keyed by number, with the time of each
+    /// call.
     pub(super) proposed: BTreeMap<ConfigNumber, Vec<(ShardConfig, Duration)>>,
-    /// The times at which controllers have stored a configuration under another key than `current`, at which a put has
-    /// ended in `Maybe`, and at which a controller has acted on that.
+    /// The times of events related to claims: a controller stores a configuration under a key other than `current`, a
+    /// put returns `Maybe`, or a controller acts on that result.
     pub(super) claims: Vec<(ConfigNumber, Duration)>,
     /// The numbers of the configurations that controllers have tried to put under `current`.
     pub(super) sent: BTreeSet<ConfigNumber>,
-    /// The configurations that have been current, with the time at which the watcher learned that.
+    /// Every configuration that has been current, and the time at which the watcher first saw it become current.
     pub(super) published: BTreeMap<ConfigNumber, (ShardConfig, Duration)>,
 }
 
@@ -63,12 +65,12 @@ impl Configurations {
 }
 
 impl Watcher {
-    /// Returns the highest number that is known to have been current.
+    /// Returns the highest configuration number that is known to have been current.
     pub(crate) fn current_number(&self) -> ConfigNumber {
         self.configurations.published.last_key_value().map_or(0, |(number, _)| *number)
     }
 
-    /// Notes that the test gives `config` to a controller at the time `at`.
+    /// Records that the test gives `config` to a controller at the time `at`.
     pub(crate) fn propose(&mut self, config: &ShardConfig, at: Duration) {
         let rivals = self.configurations.proposed.entry(config.number).or_default();
         if rivals.iter().all(|(known, _)| known != config) {
@@ -76,14 +78,14 @@ impl Watcher {
         }
     }
 
-    /// Returns the times of the proposals and the claims of this number, and of the last step that has this number.
+    /// Returns the times of the proposals, the claims and the last move phase for this configuration number.
     pub(crate) fn moments_of_change(&self, number: ConfigNumber) -> Vec<Duration> {
         let last_step = self.shards.iter().flat_map(|history| history.moments_of(number)).max();
         self.configurations.moments_of(number).chain(last_step).collect()
     }
 
-    /// Judges a configuration that is current, or has just been. `floor` is the highest number that had been current
-    /// before, and `text` says how the watcher knows.
+    /// Checks a configuration that is, or just was, current. `floor` is the highest configuration number that was
+    /// current earlier, and `text` describes the event that revealed the configuration.
     pub(crate) fn is_current(&mut self, config: &ShardConfig, floor: ConfigNumber, text: &str) {
         let (number, Configurations { proposed, sent, published, .. }) = (config.number, &self.configurations);
         let is_proposed = proposed.get(&number).is_some_and(|rivals| rivals.iter().any(|(known, _)| known == config));

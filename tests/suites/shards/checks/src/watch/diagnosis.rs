@@ -1,4 +1,4 @@
-//! Explains why a call does not return, and what has happened to the shard of a history that is not linearizable.
+//! Diagnoses calls that never return, and finds the shard move that best explains a non-linearizable history.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use super::shard_history::{AnsweredStep, Turn};
 use super::{Purpose, Rpc, Watcher, remark};
 use crate::student::{Reply, StepKind};
 
-/// The requests of this last stretch of time show what a stuck caller is doing.
+/// How far back to look at a stuck caller's requests to determine what it is doing.
 const RECENT: Duration = Duration::from_secs(5);
 
 /// A call of a clerk or a controller that has not returned yet.
@@ -19,20 +19,21 @@ const RECENT: Duration = Duration::from_secs(5);
 pub(crate) struct OpenCall {
     pub(crate) since: Duration,
     pub(crate) method: &'static str,
-    /// The shard of a clerk's key. A controller's call has none.
+    /// The shard that contains the key of a clerk's call, or `None` for a controller's call.
     pub(crate) shard: Option<ShardId>,
 }
 
 /// The reason why a call does not return.
 pub(crate) enum Diagnosis {
     Found(Box<Finding>),
-    /// This group gives no result, so its Raft has to be asked. The text says what the caller has tried.
+    /// This group returns no results, so the diagnosis must continue with its Raft servers. The string describes what
+    /// the caller tried.
     SilentGroup(GroupId, String),
 }
 
 impl Watcher {
-    /// Explains why the `call` of `caller` does not return. `down` are the groups whose servers are all down. The test
-    /// waits only for calls that need none of these groups.
+    /// Explains why `caller` is stuck in `call`. `down` lists the groups whose servers are all down. The test waits
+    /// only for calls that need none of these groups.
     pub(crate) fn diagnose(&self, caller: &str, call: &OpenCall, down: &BTreeSet<GroupId>) -> Diagnosis {
         let own = || self.rpcs.values().rev().filter(|rpc| &*rpc.route.caller == caller && rpc.sent_at >= call.since);
         let recent = || own().take_while(|rpc| rpc.sent_at + RECENT >= labsim::elapsed());
@@ -44,7 +45,7 @@ impl Watcher {
         let conclude = |code, text: String, moments: Vec<Duration>| {
             let now = remark(|| format!("{caller} {}", text.split(';').next().unwrap_or_default()));
             let mut finding = Finding::quoting(code, format!("{waits}: it {text}"));
-            // In the other cases, both the retries and their refusals may be correct.
+            // In the other cases, both the retries and their rejections may be correct.
             if matches!(code, Code::OwnShardRefused | Code::ClerkStuck | Code::CallsFormerOwner) {
                 finding = finding.wrong(WrongFact::StuckCall(call.since));
             }
@@ -111,7 +112,7 @@ impl Watcher {
         }
     }
 
-    /// Says why the owner of a shard refuses its clerks.
+    /// Explains why a shard's owner rejects a clerk's requests.
     fn explain_rejection(
         &self,
         caller: &str,
@@ -141,7 +142,7 @@ impl Watcher {
                 let mut fact = format!("g{owner} owns shard {shard}");
                 let rejected =
                     for_shard.find(|rpc| &*rpc.route.caller == caller && rpc.reply == Some(Reply::WrongGroup));
-                // The iterator continues after the first refusal.
+                // The iterator continues after the first rejection.
                 if for_shard.any(|rpc| rpc.was_done && &*rpc.route.caller != caller) {
                     fact += " and has served it to other clerks meanwhile";
                 }
@@ -161,8 +162,8 @@ impl Watcher {
         since_arrival.filter(|done| done.turn == Turn::Outdated && done.step.kind != StepKind::Install).last()
     }
 
-    /// Adds the move that explains it best to the finding of a history that is not linearizable. `calls` has the call
-    /// with the impossible answer, and then the call that it contradicts, if a single call does.
+    /// Extends a linearizability finding with the shard move that best explains it. `calls` contains the call with the
+    /// impossible result, followed by the call that it contradicts, if there is a single such call.
     pub(crate) fn add_move(&self, mut finding: Finding, calls: &[Operation]) -> Finding {
         let (Some(wrong), Some(earlier)) = (calls.first(), calls.last()) else { return finding };
         let Some(shard) = wrong.call.key().map(|key| shard_of(key)) else { return finding };

@@ -1,7 +1,9 @@
-//! Tells of each put of a controller that ends in `Maybe`, and of what the controller does next.
+//! Records an event whenever a controller's put returns `Maybe`, and another if the controller proceeds without
+//! checking the outcome.
 //!
-//! The clerk of the store is given. It returns `Maybe` exactly if a try has had no reply, and a later try is refused for
-//! its version. This file judges nothing: a finding about a configuration cites the events of its number.
+//! The configuration store's clerk is provided to students. It returns `Maybe` if and only if one attempt gets no reply
+//! and a later attempt is rejected with a version mismatch. This module reports no findings itself. Other modules cite
+//! its events in their findings about the same configuration number.
 
 use std::time::Duration;
 
@@ -9,7 +11,7 @@ use super::{Purpose, Watcher, remark};
 use crate::student::Reply;
 
 impl Watcher {
-    /// Notes that the reply to the RPC `number` reaches its caller.
+    /// Records that the reply to the RPC `number` reaches its caller.
     pub(crate) fn reply_arrives(&mut self, number: u64) {
         let Some(rpc) = self.rpcs.get_mut(&number) else { return };
         rpc.is_answered = true;
@@ -39,14 +41,15 @@ impl Watcher {
         }
     }
 
-    /// Notes that `caller` gets a key from the store, which settles its doubt.
+    /// Records that `caller` reads from the configuration store, which resolves an earlier `Maybe`.
     pub(super) fn reads_the_store(&mut self, caller: &str) {
         if let Some(call) = self.calls.get_mut(caller) {
             call.doubt = None;
         }
     }
 
-    /// Tells of an act of a controller if that is its first after a claim has ended in `Maybe`, and returns its time.
+    /// If this is the controller's first action since its claim returned `Maybe`, records an event and returns its
+    /// time.
     pub(super) fn acts_in_doubt(&mut self, caller: &str, act: impl FnOnce() -> String) -> Option<Duration> {
         let configuration = self.calls.get_mut(caller)?.doubt.take()?;
         let at = remark(|| format!("{} without checking whose claim was stored after the `Maybe`", act()));

@@ -1,7 +1,8 @@
-//! Checks that calls and moves travel in messages of the given types.
+//! Checks that clerk calls and shard moves use the provided message types.
 //!
-//! The other checks read these messages, and the traps wait for them. A program that wraps them in a type of its own
-//! would pass without meeting a fault, and so would a program that serves no shard from a group at all.
+//! The other checks and the fault injection recognize only those types. Without this check, a program could avoid the
+//! faults and still pass, either by wrapping the messages in its own types or by not serving shards from the groups at
+//! all.
 
 use testbed::check::{Code, Finding};
 
@@ -12,7 +13,7 @@ use crate::student::StepKind;
 const ADVICE: &str = "use a separate RPC method for each request, and do not wrap the provided request and reply types";
 
 impl Watcher {
-    /// Checks that a group has answered the call of a clerk which returns now.
+    /// Checks, when a clerk's call returns, that a group actually answered it.
     pub(crate) fn clerk_returns(&mut self, caller: &str, call: &OpenCall) {
         let (shard, is_get) = (call.shard.unwrap_or_default(), call.method == "get");
         let purpose = if is_get { Purpose::Read(shard) } else { Purpose::Write(shard) };
@@ -27,15 +28,15 @@ impl Watcher {
         }
     }
 
-    /// Checks at the end of a test that groups have answered each kind of step, if any shard has moved, and that
-    /// no move was abandoned.
+    /// Checks at the end of a test that groups have answered all three phases, if any shard has moved, and that no move
+    /// was abandoned.
     pub(crate) fn test_ends(&mut self) {
         let has_moved = self.shards.iter().any(|history| history.installed > 0);
         self.findings.extend(self.missing_step().filter(|_| has_moved).or_else(|| self.abandoned_move()));
     }
 
-    /// Adds a finding about a move. If the controller has sent requests that the watcher cannot read, the finding may
-    /// rest on a step that is among them, and is replaced.
+    /// Adds a finding about a move. If a controller has sent requests of unknown types, a phase that seems to be
+    /// missing may be among them, so the finding may be replaced with one about message types.
     pub(super) fn add(&mut self, finding: Option<Finding>) {
         let Some(finding) = finding else { return };
         let lacks_a_step = matches!(

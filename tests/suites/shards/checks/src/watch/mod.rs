@@ -1,28 +1,31 @@
-//! Checks the rules of the sharded store, from the messages between groups, clerks and controllers.
+//! Checks the sharded store's rules by observing the messages between groups, clerks and controllers.
 //!
-//! The watcher never looks into a server, and reads only messages of the given types. A reply proves that its request
-//! took effect at some moment after the request was sent, and no more. So a finding needs two requests of which the
-//! first was answered before the second began.
+//! The watcher never inspects a server's state, and it reads only messages of the provided types. A reply proves only
+//! that the request took effect at some point after it was sent. The watcher can therefore rely on the order of two
+//! requests only if the first was answered before the second was sent.
 //!
-//! | file | reports when | rules |
+//! | File | Purpose | Rules |
 //! |---|---|---|
-//! | `shard_history.rs` | a group serves a shard that it does not hold, or a step comes out of turn | ShardOwner, ShardMove, Fencing |
-//! | `configurations.rs` | a configuration is current too early, again, or beside another one | OneConfiguration, CompleteChange |
-//! | `step_numbers.rs` | a step has another number than its change, or the change has a number that is taken | Fencing, OneConfiguration |
-//! | `abandoned_moves.rs` | a recovered change leaves a frozen shard behind | CompleteChange |
-//! | `doubtful_puts.rs` | (tells of each put that ends in `Maybe`, for the stories of the other findings) | |
-//! | `given_types.rs` | a call or a move travels in other messages than the given ones | |
-//! | `diagnosis.rs` | (asked when a call does not return, or a history is not linearizable) | Routing, and the rules above |
+//! | `shard_history.rs` | Detects wrongly served shards and out-of-order move phases | ShardOwner, ShardMove, Fencing |
+//! | `configurations.rs` | Detects premature, stale or conflicting configurations | OneConfiguration, CompleteChange |
+//! | `step_numbers.rs` | Detects wrong or reused configuration numbers | Fencing, OneConfiguration |
+//! | `abandoned_moves.rs` | Detects frozen shards left behind by a recovered change | CompleteChange |
+//! | `doubtful_puts.rs` | Records puts that return `Maybe`, for other findings to cite | |
+//! | `given_types.rs` | Detects calls and moves that do not use the provided message types | |
+//! | `diagnosis.rs` | Explains stuck calls and non-linearizable histories | Routing, and the rules above |
 //!
-//! In a recorded run the watcher writes these events. Each has a `narration`, and findings cite them by their times.
+//! In a recorded run, the watcher emits the following events. Each has a `narration` field, and findings refer to
+//! events by timestamp.
 //!
-//! | kind | fields | when |
-//! |---|---|---|
-//! | `shard` | `shard`, `configuration`, `step` (`Freeze`, `Install` or `Delete`), `group` (such as `g1`), `turn` | a group answers `Ok` to a step (`turn` is `first`, `repeated` or `outdated`), or refuses it as outdated (`refused`) |
-//! | `configuration` | `configuration` (its number), `owners` (a group's id for each shard), `group_ids` | a configuration becomes current |
-//! | `remark` | | a controller's call begins or ends, a claim is stored, a put ends in `Maybe`, or a finding needs a last line |
+//! - `shard`: a group answers one phase of a move. The fields are `shard`, `configuration`, `step` (`Freeze`, `Install`
+//!   or `Delete`), `group` (such as `g1`) and `turn`. For an `Ok` reply, `turn` is `first`, `repeated` or `outdated`.
+//!   If the group rejects the request as outdated, `turn` is `refused`.
+//! - `configuration`: a configuration becomes current. The fields are `configuration` (its number), `owners` (a group
+//!   ID for each shard) and `group_ids`.
+//! - `remark`: a controller's call starts or returns, a claim is stored, a put returns `Maybe`, or a finding adds the
+//!   final line of its story.
 //!
-//! It also adds the field `shard` to the `send` of each request that concerns a shard.
+//! The watcher also adds a `shard` field to the `send` event of each request that concerns a shard.
 
 mod abandoned_moves;
 mod configurations;
@@ -52,17 +55,18 @@ use crate::student::{Reply, Request, Step, StepKind};
 
 /// The watcher of one run. Its methods collect findings, which the caller takes and reports.
 pub(crate) struct Watcher {
-    /// The RPCs of clerks and controllers, by their numbers. A copy of a request may arrive at any time, so all are kept.
+    /// The clerks' and controllers' RPCs, keyed by number. None are removed, because a duplicate request may arrive at
+    /// any time.
     rpcs: BTreeMap<u64, Rpc>,
-    /// The tick at which each write was first sent, by a digest of its clerk, its key and its value.
+    /// The tick at which each write was first sent, keyed by a digest of its clerk, its key and its value.
     writes: BTreeMap<u64, u64>,
     shards: Vec<ShardHistory>,
     configurations: Configurations,
-    /// The call that each controller is in.
+    /// Each controller's current call.
     calls: BTreeMap<Arc<str>, ControllerCall>,
-    /// Counts the events, since several may happen at the same time.
+    /// A logical clock that orders events, since several may have the same timestamp.
     tick: u64,
-    /// The time at which a group has last executed a new step.
+    /// The last time that any group executed a new phase of a move.
     last_step_at: Duration,
     abandoned: Vec<AbandonedMove>,
     findings: Vec<Finding>,
@@ -72,9 +76,9 @@ pub(crate) struct Watcher {
 struct ControllerCall {
     /// The number of the configuration that was given to `change_to`.
     number: Option<ConfigNumber>,
-    /// The highest number that was current when the call began.
+    /// The highest configuration number that was current when the call began.
     current_before: ConfigNumber,
-    /// The number of a claim that has ended in `Maybe`, until the controller's next request.
+    /// The configuration number of a claim that returned `Maybe`. The controller's next request clears it.
     doubt: Option<ConfigNumber>,
 }
 
@@ -83,7 +87,7 @@ struct ControllerCall {
 pub(crate) struct Route {
     pub(crate) caller: Arc<str>,
     pub(crate) server: Arc<str>,
-    /// The group of the server, or `None` for the store of configurations.
+    /// The group of the server, or `None` for the configuration store.
     pub(crate) group: Option<GroupId>,
     pub(crate) method: &'static str,
 }
@@ -94,13 +98,13 @@ pub(crate) enum Purpose {
     Read(ShardId),
     Write(ShardId),
     Step(Step),
-    /// A put of the current configuration. It is `None` if the value has another encoding than the given one.
+    /// A put of the current configuration. Contains `None` if the value does not use the provided encoding.
     Publish(Option<ShardConfig>),
-    /// Any other put into the store of configurations.
+    /// Any other put into the configuration store.
     Claim(Option<ShardConfig>),
-    /// A get from the store of configurations.
+    /// A get from the configuration store.
     Lookup,
-    /// A request of the student's own to a group.
+    /// A request to a group that uses a student-defined type.
     Other,
 }
 
@@ -108,11 +112,13 @@ struct Rpc {
     route: Route,
     purpose: Purpose,
     sent_at: Duration,
-    /// The tick before which the request cannot have taken effect. For a write that is the tick of its first try.
+    /// The earliest tick at which the request could have taken effect. For a write, this is the tick of its first
+    /// attempt.
     begun: u64,
-    /// The highest number that was current when the request was sent.
+    /// The highest configuration number that was current when the request was sent.
     current_before: ConfigNumber,
-    /// The number of the request's copies that have arrived and have no reply, and the tick at which the first arrived.
+    /// How many copies of the request have arrived but are still unanswered, and the tick at which the first of them
+    /// arrived.
     open: (u32, u64),
     /// The last reply, without its data.
     reply: Option<Reply<'static>>,
@@ -137,7 +143,7 @@ impl Watcher {
         }
     }
 
-    /// Removes the findings that have not been reported yet.
+    /// Removes and returns the findings that have not been reported yet.
     pub(crate) fn take_findings(&mut self) -> Vec<Finding> {
         std::mem::take(&mut self.findings)
     }
@@ -156,7 +162,7 @@ impl Watcher {
         recent.any(|rpc| &*rpc.route.caller == caller && rpc.route.group.is_some())
     }
 
-    /// Notes that a controller calls `change_to` with `next`, or else `recover`.
+    /// Records that a controller calls `change_to` with `next`, or `recover` if `next` is `None`.
     pub(crate) fn call_begins(&mut self, caller: &Arc<str>, next: Option<&ShardConfig>) {
         match next {
             Some(next) => {
@@ -169,7 +175,7 @@ impl Watcher {
             .insert(Arc::clone(caller), ControllerCall { number, current_before: self.current_number(), doubt: None });
     }
 
-    /// Notes that a controller's call of `method` returns, and returns the time by which a finding cites that.
+    /// Records that a controller's call to `method` has returned. Returns the event's timestamp for use in findings.
     pub(crate) fn call_ends(&mut self, caller: &str, method: &str) -> Duration {
         let text = || format!("{caller}'s {method} returns");
         let at = self.acts_in_doubt(caller, text).unwrap_or_else(|| remark(text));
@@ -177,13 +183,13 @@ impl Watcher {
         at
     }
 
-    /// Judges a request as it leaves a clerk or a controller.
+    /// Checks a request as it leaves a clerk or a controller.
     pub(crate) fn request_leaves(&mut self, number: u64, route: Route, request: Option<Request<'_>>) {
         let mut begun = self.next_tick();
         let purpose = match (request, route.group) {
             (Some(Request::Get { key }), Some(_)) => Purpose::Read(shard_of(key)),
             (Some(Request::Write { key, value }), Some(_)) => {
-                // A group may answer a retry from its memory of the first try, also after a Freeze.
+                // A group may answer a retry with the cached result of the first attempt, even after a Freeze.
                 begun = *self.writes.entry(digest((&route.caller, key, value))).or_insert(begun);
                 Purpose::Write(shard_of(key))
             }
@@ -238,7 +244,7 @@ impl Watcher {
         }
     }
 
-    /// Judges a reply as it leaves its server. It counts whether or not it arrives.
+    /// Checks a reply as the server sends it, whether or not it is later delivered.
     pub(crate) fn reply_leaves(&mut self, number: u64, reply: Reply<'_>) {
         let tick = self.next_tick();
         let Some(rpc) = self.rpcs.get_mut(&number) else { return };
@@ -288,7 +294,7 @@ impl Watcher {
     }
 }
 
-/// Records an event with a sentence for stories, and returns the time by which a finding cites it.
+/// Records an event that stories show as `text`, and returns its timestamp for use in findings.
 pub(crate) fn remark(text: impl FnOnce() -> String) -> Duration {
     testbed::narrate(text)
 }

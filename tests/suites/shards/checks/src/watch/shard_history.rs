@@ -1,4 +1,5 @@
-//! Follows one shard from group to group, and judges each request that concerns it (ShardOwner, ShardMove, Fencing).
+//! Tracks one shard as it moves between groups, and checks each request for it against the ShardOwner, ShardMove and
+//! Fencing rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,22 +16,23 @@ pub(super) struct ShardHistory {
     pub(super) holder: GroupId,
     /// The number of that Install, or 0 while the shard is at the first group.
     pub(super) installed: ConfigNumber,
-    /// The digests of the data that the holders have handed out, by the numbers of the Freezes. `None` stands for a
-    /// reply that the watcher cannot read.
+    /// The configuration number and data digest of each Freeze reply from the shard's holder. The digest is `None` if
+    /// the watcher cannot decode the reply.
     frozen_data: BTreeSet<(ConfigNumber, Option<u64>)>,
     groups: BTreeMap<GroupId, AtGroup>,
-    /// The steps that were answered with `Ok`, in the order of the replies.
+    /// The phases that were answered with `Ok`, in the order of the replies.
     pub(super) answered: Vec<AnsweredStep>,
 }
 
-/// What is known of the shard at one group.
+/// What the watcher knows about the shard's state in one group.
 #[derive(Default)]
 struct AtGroup {
-    /// The highest number of an Install that has arrived. From its arrival on, the group may serve the shard.
+    /// The highest configuration number of any Install that has arrived. The group may serve the shard as soon as the
+    /// Install arrives.
     received: Option<ConfigNumber>,
     /// The first Freeze that the group has answered since that Install.
     frozen: Option<AnsweredStep>,
-    /// How often each step has arrived at any server of the group.
+    /// How many times each phase's request has arrived at the group's servers.
     arrivals: BTreeMap<Step, u32>,
 }
 
@@ -43,12 +45,12 @@ pub(super) struct AnsweredStep {
     tick: u64,
 }
 
-/// How an answered step relates to the steps that its group had answered before.
+/// How an answered phase relates to the phases that the same group answered earlier.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Turn {
     First,
     Repeated,
-    /// The group had answered a later step before this step arrived.
+    /// The group had already answered a later phase when this one arrived.
     Outdated,
 }
 
@@ -58,12 +60,12 @@ impl ShardHistory {
         Self { shard, holder: FIRST_GROUP, installed: 0, frozen_data: BTreeSet::new(), groups, answered: Vec::new() }
     }
 
-    /// Returns the Freeze since which `group` must not serve the shard, if there is such a Freeze.
+    /// Returns the Freeze that currently prevents `group` from serving the shard, if any.
     pub(super) fn frozen_at(&self, group: GroupId) -> Option<AnsweredStep> {
         self.groups.get(&group)?.frozen
     }
 
-    /// Returns the Freeze of each group at which neither the Delete of that move nor a later step has arrived.
+    /// Returns each Freeze whose group has received neither the matching Delete nor any later phase.
     pub(super) fn freezes_without_delete(&self) -> impl Iterator<Item = AnsweredStep> {
         self.groups.values().filter_map(|known| {
             let delete = Step { kind: StepKind::Delete, ..known.frozen?.step };
@@ -71,7 +73,7 @@ impl ShardHistory {
         })
     }
 
-    /// Returns the steps that groups have answered for the first time.
+    /// Returns the first answer to each phase, skipping repeated and outdated requests.
     pub(super) fn first_answers(&self) -> impl DoubleEndedIterator<Item = &AnsweredStep> + Clone {
         self.answered.iter().filter(|answered| answered.turn == Turn::First)
     }
@@ -80,13 +82,13 @@ impl ShardHistory {
         self.answered.last().is_some_and(|answered| answered.turn == Turn::First)
     }
 
-    /// Returns the times of the steps in the move with this number.
+    /// Returns the times of the move's phases for this configuration number.
     pub(super) fn moments_of(&self, number: ConfigNumber) -> impl Iterator<Item = Duration> {
         self.first_answers().filter(move |answered| answered.step.number == number).map(|answered| answered.at)
     }
 
-    /// Checks that an Install has the data which the holder has frozen. Once the shard has arrived, the data of a
-    /// further Install does not matter.
+    /// Checks that an Install carries the data from the holder's Freeze reply. Once the shard is installed, the data in
+    /// a repeated Install does not matter.
     pub(super) fn check_install(&self, caller: &str, step: Step, data: u64) -> Option<Finding> {
         let is_frozen = |data| self.frozen_data.contains(&(step.number, data));
         if step.number <= self.installed || is_frozen(Some(data)) || is_frozen(None) {
@@ -109,7 +111,7 @@ impl ShardHistory {
         })
     }
 
-    /// Checks that a group which answers a clerk may have served the shard at some moment since the tick `begun`.
+    /// Checks that a group that answers a clerk was allowed to serve the shard at some point since tick `begun`.
     pub(super) fn check_service(&self, route: &Route, group: GroupId, begun: u64) -> Option<Finding> {
         let Route { caller, server, method, .. } = route;
         let answers = || format!("{server} served {caller}'s {method} for shard {}", self.shard);
@@ -137,8 +139,8 @@ impl ShardHistory {
         }
     }
 
-    /// Notes that a group answers `Ok` at `tick` to a step that has arrived at the tick `arrived`. Returns a warning if
-    /// the step was outdated by then.
+    /// Records a group's `Ok` reply, sent at `tick`, to a phase that arrived at tick `arrived`. Returns a warning if
+    /// the phase was already outdated on arrival.
     pub(super) fn step_is_done(
         &mut self,
         route: &Route,
@@ -178,7 +180,8 @@ impl ShardHistory {
         })
     }
 
-    /// Notes any other reply than `Ok` to a step, and checks that an outdated step can have been outdated.
+    /// Records a reply other than `Ok` to a phase. If the reply is `Outdated`, checks that the phase could really have
+    /// been outdated.
     pub(super) fn step_is_rejected(
         &mut self,
         route: &Route,
@@ -207,7 +210,8 @@ impl ShardHistory {
             record_step(group, step, "refused", text);
         }
         match (step.kind, reply) {
-            // The `Ok` may have died with a leader, and a student's group may have its own way to say "done before".
+            // The Install may still have been executed: its `Ok` may have been lost in a leader crash, and a student's
+            // group may report "already done" in its own way.
             (StepKind::Install, Reply::Outdated | Reply::Unknown) => self.may_be_installed(group, step.number),
             (StepKind::Freeze, Reply::Unknown) => _ = self.frozen_data.insert((step.number, None)),
             _ => {}
@@ -222,7 +226,7 @@ impl ShardHistory {
     }
 }
 
-/// Creates a finding whose story has the events at `moments`, and then the finding's own text.
+/// Creates a finding whose story shows the events at `moments`, followed by the finding's own text.
 pub(super) fn found(code: Code, text: String, moments: impl IntoIterator<Item = Duration>) -> Finding {
     let now = remark(|| text.clone());
     Finding::quoting(code, text).evidence(moments.into_iter().chain([now]))

@@ -1,4 +1,5 @@
-//! Checks the number that a step carries (Fencing, OneConfiguration). All other checks of a move rely on that number.
+//! Checks the configuration number in each Freeze, Install and Delete (the Fencing and OneConfiguration rules). All
+//! other checks on a shard move rely on that number.
 
 use shard_config::{GroupId, ShardConfig};
 use testbed::check::{Code, Finding};
@@ -16,7 +17,7 @@ impl Watcher {
     fn check_taken_number(&self, caller: &str, group: GroupId, step: Step) -> Option<Finding> {
         let call = self.calls.get(caller).filter(|call| call.number == Some(step.number))?;
         let (current, published_at) = self.configurations.published.get(&step.number)?;
-        // A controller may repeat the steps of the change that really has this number.
+        // A controller may repeat the phases of the change that really has this number.
         if step.number > call.current_before || self.is_part_of(current, group, step) {
             return None;
         }
@@ -32,14 +33,14 @@ impl Watcher {
         Some(finding)
     }
 
-    /// Checks that a step has the number of the configuration for which it moves its shard.
+    /// Checks that a phase carries the number of the configuration that requires the move.
     fn check_number_of_change(&self, caller: &str, group: GroupId, step: Step) -> Option<Finding> {
         let proposed = &self.configurations.proposed;
         let (latest, _) = proposed.last_key_value()?;
         let fits = |number| {
             proposed.get(&number).is_some_and(|all| all.iter().any(|(next, _)| self.is_part_of(next, group, step)))
         };
-        // No shard moves for the first configuration.
+        // The first configuration does not move any shards.
         let is_unknown = step.number <= 1 || !proposed.contains_key(&step.number);
         let wanted = if is_unknown {
             let given = self.calls.get(caller).and_then(|call| call.number);
@@ -59,7 +60,7 @@ impl Watcher {
         Some(finding)
     }
 
-    /// True if the change to `next` has a step of this kind for this shard, which goes to `group`.
+    /// Returns true if the change to `next` requires sending this kind of phase for this shard to `group`.
     fn is_part_of(&self, next: &ShardConfig, group: GroupId, step: Step) -> bool {
         let Some((before, _)) = self.configurations.published.get(&next.number.saturating_sub(1)) else { return false };
         let (from, to) = (before.owners[step.shard], next.owners[step.shard]);

@@ -1,4 +1,5 @@
-//! Plays messages to the watcher: for each rule a legal course of events, and the course that breaks the rule.
+//! Tests the watcher with scripted messages. Each rule is tested with a legal sequence and with one that violates the
+//! rule.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,7 +16,8 @@ const KEY: &str = "k";
 const OK: Reply<'static> = Reply::Done(&[]);
 const DATA: &[u8] = b"data";
 
-/// The messages of a run in which the shard of [`KEY`] goes to group 2 in each even configuration, and back in each odd one.
+/// A scripted run in which the shard containing [`KEY`] moves to group 2 in each even-numbered configuration, and back
+/// in each odd-numbered one.
 struct Run {
     watcher: Watcher,
     rpcs: u64,
@@ -32,12 +34,12 @@ fn owner(number: ConfigNumber) -> GroupId {
     2 - number as GroupId % 2
 }
 
-/// Plays `script` after the first configuration has been stored, and returns the codes of the findings.
+/// Runs `script` after the first configuration has been stored, and returns the codes of the findings.
 fn findings(script: impl FnOnce(&mut Run) + Send + 'static) -> Vec<Code> {
     stories(script).into_iter().map(|(finding, _)| finding.code).collect()
 }
 
-/// Plays `script` as [`findings`] does, and returns each finding with the sentences of the events that it cites.
+/// Like [`findings`], but returns each finding with the descriptions of the events that it cites.
 fn stories(script: impl FnOnce(&mut Run) + Send + 'static) -> Vec<(Finding, Vec<String>)> {
     let outcome = labsim::simulate(labsim::Config::seed(1).record(true), || {
         let mut run = Run { watcher: Watcher::new(), rpcs: 0 };
@@ -55,7 +57,7 @@ fn stories(script: impl FnOnce(&mut Run) + Send + 'static) -> Vec<(Finding, Vec<
 }
 
 impl Run {
-    /// Lets a request leave and arrive, and returns the number of its RPC.
+    /// Sends and delivers a request, and returns its RPC number.
     fn send(&mut self, group: Option<GroupId>, request: Option<Request<'_>>) -> u64 {
         labsim::thread::sleep(Duration::from_millis(1)); // Findings cite events by their times.
         self.rpcs += 1;
@@ -74,7 +76,7 @@ impl Run {
         self.call(group, Request::Step { step: Step::new(kind, shard_of(KEY), number), data }, reply);
     }
 
-    /// Takes a step of the usual move with this number, successfully.
+    /// Successfully performs one phase of the standard move for this configuration number.
     fn step(&mut self, kind: StepKind, number: ConfigNumber) {
         let group = owner(if kind == Install { number } else { number - 1 });
         self.step_with(group, (kind, number), DATA, Reply::Done(DATA));
@@ -234,7 +236,8 @@ fn each_number_has_one_configuration_which_is_current_after_its_moves() {
 
 #[test]
 fn a_call_that_does_not_return_is_explained_by_its_last_requests() {
-    /// Returns the code for a get that `group` answers with `reply` after `before`, or `None` if Raft has to be asked.
+    /// Runs `before`, and then diagnoses a get that `group` answers with `reply`. Returns the finding's code, or `None`
+    /// if the diagnosis must continue with the group's Raft servers.
     fn diagnosis(before: fn(&mut Run), group: GroupId, reply: Reply<'static>) -> Option<Code> {
         let (code_tx, code_rx) = std::sync::mpsc::channel();
         findings(move |run| {

@@ -8,7 +8,7 @@ use super::ledger::{ClientState, Tries};
 use super::{PATIENCE, SingleServer};
 use crate::student::Clerk;
 
-/// The machine of one client, on which a test may run several tasks, one after the other.
+/// A client node, on which a test can run several tasks in sequence.
 #[derive(Clone)]
 pub(crate) struct Client {
     pub(super) server: SingleServer,
@@ -30,7 +30,7 @@ impl SingleServer {
         client
     }
 
-    /// Ends the run if a clerk's call has been open for too long.
+    /// Fails the run if a clerk's call has been in progress for too long.
     pub(super) fn check_clerks_return(&self) {
         let history = self.clerks.history();
         let mut open = history.iter().filter(|call| call.returned.is_none());
@@ -51,7 +51,7 @@ impl SingleServer {
 }
 
 impl Client {
-    /// The number of the client, from 0 on.
+    /// Returns the client's number, starting at 0.
     pub(crate) fn number(&self) -> u64 {
         self.calls.number()
     }
@@ -83,7 +83,7 @@ impl Client {
         self.calls.takes_part()
     }
 
-    /// Returns false if shrinking has left out the client's turn with this `number`, in which it does `what`.
+    /// Returns false if shrinking has removed this client's turn `number`. `what` describes the turn.
     pub(crate) fn keeps_turn(&self, number: u64, what: &str) -> bool {
         self.calls.keeps_call(number, what)
     }
@@ -100,7 +100,7 @@ impl Clerk for RecordedClerk {
 }
 
 impl RecordedClerk {
-    /// Makes a get, and ends the run unless it finds `expected`, a value with its version. No other client may be
+    /// Calls `get`, and fails the run unless it finds `expected`, a value with its version. No other client may be
     /// writing the key.
     pub(crate) fn expect_get(&mut self, key: &str, expected: Option<(&str, u64)>) {
         let expected = expected.map_or(Answer::Missing, |(value, version)| Answer::Found(value.to_owned(), version));
@@ -109,7 +109,7 @@ impl RecordedClerk {
         }
     }
 
-    /// Makes a put, and ends the run unless it returns `expected`. `why` gives the reason for that answer.
+    /// Calls `put`, and fails the run unless it returns `expected`. `why` explains why that result is expected.
     pub(crate) fn expect_put(&mut self, key: &str, value: &str, version: u64, expected: &Answer, why: &str) {
         let answer = self.put(key, value, version);
         if answer != *expected {

@@ -1,4 +1,4 @@
-//! Disturbs the messages between a single server and its clients: by a test's script, or at random.
+//! Injects scripted or random faults into the messages between the server and its clients.
 
 use std::ops::Range;
 
@@ -10,26 +10,27 @@ use testbed::{Fault, FaultRule, Leg, MessageId};
 
 use super::Client;
 
-/// The time that a message takes on a link without faults. So a client that never sleeps lets time pass too.
+/// The latency of a healthy link. It is nonzero so that time advances even if a client never sleeps.
 const LATENCY: Range<Duration> = Duration::from_micros(500)..Duration::from_micros(501);
 
-/// The time by which the copy of a request follows the original. The handout promises that the original has been
-/// answered by then, since no clerk could otherwise trust the reply to its first try.
+/// The delay between a request and its duplicate. The handout guarantees that the original is answered before the
+/// duplicate arrives. Otherwise, a clerk could not trust the reply to its first attempt.
 const COPY_DELAY: Range<Duration> = Duration::from_millis(50)..Duration::from_millis(800);
 
-/// Returns a rule that loses the first request or the first reply of a call. A clerk may need several RPCs for one call.
+/// Returns a rule that drops the first request or the first reply of a call. A clerk may need several RPCs for one
+/// call.
 pub(crate) fn lose_first(leg: Leg) -> FaultRule<Leg> {
     FaultRule::on(leg).once().then(Fault::Lose)
 }
 
-/// The faults that are aimed at the messages of one client.
+/// The faults that apply to one client's messages.
 #[derive(Default)]
 pub(super) struct ClientFaults {
     next_get: Option<FaultRule<Leg>>,
     next_put: Option<FaultRule<Leg>>,
-    /// The rule of the open call.
+    /// The fault rule for the call in progress.
     current: Option<FaultRule<Leg>>,
-    /// The rule by which requests arrive twice.
+    /// The fault rule that duplicates requests.
     duplicates: Option<FaultRule<Leg>>,
     /// The number of requests that the client has sent.
     requests: u64,
@@ -56,7 +57,7 @@ impl ClientFaults {
 }
 
 impl Client {
-    /// The longest time for which a request can still be on its way after the links are repaired.
+    /// How long a request can remain in flight after the links are repaired.
     pub(crate) const STRAGGLER_TIME: Duration = Duration::from_millis(1300);
 
     /// Makes the next get of this client lose messages.
@@ -69,7 +70,7 @@ impl Client {
         self.server.ledger.lock().clients[self.calls.host().number()].faults.next_put = Some(loss);
     }
 
-    /// Ends all faults of this client's links. Messages that were held back are delivered.
+    /// Removes all faults from this client's links. Messages that were held back are delivered.
     pub(crate) fn repair_links(&self) {
         self.set_duplicates(None);
         self.change_links(&[Leg::Request, Leg::Reply], |link| *link = Link { delay: LATENCY, ..Link::PERFECT });
@@ -83,7 +84,7 @@ impl Client {
         let keeps = |fate: &str| self.server.keeps_fault(|| format!("the {messages} of C{} {fate}", self.number()));
         match kind {
             0 | 1 if keeps("may be lost") => self.change_links(legs, |link| link.loss = 0.4),
-            // A request that is still on its way when its link is cut is overtaken by the next try.
+            // If the link is cut while a slow request is in flight, the clerk's retry can overtake that request.
             2 if keeps("may be slow") => self.change_links(legs, |link| {
                 (link.reorder, link.reorder_delay) = (0.5, Duration::from_millis(20)..Duration::from_millis(400));
             }),

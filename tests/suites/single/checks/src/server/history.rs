@@ -1,12 +1,13 @@
-//! Searches the history of the clerks' calls, and converts it for the checker of versioned puts.
+//! Searches the clerks' call history, and converts it to the format that the linearizability checker for versioned puts
+//! expects.
 
 use labsim::time::Duration;
 use linear::versioned::{self, Answer, Call};
 
-/// One call of a clerk.
+/// One call made by a clerk.
 pub(super) type Operation = testbed::Operation<Call, Answer>;
 
-/// Returns a call as the checker takes it, and as messages show it.
+/// Converts a call to the form used by the checker and in failure messages.
 pub(super) fn for_checker(operation: &Operation) -> versioned::Operation {
     versioned::Operation {
         client: operation.client,
@@ -21,7 +22,7 @@ pub(super) fn may_write(operation: &Operation) -> bool {
     for_checker(operation).may_write()
 }
 
-/// Returns the times of the last `count` puts to the key of `call` that have returned, and for which `is_wanted` is true.
+/// Returns the times of the last `count` completed puts that use the same key as `call` and satisfy `is_wanted`.
 pub(super) fn last_puts(
     history: &[Operation],
     call: &Operation,

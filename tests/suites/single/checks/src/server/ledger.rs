@@ -1,4 +1,4 @@
-//! Keeps what the tests know of a run with a single server: the requests of each call, and the holders of locks.
+//! Tracks the requests sent for each call, and the holder of each lock, during a single-server run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::faults::ClientFaults;
 pub(super) struct Ledger {
     /// The indexes of the calls for which the clerk has [repeated](Tries::was_repeated) a request.
     pub(super) repeated_calls: BTreeSet<usize>,
-    /// The clients, by their numbers.
+    /// Each client's state, indexed by client number.
     pub(super) clients: Vec<ClientState>,
     /// For each lock that is held, the number of its holder and the time at which `acquire` returned.
     pub(super) holders: BTreeMap<String, (u64, Duration)>,
@@ -28,13 +28,14 @@ pub(super) struct ClientState {
 /// The requests that a clerk has sent for one call.
 #[derive(Default)]
 pub(super) struct Tries {
-    /// The network's numbers of the requests without a reply.
+    /// The RPC numbers of the requests that have not received a reply.
     unanswered: BTreeSet<u64>,
     /// The methods that the clerk has called.
     methods: BTreeSet<&'static str>,
     pub(super) sent: u64,
-    /// True if the clerk has sent a request while an earlier request of the call had no reply, or has called a method
-    /// a second time. A clerk with a timeout of its own may have given up on a reply that arrived before its next try.
+    /// True if the clerk sent a request while an earlier one for the same call was unanswered, or called the same
+    /// method twice. The second case covers a clerk with its own timeout, which may have given up on a reply that then
+    /// arrived before the retry.
     pub(super) was_repeated: bool,
     pub(super) has_reply: bool,
 }

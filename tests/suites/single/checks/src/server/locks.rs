@@ -1,4 +1,5 @@
-//! Watches a student's locks: at most one handle holds a lock at a time, and some waiting client gets a free lock.
+//! Checks a student's locks: at most one handle holds a lock at a time, and a free lock is eventually acquired by one
+//! of the waiting clients.
 
 use labsim::time::Duration;
 
@@ -7,7 +8,8 @@ use super::{Client, PATIENCE, SingleServer};
 use crate::student::Lock;
 use testbed::check::{Code, Finding};
 
-/// The number of puts that a report shows to explain why a lock has two holders: one of each, and one between them.
+/// The number of puts that a report shows to explain why a lock has two holders: one from each holder, and one in
+/// between.
 const WRITES_SHOWN: usize = 3;
 
 /// A student's handle to a lock, whose calls are recorded and checked.
@@ -26,7 +28,7 @@ impl Client {
 }
 
 impl WatchedLock {
-    /// Acquires the lock, and ends the run if another handle holds it. A handle holds the lock from the return of
+    /// Acquires the lock, and fails the run if another handle holds it. A handle holds the lock from the return of
     /// `acquire` to the start of `release`.
     pub(crate) fn acquire(&mut self) {
         let calls_before = self.client.server.clerks.history().len();
@@ -58,7 +60,7 @@ impl WatchedLock {
         self.call("release", |lock| lock.release());
     }
 
-    /// Makes a call of the lock, and returns the time of its return.
+    /// Calls one of the lock's methods, and returns the time at which the call returned.
     fn call(&mut self, method: &str, call: impl FnOnce(&mut dyn Lock)) -> Duration {
         let Self { client, name, lock } = self;
         let calls = client.server.locks.on(client.calls.host().clone());
@@ -71,14 +73,14 @@ impl WatchedLock {
 }
 
 impl SingleServer {
-    /// Ends the run if a client waits for a lock's call, and no call of any lock has returned for too long. No test
-    /// holds a lock for that long while it waits for another client.
+    /// Fails the run if a client is blocked in `acquire` or `release` and no lock call has returned for too long. No
+    /// test holds a lock for that long while waiting for another client.
     pub(super) fn check_locks_progress(&self) {
         let ledger = self.ledger.lock();
         let history = self.clerks.history();
         let lock_calls = self.locks.history();
         let waiting = (0..ledger.clients.len() as u64).filter_map(|client| lock_calls.open_call(client));
-        // The client that has written last is the likeliest to be at fault.
+        // The client that wrote most recently is the most likely to be at fault.
         let last_write = |client: u64| history.iter().rposition(|put| put.client == client && may_write(put));
         let Some(open) = waiting.max_by_key(|open| last_write(open.client)) else { return };
         let returns = lock_calls.iter().filter_map(|call| Some(call.returned.as_ref()?.at));
@@ -94,15 +96,16 @@ impl SingleServer {
         self.blame_lock(finding.waited_since(since))
     }
 
-    /// Ends the run with a finding about a lock, unless the clerk or the server has misled the lock.
+    /// Fails the run with a finding about a lock. If the clerk or server gave the lock an incorrect result, reports
+    /// that instead.
     fn blame_lock(&self, finding: Finding) -> ! {
         self.judge_history();
         self.end_in_any_case(finding)
     }
 }
 
-/// Returns the times of a client's last call of its clerk, of the last `writes` to the key of that call, and of the last
-/// put to that key, which may have been refused.
+/// Returns the times of the events that a report should show: the client's last clerk call, the last `writes` writes to
+/// that call's key, and the last put to that key, even if it was rejected.
 fn evidence(history: &[Operation], client: u64, writes: usize) -> Vec<Duration> {
     let Some(last) = history.iter().rfind(|call| call.client == client && call.returned.is_some()) else {
         return Vec::new();

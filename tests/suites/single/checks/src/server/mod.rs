@@ -1,17 +1,18 @@
-//! Runs a student's single key-value server with its clerks and locks (parts 1A and 1B), and judges their calls.
+//! Runs a student's single key-value server with its clerks and locks (parts 1A and 1B), and checks their calls.
 //!
-//! Students design the messages, so the tests never look into one. They see what each call of a clerk or a lock
-//! returns, and which of its requests got a reply.
+//! Students design their own messages, so the tests never inspect message contents. The tests see only what each clerk
+//! or lock call returns, and which of its requests received a reply.
 //!
-//! | file | has |
+//! | File | Purpose |
 //! |---|---|
-//! | `ledger.rs` | what the tests know of a run: unanswered requests, and the holders of locks |
-//! | `history.rs` | searches in the history of the calls |
-//! | `clerks.rs` | clients, and clerks whose calls are recorded and checked |
-//! | `locks.rs` | locks whose holders are watched |
-//! | `faults.rs` | lost, late and duplicated messages, and cut links |
+//! | `ledger.rs` | Tracks unanswered requests and lock holders |
+//! | `history.rs` | Searches the call history |
+//! | `clerks.rs` | Runs clients, and records and checks their clerks' calls |
+//! | `locks.rs` | Checks mutual exclusion and progress for locks |
+//! | `faults.rs` | Drops, delays and duplicates messages, and cuts links |
 //!
-//! Boundary: knows the testbed and the student's interface. Knows no Raft and no particular test.
+//! Boundary: this module uses the testbed and the student interface. It does not depend on Raft or on any particular
+//! test.
 
 mod clerks;
 mod faults;
@@ -38,7 +39,7 @@ use testbed::check::{Code, Finding};
 use testbed::events;
 use testbed::{ClientHandle, Clients, Group, Testbed, WrongFact};
 
-/// How long a call of a clerk or a lock may go without progress while the network works. The handouts state it.
+/// How long a clerk or lock call may go without progress on a healthy network. The handouts document this limit.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// A student's server on a testbed. Clones refer to the same server.
@@ -102,14 +103,14 @@ impl SingleServer {
         Self { clerks: Clients::new(testbed), locks: Clients::new(testbed), group, programs, state, ledger }
     }
 
-    /// Returns the length of the server's `Debug` text, which stands for its memory.
+    /// Returns the length of the server's `Debug` output, as a proxy for its memory usage.
     pub(crate) fn state_size(&self) -> usize {
         let state = Arc::clone(&self.state);
         self.node(0).visit(move || format!("{state:?}").len()).expect("the server never crashes")
     }
 
-    /// Waits for a client's task, and returns its result. The network must work by now, since a call that makes no
-    /// progress for [`PATIENCE`] fails the run.
+    /// Waits for a client's task, and returns its result. The network must be healthy at this point, since a call that
+    /// makes no progress for [`PATIENCE`] fails the run.
     pub(crate) fn finish<T>(&self, task: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
         self.wait_for(task, || {
@@ -120,7 +121,7 @@ impl SingleServer {
         })
     }
 
-    /// Ends the run unless the calls so far are linearizable.
+    /// Fails the run unless the calls so far are linearizable.
     pub(crate) fn judge_history(&self) {
         let history = Vec::from_iter(self.clerks.history().iter().map(for_checker));
         let Some(breach) = versioned::check(&history) else {
@@ -140,7 +141,7 @@ impl SingleServer {
         self.end_in_any_case(finding.evidence(cited.map(moment)));
     }
 
-    /// Ends the run with a finding about the last call of a clerk, in a test that makes one call at a time.
+    /// Fails the run with a finding about the last call of a clerk, in a test that makes one call at a time.
     pub(crate) fn blame_last_call(&self, code: Code, reason: &str) -> ! {
         let history = self.clerks.history();
         let last = history.last().expect("a clerk has made a call");
@@ -152,7 +153,7 @@ impl SingleServer {
     }
 }
 
-/// Ends the run if a request names a method that the server lacks. A clerk would otherwise repeat it for ever.
+/// Fails the run if a request names a method that the server does not provide. The clerk would otherwise retry forever.
 fn check_method(testbed: &Testbed, message: &ObservedMessage<'_>, methods: &[&str]) {
     if message.moment == CallPhase::RequestLeaves && !methods.contains(&message.method) {
         let known =

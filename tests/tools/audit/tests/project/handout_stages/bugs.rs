@@ -1,8 +1,8 @@
-//! Tests that each step of a staged skeleton catches the mistakes that its title and hints name.
+//! Tests that each step of a staged skeleton catches the bugs that its title and hints mention.
 //!
-//! The mistakes are listed in the format of [`StepMistake`]. A step must fail on every seed, both for the program that
-//! has just reached the step's task and for the finished program. The test tries the first three seeds, and
-//! `LAB_SEEDS=20` tries all that `lab watch` and `cargo test` use.
+//! The bugs are listed in the [`StepBug`] format. With a bug enabled, the step must fail on every seed, both when the
+//! program is implemented only up to that step's task and when it is complete. By default, this test uses the first
+//! three seeds. Set `LAB_SEEDS=20` to cover all the seeds that `lab watch` and `cargo test` use.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use tests::suites::HandoutStep;
 
 use super::{borrowed, chosen_skeletons, seeds, skeletons, with_grader};
 
-/// The steps whose titles and hints name no mistake, each with the reason.
+/// The steps whose titles and hints name no bug, each with the reason.
 const WITHOUT_BUG: &[(&str, &str)] = &[];
 
 fn step_of(skeleton: &StagedSkeleton, bug: &StepBug) -> &'static HandoutStep {
@@ -60,7 +60,7 @@ fn each_step_catches_the_bugs_that_it_names() {
     }
 }
 
-/// Returns a message for each mistake that is not detected at one of its stages.
+/// Returns a message for each bug that is not detected at one of its stages.
 fn objections(skeleton: &StagedSkeleton, grader: &Grader) -> Vec<String> {
     let tasks = skeleton.tasks();
     let mut objections = Vec::new();
@@ -77,7 +77,7 @@ fn objections(skeleton: &StagedSkeleton, grader: &Grader) -> Vec<String> {
     objections
 }
 
-/// Returns the last completed task of each program to which the mistake is added.
+/// Returns the last completed task of each program to which the bug is added.
 fn stages(skeleton: &StagedSkeleton, bug: &StepBug) -> Vec<String> {
     let step = step_of(skeleton, bug);
     let stages = match bug.detection {
@@ -88,7 +88,7 @@ fn stages(skeleton: &StagedSkeleton, bug: &StepBug) -> Vec<String> {
     stages.into_iter().flatten().map(StagedSkeleton::task_of).collect()
 }
 
-/// Runs the program with these `switches`. Returns a message if the mistake is not detected as its entry claims.
+/// Runs the program with these `switches`. Returns a message if the bug is not detected as its entry claims.
 fn objection(grader: &Grader, switches: &[&str], bug: &StepBug) -> Option<String> {
     let step = &bug.step;
     let seeds = seeds();

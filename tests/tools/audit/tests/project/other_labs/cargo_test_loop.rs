@@ -1,4 +1,5 @@
-//! Tests what a student does with plain `cargo test`: read a failure with its output, and repeat it.
+//! Tests a student's workflow with plain `cargo test`: reading a failure report and its output, and then reproducing
+//! the failure.
 
 #![cfg(unix)]
 

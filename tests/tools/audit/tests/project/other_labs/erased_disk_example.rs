@@ -1,5 +1,5 @@
-//! Defines sample lab tests that erase a follower's disk, so that a correct Raft breaks a safety rule. The search for
-//! harm is tested with them.
+//! Defines sample lab tests that erase a follower's disk, so that a correct Raft breaks a safety rule. They are used to
+//! test the search for harm.
 
 use labsim::disk::Image;
 use labsim::node::Node;
@@ -8,7 +8,7 @@ use tests::suites::{LabTest, PART_2A, PART_2B, PART_2D, Setup};
 
 use super::two_groups_example;
 
-/// Under one seed in four, this test goes on to lose the only remaining copy of a committed command.
+/// For one seed in four, this test also loses the only remaining copy of a committed command.
 pub(crate) const ERASED_DISK: LabTest = LabTest {
     name: "erased_disk_2c",
     setup: Setup::reliable(3),

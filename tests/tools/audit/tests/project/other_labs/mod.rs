@@ -1,5 +1,5 @@
-//! Tests that the tools also work for lab tests with two Raft groups or no Raft: rule checks, reports, shrinking, logs
-//! and HTML pages.
+//! Tests that rule checks, reports, shrinking, logs and HTML pages also work for lab tests that use two Raft groups or
+//! no Raft at all.
 
 mod cargo_test_loop;
 mod failing_examples;

@@ -1,4 +1,4 @@
-//! Tests that a program's printed lines and its records of the `log` crate get their server, thread and time.
+//! Tests that a program's printed lines and `log` records are labeled with the server, thread and time.
 
 use course::cli_testing::Cli;
 

@@ -1,4 +1,4 @@
-//! A sample lab without Raft that has two groups and a code of its own. Its primary confirms a write whose copy was lost.
+//! A sample non-Raft lab with two groups and a custom finding code. Its primary acknowledges an unreplicated write.
 
 use labrpc::{ObservedMessage, Service};
 use labsim::time::Duration;

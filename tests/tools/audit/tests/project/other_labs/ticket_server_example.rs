@@ -1,4 +1,4 @@
-//! Servers without Raft, which hand out numbered tickets, and must never hand out a ticket twice.
+//! A sample lab without Raft, whose servers issue numbered tickets and must never issue the same ticket twice.
 
 use labrpc::Service;
 use labsim::sync::Mutex;

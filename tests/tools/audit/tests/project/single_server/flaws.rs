@@ -1,4 +1,4 @@
-//! Wraps the solution of parts 1A and 1B so that it has one flaw. Unlike a mistake of the bank, a flaw needs no build.
+//! Wraps the solution to parts 1A and 1B to inject one flaw. Unlike a catalog bug, a flaw does not require a rebuild.
 
 use std::fmt::{self, Debug};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Tests the tests of parts 1A and 1B: they accept another correct design, and name each kind of flaw.
+//! Checks that the tests for parts 1A and 1B accept an alternative correct design and identify each kind of flaw.
 
 mod flaws;
 mod second_solution;
