@@ -14,11 +14,11 @@ use std::time::Duration;
 
 use cpu_time::ThreadTime;
 
-use super::lock_graph::LockOrder;
-use super::printed_lines::LineSource;
+use super::detectors::lock_graph::LockOrder;
+use super::os::signals::OsThread;
 use super::random_streams::Draws;
 use super::ready_queue::Ready;
-use super::signals::OsThread;
+use super::recording::printed_lines::LineSource;
 use super::stalls::StallPolicy;
 use super::thread_table::Schedule;
 use super::watchdog::{Ended, Pulse};
@@ -99,8 +99,8 @@ pub(crate) struct Core {
     pub(super) has_stall_policy: Cell<bool>,
     /// Copies of the node clocks that have been changed, so that reading the time does not lock the node table.
     pub(super) changed_clocks: RefCell<BTreeMap<NodeId, NodeClock>>,
-    pub(super) moment_observer: Cell<Option<super::moments::Observer>>,
-    pub(super) value_flow: RefCell<Option<super::value_flow::ValueFlow>>,
+    pub(super) moment_observer: Cell<Option<super::recording::moments::Observer>>,
+    pub(super) value_flow: RefCell<Option<super::recording::value_flow::ValueFlow>>,
     /// True once a thread has waited with a lock held, and the run has tolerated that.
     pub(super) has_waited_under_lock: Cell<bool>,
     /// The number of calls into labsim that destructors have made in the current unwinding.

@@ -7,7 +7,7 @@ use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
 use super::core::Core;
-use super::exit::{self, park_for_ever};
+use super::os::exit::{self, park_for_ever};
 use super::slot::Status;
 use super::spawn::NewThread;
 use super::watchdog::Fate;

@@ -11,66 +11,50 @@
 
 use std::any::Any;
 
-use self::host_os_thread::run_on_new_thread;
-#[cfg(not(unix))]
-use self::no_signals as signals;
+use self::os::host_os_thread::run_on_new_thread;
 use crate::base::config::Config;
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::outcome::Outcome;
 use crate::base::std_use_hints::{Effect, hints_near};
 
-mod busy_loops;
 mod core;
 mod crash;
 mod current_simulation;
-mod deadlock_report;
+mod detectors;
 mod end_of_run;
-mod event_causes;
-mod exit;
-mod failure_event;
 mod fiber;
-mod held_locks;
-mod host_os_thread;
-mod lock_graph;
-mod lock_order;
-pub mod moments;
 mod nested_simulations;
-#[cfg(not(unix))]
-mod no_signals;
 mod node_pausing;
 mod object_binding;
+mod os;
 mod panics;
 mod preemption;
-mod printed_lines;
 mod random_streams;
 mod ready_queue;
+mod recording;
 mod scheduler_loop;
 mod shrinking_decisions;
-mod signal_mailbox;
-#[cfg(unix)]
-mod signals;
 mod slot;
 mod spawn;
 mod stalls;
 mod statics_lease;
 mod stranded_visits;
-mod stuck_thread_detection;
 mod thread_blocking;
 mod thread_locals;
 mod thread_table;
 mod timers;
-pub mod value_flow;
 mod wait_list;
 mod watchdog;
 
 pub(crate) use self::core::{Core, OUTSIDE};
 pub(crate) use self::current_simulation::{inside, with};
-pub(crate) use self::event_causes::Causes;
-pub use self::exit::exit;
 pub(crate) use self::object_binding::Owner;
-pub use self::printed_lines::PRINTED;
+pub use self::os::exit::exit;
 pub(crate) use self::ready_queue::Point;
+pub(crate) use self::recording::event_causes::Causes;
+pub use self::recording::printed_lines::PRINTED;
+pub use self::recording::{moments, value_flow};
 pub(crate) use self::slot::{ThreadKey, WaitKind, Waiter};
 pub(crate) use self::spawn::NewThread;
 pub use self::stalls::{Stall, Unlock};

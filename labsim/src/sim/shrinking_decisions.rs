@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::core::Core;
-use super::event_causes::Causes;
+use super::recording::event_causes::Causes;
 use crate::base::decision::{Decision, Kind, Name, Taken};
 use crate::base::event::Class;
 use crate::world::Decisions;

@@ -6,7 +6,7 @@ use std::panic::Location;
 use std::time::Duration;
 
 use super::core::Core;
-use super::event_causes::Causes;
+use super::recording::event_causes::Causes;
 use super::slot::Waiter;
 use crate::base::event::Class;
 use crate::base::ids::{CallSite, NodeId};

@@ -272,7 +272,7 @@ impl Condvar {
     ///
     /// `end_section` is called with the data just before the lock is released. To detect missed notifications, a
     /// simulation occasionally calls `check` during the wait, while no other thread is running (see
-    /// `sim/stuck_thread_detection.rs`).
+    /// `stuck_thread_detection.rs`).
     pub(crate) fn wait_with<'a, T: ?Sized>(
         &self,
         lock: &'a Unobserved<T>,

@@ -18,7 +18,7 @@ use crate::base::failure::{Failure, FailureKind};
 use crate::base::load::Usage;
 use crate::base::node_clock::{Seconds, nanos};
 use crate::base::stack_traces::Stack;
-use crate::sim::signal_mailbox::Catch;
+use crate::sim::os::signal_mailbox::Catch;
 
 /// Stack sampling begins when only `1 / LAST_PART` of a run's CPU time limit is left.
 const LAST_PART: u32 = 4;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use crate::base::stack_traces::Stack;
-use crate::sim::signal_mailbox::Catch;
+use crate::sim::os::signal_mailbox::Catch;
 
 /// The step counts at which a run was sampled and then wrote to a disk without another operation in between.
 pub(super) type StepsBeforeWrites = Arc<Mutex<Vec<u64>>>;

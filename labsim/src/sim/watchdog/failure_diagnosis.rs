@@ -10,7 +10,7 @@ use super::shared_run_state::{ANSWER_WITHIN, Fate, Order, Progress, Pulse, is_fa
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::outcome::Outcome;
 use crate::base::stack_traces::Stack;
-use crate::sim::signal_mailbox::{Catch, Caught};
+use crate::sim::os::signal_mailbox::{Catch, Caught};
 
 /// How long a run that is over its memory limit may go without a step before it is abandoned.
 const GROWING_WITHOUT_STEPS: Duration = Duration::from_millis(300);

@@ -17,7 +17,7 @@ use std::time::Duration;
 use self::process_status::{cpu_time_of_process, memory_in_use};
 use self::shared_run_state::{Order, Progress, RUN_BEGAN, RUNS};
 use super::core::Core;
-use super::exit::{self, park_for_ever};
+use super::os::exit::{self, park_for_ever};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::load::{Load, REFUSED, Usage};

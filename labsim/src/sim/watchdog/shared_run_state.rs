@@ -19,9 +19,10 @@ use crate::base::ids::NodeId;
 use crate::base::load::Load;
 use crate::base::outcome::Outcome;
 use crate::base::stack_traces::Stack;
-use crate::sim::signal_mailbox::{Catch, Caught, Trap};
-use crate::sim::signals::OsThread;
-use crate::sim::{exit, statics_lease};
+use crate::sim::os::exit;
+use crate::sim::os::signal_mailbox::{Catch, Caught, Trap};
+use crate::sim::os::signals::OsThread;
+use crate::sim::statics_lease;
 use crate::world::World;
 
 /// How long the watchdog waits for a stack trace after it has sent a run's OS thread the signal that asks for one.

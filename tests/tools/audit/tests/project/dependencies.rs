@@ -36,7 +36,7 @@ const UNSAFE_FILES: [&str; 8] = [
     "labsim/src/sim/current_simulation.rs",
     "labsim/src/interposed.rs",
     "labsim/src/sim/fiber.rs",
-    "labsim/src/sim/signals.rs",
+    "labsim/src/sim/os/signals.rs",
     "labsim/src/thread/scope.rs",
     "tests/tools/audit/src/hostile/endings.rs",
 ];

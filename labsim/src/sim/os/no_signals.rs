@@ -3,30 +3,30 @@
 
 /// A stand-in for the handle of an OS thread. Without signals, it cannot be asked for a stack trace.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct OsThread {
-    pub(super) id: i32,
+pub(in crate::sim) struct OsThread {
+    pub(in crate::sim) id: i32,
 }
 
-pub(super) fn install() {}
+pub(in crate::sim) fn install() {}
 
-pub(super) fn end_at_once(text: &str, code: i32) -> ! {
+pub(in crate::sim) fn end_at_once(text: &str, code: i32) -> ! {
     eprint!("{text}");
     std::process::exit(code)
 }
 
 impl OsThread {
-    pub(super) fn current() -> Self {
+    pub(in crate::sim) fn current() -> Self {
         Self { id: 0 }
     }
 
-    pub(super) fn ask(&self) {}
+    pub(in crate::sim) fn ask(&self) {}
 }
 
 /// An empty stand-in for the alternate signal stack, as this system has no signal handlers.
-pub(super) struct AlternateStack;
+pub(in crate::sim) struct AlternateStack;
 
 impl AlternateStack {
-    pub(super) fn install() -> Option<Self> {
+    pub(in crate::sim) fn install() -> Option<Self> {
         None
     }
 }

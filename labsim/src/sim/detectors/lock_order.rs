@@ -21,13 +21,13 @@
 
 use std::fmt::Write;
 
-use super::core::Core;
 use super::lock_graph::Acquisition;
-use super::slot::Held;
 use crate::base::event::Value;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::CallSite;
 use crate::base::node_clock::Seconds;
+use crate::sim::core::Core;
+use crate::sim::slot::Held;
 
 impl Core {
     /// Checks the lock order after the running thread has taken a lock with a blocking call. A cycle fails the run.

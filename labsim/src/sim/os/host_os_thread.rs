@@ -11,14 +11,14 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::mpsc;
 use std::time::Duration;
 
-use super::core::Core;
-use super::current_simulation::within;
 use super::signals::{self, OsThread};
-use super::watchdog::{self, Fate};
 use crate::base::config::Config;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::outcome::Outcome;
 use crate::base::{load, unwinding};
+use crate::sim::core::Core;
+use crate::sim::current_simulation::within;
+use crate::sim::watchdog::{self, Fate};
 
 thread_local! {
     /// Tells the code that started a run when the run's OS thread has destroyed its thread-locals: dropping this sender
@@ -27,7 +27,11 @@ thread_local! {
 }
 
 /// Runs one simulation on a new OS thread. `outer` has the ids of the runs that it is nested in.
-pub(super) fn run_on_new_thread(config: Config, outer: Vec<u32>, body: Box<dyn FnOnce() + Send>) -> Outcome<()> {
+pub(in crate::sim) fn run_on_new_thread(
+    config: Config,
+    outer: Vec<u32>,
+    body: Box<dyn FnOnce() + Send>,
+) -> Outcome<()> {
     signals::install();
     watchdog::start_watchdog();
     let patience = config.stall_limit;

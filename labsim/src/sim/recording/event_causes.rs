@@ -7,12 +7,12 @@
 
 use std::time::Duration;
 
-use super::core::Core;
 use super::moments::Moment;
-use super::slot::{Notified, WaitKind, Waiter};
-use super::thread_table::Schedule;
 use crate::base::event::{Class, Event, Field, ThreadName, Value};
 use crate::base::ids::{CallSite, Incarnation};
+use crate::sim::core::Core;
+use crate::sim::slot::{Notified, WaitKind, Waiter};
+use crate::sim::thread_table::Schedule;
 
 #[derive(Clone, Copy)]
 pub(crate) enum Causes<'a> {
@@ -38,7 +38,13 @@ impl Core {
         number
     }
 
-    pub(super) fn add_event(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
+    pub(in crate::sim) fn add_event(
+        &self,
+        class: Class,
+        kind: &'static str,
+        causes: Causes<'_>,
+        fields: Vec<Field>,
+    ) -> u64 {
         let Ok(mut schedule) = self.schedule.try_borrow_mut() else { return 0 };
         let Some(thread) = schedule.slots.get_mut(self.current.get() as usize) else { return 0 };
         let node = thread.incarnation.map(|incarnation| incarnation.node);
@@ -86,7 +92,7 @@ impl Core {
     // Events of threads.
 
     #[inline]
-    pub(super) fn record_begin(&self) {
+    pub(in crate::sim) fn record_begin(&self) {
         if self.config.record {
             let name = self.current_name().into();
             self.emit(Class::Detail, "thread", Causes::Aside, vec![("name", name)]);
@@ -94,20 +100,20 @@ impl Core {
     }
 
     #[inline]
-    pub(super) fn record_end(&self) {
+    pub(in crate::sim) fn record_end(&self) {
         if self.config.record && !self.dying.get() && !self.stopping.get() {
             self.emit(Class::Detail, "thread_end", Causes::Aside, Vec::new());
         }
     }
 
-    pub(super) fn recorded_place(&self, place: CallSite) -> Value {
+    pub(in crate::sim) fn recorded_place(&self, place: CallSite) -> Value {
         self.world.record.lock().place(place)
     }
 
     /// Records a `lock_wait` event if the running thread begins to wait for a lock. Returns its number, or 0 if none is
     /// recorded.
     #[inline]
-    pub(super) fn record_wait(&self, why: WaitKind, place: CallSite) -> u64 {
+    pub(in crate::sim) fn record_wait(&self, why: WaitKind, place: CallSite) -> u64 {
         if self.config.record
             && let WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) = why
             && !self.is_quiet()
@@ -126,14 +132,14 @@ impl Core {
 
     /// Adds the end time to the `lock_wait` event with this number.
     #[cold]
-    pub(super) fn record_wait_end(&self, event: u64) {
+    pub(in crate::sim) fn record_wait_end(&self, event: u64) {
         self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now.get() as f64 / 1000.0))]);
     }
 
     /// Adds a `timer` event to the run's event log, because the running thread's wait has timed out. The wait began at
     /// the virtual time `since`, at the source location `place`.
     #[cold]
-    pub(super) fn record_timer(&self, why: WaitKind, since: u64, place: CallSite) {
+    pub(in crate::sim) fn record_timer(&self, why: WaitKind, since: u64, place: CallSite) {
         if why != WaitKind::World && self.incarnation().is_some() && !self.is_quiet() {
             let waited_us = (self.now.get() - since) / 1000;
             let fields = vec![("waited_us", waited_us.into()), ("place", self.recorded_place(place))];
@@ -142,7 +148,7 @@ impl Core {
     }
 
     #[cold]
-    pub(super) fn record_preemption(&self, by_time_slice: bool, place: CallSite) {
+    pub(in crate::sim) fn record_preemption(&self, by_time_slice: bool, place: CallSite) {
         let mut fields = vec![("place", self.recorded_place(place))];
         fields.extend(by_time_slice.then_some(("time_slice", true.into())));
         self.emit(Class::Detail, "preempt", Causes::Aside, fields);
@@ -152,7 +158,10 @@ impl Core {
         self.schedule.borrow().slots[self.current.get() as usize].quiet
     }
 
-    pub(super) fn name_and_incarnation(&self, slot: u32) -> (std::borrow::Cow<'static, str>, Option<Incarnation>) {
+    pub(in crate::sim) fn name_and_incarnation(
+        &self,
+        slot: u32,
+    ) -> (std::borrow::Cow<'static, str>, Option<Incarnation>) {
         let schedule = self.schedule.borrow();
         (schedule.name(slot), schedule.incarnation(slot))
     }
@@ -176,7 +185,7 @@ impl Schedule {
     /// Makes the last event of the waking thread (slot `from`) the cause of the next event of the woken thread (slot
     /// `to`).
     #[cold]
-    pub(super) fn pass_cause(&mut self, from: u32, to: u32) {
+    pub(in crate::sim) fn pass_cause(&mut self, from: u32, to: u32) {
         let Some(waker) = self.slots.get(from as usize) else { return };
         let (cause, holds_lock) = (waker.cause, !waker.held.is_empty());
         let section = waker.section();
@@ -200,7 +209,7 @@ impl Schedule {
     /// Corrects the event log's causes when the thread with the index `from` releases a lock. The threads that it has
     /// notified under the lock see its changes only now, so its latest event becomes the cause of their next events.
     #[cold]
-    pub(super) fn settle_notified(&mut self, from: u32) {
+    pub(in crate::sim) fn settle_notified(&mut self, from: u32) {
         let Some(waker) = self.slots.get_mut(from as usize) else { return };
         waker.has_locked = true;
         let (cause, is_last) = (waker.cause, waker.held.is_empty());
@@ -220,7 +229,7 @@ impl Schedule {
 
     /// Makes a node's crash the recorded cause of what its killed threads still do in their destructors. `incarnation` is the
     /// crashed incarnation. `from` is the index of the thread that has crashed it, whose latest event is that crash.
-    pub(super) fn pass_cause_to_dying(&mut self, from: u32, incarnation: Incarnation) {
+    pub(in crate::sim) fn pass_cause_to_dying(&mut self, from: u32, incarnation: Incarnation) {
         let cause = self.slots.get(from as usize).map_or(0, |from| from.cause);
         self.slots.iter_mut().filter(|slot| slot.incarnation == Some(incarnation)).for_each(|slot| slot.cause = cause);
     }

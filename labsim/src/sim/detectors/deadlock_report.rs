@@ -3,14 +3,14 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use super::core::Core;
-use super::fiber::Fiber;
-use super::slot::{Slot, Status, WaitKind};
 use crate::base::failure::{Failure, FailureKind, RawStack};
 use crate::base::ids::{CallSite, Incarnation, NodeId};
 use crate::base::node_clock::Seconds;
 use crate::base::stack_traces;
 use crate::base::thread_hazards::{WaitReason, WaitingThread};
+use crate::sim::core::Core;
+use crate::sim::fiber::Fiber;
+use crate::sim::slot::{Slot, Status, WaitKind};
 
 /// The most threads that a deadlock report lists.
 const THREADS_SHOWN: usize = 16;
@@ -25,7 +25,7 @@ fn is_receiving(thread: &Slot) -> bool {
 impl Core {
     /// Fails the run for a deadlock, with a line for each waiting thread.
     #[cold]
-    pub(super) fn report_deadlock(&self) {
+    pub(in crate::sim) fn report_deadlock(&self) {
         self.report_unfinished_panic();
         let alive = self.schedule.borrow().alive();
         let headline = if self.schedule.borrow().paused.is_empty() {
@@ -41,7 +41,7 @@ impl Core {
 
     /// Fails the run with a deadlock report under `headline`, if threads wait for each other in a cycle. It considers
     /// only the kinds of wait, such as for a lock, for which `counts` returns true.
-    pub(super) fn report_cycle(&self, headline: &str, counts: fn(WaitKind) -> bool) {
+    pub(in crate::sim) fn report_cycle(&self, headline: &str, counts: fn(WaitKind) -> bool) {
         let is_blocked = |slot: &u32| {
             let thread = &self.schedule.borrow().slots[*slot as usize];
             thread.status == Status::Waiting && thread.waits_for_ever && counts(thread.why)
@@ -65,7 +65,13 @@ impl Core {
     /// Fails the run for a problem that involves several `threads`, such as a deadlock. The failure also stores the
     /// source locations at which they wait.
     #[track_caller]
-    pub(super) fn fail_among(&self, kind: FailureKind, message: String, place: Option<CallSite>, threads: &[u32]) {
+    pub(in crate::sim) fn fail_among(
+        &self,
+        kind: FailureKind,
+        message: String,
+        place: Option<CallSite>,
+        threads: &[u32],
+    ) {
         let waits = threads.iter().map(|slot| self.schedule.borrow().slots[*slot as usize].place).collect();
         self.fail_with(Failure { place: place.map(ToString::to_string), waits, ..self.failure(kind, message) });
     }
@@ -99,12 +105,12 @@ impl Core {
     }
 
     /// A thread's name and node, as reports print them.
-    pub(super) fn full_name(&self, slot: u32) -> String {
+    pub(in crate::sim) fn full_name(&self, slot: u32) -> String {
         let (name, incarnation) = self.name_and_incarnation(slot);
         self.name_with_node(&name, incarnation)
     }
 
-    pub(super) fn name_with_node(&self, name: &str, incarnation: Option<Incarnation>) -> String {
+    pub(in crate::sim) fn name_with_node(&self, name: &str, incarnation: Option<Incarnation>) -> String {
         match incarnation {
             Some(incarnation) => format!("`{name}` of {}", self.world.name_if_free(incarnation.node)),
             None => format!("`{name}`"),
@@ -112,7 +118,7 @@ impl Core {
     }
 
     /// Returns the chain of threads that begins with the one in `slot`, in which each thread waits for the next.
-    pub(super) fn involved(&self, slot: u32) -> Vec<u32> {
+    pub(in crate::sim) fn involved(&self, slot: u32) -> Vec<u32> {
         let mut involved = vec![slot];
         while let Some(last) = involved.last()
             && let Some(next) = self.waits_on(*last)
@@ -140,7 +146,7 @@ impl Core {
 
     /// Formats a deadlock report: `headline`, and then a line for each of `threads` that says what it waits for. It
     /// adds a hint if one of them may wait for a reply to a message that nobody can receive any more.
-    pub(super) fn describe(&self, headline: &str, threads: &[u32]) -> String {
+    pub(in crate::sim) fn describe(&self, headline: &str, threads: &[u32]) -> String {
         let mut text = headline.to_owned();
         for slot in threads.iter().take(THREADS_SHOWN) {
             let _ = write!(text, "\n  {}", self.describe_thread(*slot));
@@ -162,7 +168,7 @@ impl Core {
 
     /// Returns the failure message `headline`, with a hint if the main thread may wait for a reply that cannot come.
     /// That is so if it waits to receive while a channel without receivers keeps an unread message.
-    pub(super) fn with_wait_for_unread(&self, headline: String) -> String {
+    pub(in crate::sim) fn with_wait_for_unread(&self, headline: String) -> String {
         let is_blocked = |slot: &u32| {
             let thread = &self.schedule.borrow().slots[*slot as usize];
             thread.status == Status::Waiting && thread.waits_for_ever && is_receiving(thread)
@@ -201,7 +207,7 @@ impl Core {
         waits.into_iter().map(info).collect()
     }
 
-    pub(super) fn describe_thread(&self, slot: u32) -> String {
+    pub(in crate::sim) fn describe_thread(&self, slot: u32) -> String {
         let name = self.full_name(slot);
         let (status, why, place, since, is_frozen) = {
             let schedule = self.schedule.borrow();
@@ -258,7 +264,7 @@ impl Core {
     }
 
     /// Collects the stack trace of every started thread, by resuming each one just long enough to record it.
-    pub(super) fn collect_stacks(&self) -> Vec<RawStack> {
+    pub(in crate::sim) fn collect_stacks(&self) -> Vec<RawStack> {
         let alive = self.schedule.borrow().alive();
         self.showing_stack.set(true);
         let mut stacks = Vec::new();

@@ -24,12 +24,12 @@ use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::panic::Location;
 
-use super::core::Core;
 use super::event_causes::Causes;
 use crate::base::event::{Class, Field};
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::{CallSite, Incarnation};
 use crate::base::stack_traces;
+use crate::sim::core::Core;
 use crate::world::recorder::ADDRESSES;
 
 /// The kind of the events that this module records.
@@ -39,7 +39,7 @@ pub const KIND: &str = "flow";
 const STACKS_MAX: usize = 20_000;
 
 /// The state of a run that records `flow` events.
-pub(super) struct ValueFlow {
+pub(in crate::sim) struct ValueFlow {
     digest: fn(&[u8]) -> u64,
     needs_stack: fn(&str) -> bool,
     stacks: usize,
@@ -72,7 +72,7 @@ pub fn note_bytes(action: &'static str, bytes: &[u8]) {
 
 fn if_recorded(body: impl FnOnce(&Core)) {
     if mode() == Mode::Simulated {
-        super::with(|core| {
+        crate::sim::with(|core| {
             if core.config.record {
                 body(core);
             }
@@ -93,7 +93,7 @@ impl ValueFlow {
 impl Core {
     /// Records that the running thread spawns a thread in `incarnation`. Returns the event's number, or 0 if there is none.
     #[cold]
-    pub(super) fn record_spawn(&self, incarnation: Option<Incarnation>, place: CallSite) -> u64 {
+    pub(in crate::sim) fn record_spawn(&self, incarnation: Option<Incarnation>, place: CallSite) -> u64 {
         let is_on_own_node = self.value_flow.borrow().is_some() && self.host().or(self.incarnation()) == incarnation;
         if !is_on_own_node {
             return 0;
@@ -103,7 +103,7 @@ impl Core {
 
     /// Records that the running thread has taken a lock.
     #[cold]
-    pub(super) fn record_section(&self, place: CallSite) {
+    pub(in crate::sim) fn record_section(&self, place: CallSite) {
         if let Some(event) = self.record_flow("lock", place, &|_| Vec::new()) {
             self.schedule.borrow_mut().slots[self.current.get() as usize].section_event = event;
         }

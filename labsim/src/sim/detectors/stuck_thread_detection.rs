@@ -11,12 +11,12 @@
 
 use std::collections::BTreeSet;
 
-use super::core::Core;
-use super::slot::{Status, WaitKind, Waiter};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::node_clock::nanos;
 use crate::base::thread_hazards::HazardKind;
+use crate::sim::core::Core;
+use crate::sim::slot::{Status, WaitKind, Waiter};
 
 /// How often the simulator looks for threads that wait for ever while others run, in virtual nanoseconds.
 const CHECK_EVERY: u64 = 1_000_000_000;
@@ -27,12 +27,12 @@ const SLOW_HOLDER: u64 = 2;
 
 impl Core {
     /// Makes no check until some time after `until`. A stalled thread may owe others a notification or a message until then.
-    pub(super) fn put_off_check_of_waits(&self, until: u64) {
+    pub(in crate::sim) fn put_off_check_of_waits(&self, until: u64) {
         self.next_check.set(self.next_check.get().max(until.saturating_add(CHECK_EVERY)));
     }
 
     /// Checks all waiting threads for being stuck, if the next check is due. Returns true if the run has failed.
-    pub(super) fn check_waits(&self) -> bool {
+    pub(in crate::sim) fn check_waits(&self) -> bool {
         let now = self.now.get();
         if now < self.next_check.get() {
             return false;

@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use super::core::{Core, Samples};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::shared_sort;
+use crate::sim::core::{Core, Samples};
 
 /// How many samples of the threads' source lines are taken to decide whether the run is in a busy loop.
 const SAMPLES: u32 = 4000;
@@ -24,7 +24,7 @@ const SHARE: u32 = 95;
 impl Core {
     /// Restarts the busy-loop detection, because all threads were idle for a moment.
     #[inline]
-    pub(super) fn was_idle(&self) {
+    pub(in crate::sim) fn was_idle(&self) {
         self.busy_from.set(self.steps.get());
         if self.busy_samples.replace(0) > 0 {
             self.busy.borrow_mut().clear();
@@ -43,7 +43,7 @@ impl Core {
     /// True if threads have run for more than `Config::busy_limit` steps without a moment in which all were idle. The
     /// scheduler then starts to sample their source lines, to look for a busy loop.
     #[inline]
-    pub(super) fn seems_busy(&self) -> bool {
+    pub(in crate::sim) fn seems_busy(&self) -> bool {
         self.steps.get() - self.busy_from.get() > self.config.busy_limit
     }
 
@@ -51,7 +51,7 @@ impl Core {
     /// line is `place`, or else where the thread last stopped. Returns true if the samples now show a busy loop, in
     /// which case it has failed the run.
     #[cold]
-    pub(super) fn sample_busy(&self, slot: u32, place: Option<CallSite>) -> bool {
+    pub(in crate::sim) fn sample_busy(&self, slot: u32, place: Option<CallSite>) -> bool {
         let (serial, last_place) = {
             let schedule = self.schedule.borrow();
             let thread = &schedule.slots[slot as usize];

@@ -5,8 +5,8 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 
-use super::slot::Held;
 use crate::base::ids::Incarnation;
+use crate::sim::slot::Held;
 
 /// The most acquisitions that the lock-order graph stores for one pair of locks (one held, the other taken). A thread's
 /// identical repeats are stored once. The oldest acquisition is dropped to make room, and is stored again when it next
@@ -18,20 +18,20 @@ const PAIRS_MAX: usize = 4096;
 
 /// A record that a thread took a lock while it held another one.
 #[derive(Clone)]
-pub(super) struct Acquisition {
+pub(in crate::sim) struct Acquisition {
     /// The thread's serial number.
-    pub(super) thread: u32,
-    pub(super) name: Cow<'static, str>,
-    pub(super) incarnation: Option<Incarnation>,
+    pub(in crate::sim) thread: u32,
+    pub(in crate::sim) name: Cow<'static, str>,
+    pub(in crate::sim) incarnation: Option<Incarnation>,
     /// How many threads had been spawned when the lock was taken. A thread that was spawned later cannot deadlock with
     /// this acquisition.
-    pub(super) threads_made: u32,
-    pub(super) nanos: u64,
-    pub(super) held: Held,
-    pub(super) taken: Held,
+    pub(in crate::sim) threads_made: u32,
+    pub(in crate::sim) nanos: u64,
+    pub(in crate::sim) held: Held,
+    pub(in crate::sim) taken: Held,
     /// All locks that the thread held, except the one that it has just taken. Two acquisitions that both happen under a
     /// common exclusive lock cannot deadlock.
-    pub(super) all_held: Vec<Held>,
+    pub(in crate::sim) all_held: Vec<Held>,
 }
 
 impl Acquisition {
@@ -68,7 +68,7 @@ impl Held {
 
 /// The graph of the nested lock acquisitions so far, keyed by the lock that was held and the lock that was taken.
 #[derive(Default)]
-pub(super) struct LockOrder {
+pub(in crate::sim) struct LockOrder {
     acquisitions: BTreeMap<(u32, u32), VecDeque<Acquisition>>,
     /// The keys of `acquisitions`, each the serial numbers of a held lock and a taken lock. They are in the order of
     /// insertion, so that the oldest can be dropped when the graph is full.
@@ -78,7 +78,7 @@ pub(super) struct LockOrder {
 impl LockOrder {
     /// Adds a nested lock acquisition to the graph. If it closes a cycle, returns the cycle's acquisitions, this one
     /// first.
-    pub(super) fn add(&mut self, acquisition: Acquisition) -> Option<Vec<Acquisition>> {
+    pub(in crate::sim) fn add(&mut self, acquisition: Acquisition) -> Option<Vec<Acquisition>> {
         let pair = (acquisition.held.serial, acquisition.taken.serial);
         if !self.acquisitions.contains_key(&pair) {
             if self.pairs.len() == PAIRS_MAX {

@@ -10,8 +10,8 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::signals;
-use super::watchdog::is_traced;
 use crate::base::failure::Failure;
+use crate::sim::watchdog::is_traced;
 
 /// How long the process may live on after a run that it cannot survive, such as one that called `process::exit`. Then
 /// the watchdog ends the process. See [`Outcome::fatal`](crate::Outcome::fatal).
@@ -43,7 +43,7 @@ pub fn exit(code: i32) -> ! {
 
 /// Registers that a simulated thread has called `process::exit`. Returns the channel on which that thread waits for
 /// permission to end the process.
-pub(super) fn leave() -> Receiver<Option<i32>> {
+pub(in crate::sim) fn leave() -> Receiver<Option<i32>> {
     let (may_go_tx, may_go_rx) = mpsc::channel();
     *LEAVING.lock() = Some(may_go_tx);
     may_go_rx
@@ -51,14 +51,14 @@ pub(super) fn leave() -> Receiver<Option<i32>> {
 
 /// Starts a countdown at whose end the watchdog ends the process and prints `failure`. It is called after a run that
 /// the process cannot survive. Later calls do not restart the countdown.
-pub(super) fn note_fatal(failure: Option<&Failure>) {
+pub(in crate::sim) fn note_fatal(failure: Option<&Failure>) {
     let report = failure.map(ToString::to_string).unwrap_or_default();
     FATAL.lock().get_or_insert((report, END_WITHIN));
 }
 
 /// Advances by `time` the countdown that `note_fatal` starts after a run that the process cannot survive. Ends the
 /// process when no time is left. Does nothing if there was no such run.
-pub(super) fn pass(time: Duration) {
+pub(in crate::sim) fn pass(time: Duration) {
     let mut fatal = FATAL.lock();
     let Some((report, left)) = &mut *fatal else { return };
     *left = left.saturating_sub(time);
@@ -73,7 +73,7 @@ pub(super) fn pass(time: Duration) {
 }
 
 /// Parks the calling OS thread for ever, for when it can neither continue nor end.
-pub(super) fn park_for_ever() -> ! {
+pub(in crate::sim) fn park_for_ever() -> ! {
     loop {
         std::thread::park();
     }

@@ -3,10 +3,10 @@
 use std::ffi::{CString, c_char};
 use std::panic::Location;
 
-use super::core::Core;
-use super::slot::Status;
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::node_clock::Seconds;
+use crate::sim::core::Core;
+use crate::sim::slot::Status;
 
 /// A point in a recorded run. The same run always has the same sequence of moments.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -19,7 +19,7 @@ pub enum Moment {
 }
 
 /// A function that gets each moment, and a number that identifies the running thread.
-pub(super) type Observer = fn(Moment, u32);
+pub(in crate::sim) type Observer = fn(Moment, u32);
 
 /// Calls `observer` at each further moment of the current run. It must not use the run's locks, channels or threads.
 pub fn observe(observer: Observer) {
@@ -60,12 +60,12 @@ extern "C" fn labsim_threads() -> *const c_char {
 static CALLED_BY_DEBUGGERS: extern "C" fn() -> *const c_char = labsim_threads;
 
 fn in_simulation<R>(f: impl FnOnce(&Core) -> R) -> Option<R> {
-    (mode() == Mode::Simulated).then(|| super::with(f))
+    (mode() == Mode::Simulated).then(|| crate::sim::with(f))
 }
 
 impl Core {
     #[inline]
-    pub(super) fn reach(&self, moment: Moment) {
+    pub(in crate::sim) fn reach(&self, moment: Moment) {
         if let Some(observer) = self.moment_observer.get() {
             observer(moment, self.current_serial());
         }

@@ -4,9 +4,9 @@
 //! another node's code is about to run. So a line has its thread and its place among the events, and its time is that
 //! of the thread's next event or wait. Asking is no step.
 
-use super::core::Core;
 use super::event_causes::Causes;
 use crate::base::event::Class;
+use crate::sim::core::Core;
 
 /// The topic of the notes that are printed lines.
 pub const PRINTED: &str = "printed";
@@ -17,7 +17,7 @@ pub(crate) type LineSource = Box<dyn FnMut() -> Vec<String>>;
 impl Core {
     /// Records the lines that the running thread has printed since the last call.
     #[inline]
-    pub(super) fn record_printed(&self) {
+    pub(in crate::sim) fn record_printed(&self) {
         if self.config.record {
             for line in self.take_printed() {
                 let mut fields = vec![("topic", PRINTED.into()), ("text", line.into())];
@@ -28,7 +28,7 @@ impl Core {
     }
 
     /// Returns the lines that were printed since the last call, without recording them.
-    pub(super) fn take_printed(&self) -> Vec<String> {
+    pub(in crate::sim) fn take_printed(&self) -> Vec<String> {
         let source = self.printed.try_borrow_mut().ok();
         source.and_then(|mut source| source.as_mut().map(|source| source())).unwrap_or_default()
     }

@@ -18,11 +18,11 @@ use std::ptr;
 use std::sync::Once;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
-use super::current_simulation::with;
-use super::fiber;
 use super::signal_mailbox::Caught;
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::stack_traces::as_return_address;
+use crate::sim::current_simulation::with;
+use crate::sim::fiber;
 
 /// The signal that asks a thread for its stack trace. It is ignored by default, so a stray one does no harm.
 const ASK: libc::c_int = libc::SIGURG;
@@ -38,7 +38,7 @@ const SENT_BY_KILL: libc::c_int = 0;
 static PREVIOUS: [AtomicPtr<libc::sigaction>; FATAL.len()] = [const { AtomicPtr::new(ptr::null_mut()) }; FATAL.len()];
 const FATAL: [libc::c_int; 5] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGABRT, libc::SIGILL, libc::SIGFPE];
 
-pub(super) fn install() {
+pub(in crate::sim) fn install() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         for (previous, signal) in PREVIOUS.iter().zip(FATAL) {
@@ -196,7 +196,7 @@ fn sleep_for_ever() -> ! {
 }
 
 /// Writes `text` to standard error and ends the process at once, without taking any lock.
-pub(super) fn end_at_once(text: &str, code: i32) -> ! {
+pub(in crate::sim) fn end_at_once(text: &str, code: i32) -> ! {
     // SAFETY: the text is valid for reads of its length; a standard error that is
     // closed makes `write` fail, which changes nothing. `_exit` runs no handler
     // and takes no lock.
@@ -208,16 +208,16 @@ pub(super) fn end_at_once(text: &str, code: i32) -> ! {
 
 /// A handle to an OS thread, by which the watchdog can signal it to record its stack trace.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct OsThread {
+pub(in crate::sim) struct OsThread {
     /// The thread's `pthread_t`. Some systems make that a pointer, so it is kept as a number to be sent to the
     /// watchdog.
     thread: usize,
     /// The kernel's id of the thread on Linux, and 0 on other systems.
-    pub(super) id: i32,
+    pub(in crate::sim) id: i32,
 }
 
 impl OsThread {
-    pub(super) fn current() -> Self {
+    pub(in crate::sim) fn current() -> Self {
         // SAFETY: has no preconditions.
         let thread = unsafe { libc::pthread_self() } as usize;
         #[cfg(target_os = "linux")]
@@ -231,7 +231,7 @@ impl OsThread {
 
     /// Signals the thread to record its stack trace. The thread must still exist, so the caller holds the lock under
     /// which a thread unregisters itself.
-    pub(super) fn ask(&self) {
+    pub(in crate::sim) fn ask(&self) {
         // SAFETY: the thread exists, as said above, so its handle is valid. The
         // handler was installed before any simulation began.
         unsafe { libc::pthread_kill(self.thread as libc::pthread_t, ASK) };
@@ -239,14 +239,14 @@ impl OsThread {
 }
 
 /// A separate stack for the signal handlers of an OS thread, whose own stack may have overflowed.
-pub(super) struct AlternateStack {
+pub(in crate::sim) struct AlternateStack {
     _bytes: Box<[MaybeUninit<u8>]>,
     previous: libc::stack_t,
 }
 
 impl AlternateStack {
     /// Gives the calling OS thread a separate stack for signal handlers, until it drops the result.
-    pub(super) fn install() -> Option<Self> {
+    pub(in crate::sim) fn install() -> Option<Self> {
         let mut bytes = Box::new_uninit_slice(ALTERNATE_STACK_BYTES);
         let new = libc::stack_t { ss_sp: bytes.as_mut_ptr().cast(), ss_flags: 0, ss_size: ALTERNATE_STACK_BYTES };
         let mut previous = MaybeUninit::uninit();

@@ -2,12 +2,12 @@
 //!
 //! The locks themselves are in `sync`.
 
-use super::core::Core;
-use super::moments::Moment;
-use super::slot::Held;
 use crate::base::failure::FailureKind;
 use crate::base::ids::{CallSite, NodeId};
 use crate::base::thread_hazards::{Hazard, HazardKind};
+use crate::sim::core::Core;
+use crate::sim::recording::moments::Moment;
+use crate::sim::slot::Held;
 
 impl Core {
     #[inline]
@@ -127,13 +127,13 @@ impl Core {
     }
 
     /// Describes a risky operation of the running thread, such as a wait under a lock.
-    pub(super) fn hazard(&self, kind: HazardKind, message: String, place: CallSite) -> Hazard {
+    pub(in crate::sim) fn hazard(&self, kind: HazardKind, message: String, place: CallSite) -> Hazard {
         let node = self.host().or_else(|| self.incarnation()).map(|incarnation| incarnation.node);
         Hazard { kind, thread: self.current_name().into_owned(), node, place, message, is_ready: false }
     }
 
     /// Returns the message with which `hazard` fails the run, or `None` if the run's hazard listener tolerates it.
-    pub(super) fn unless_tolerated(&self, hazard: Hazard) -> Option<String> {
+    pub(in crate::sim) fn unless_tolerated(&self, hazard: Hazard) -> Option<String> {
         let is_tolerated = self.hazard_listener.borrow_mut().as_mut().is_some_and(|listener| listener(&hazard));
         (!is_tolerated).then_some(hazard.message)
     }

@@ -1,12 +1,12 @@
 //! Records the `fail` event of a run, which lists the locks that threads hold at the failure, and what they wait for.
 
-use super::core::Core;
 use super::event_causes::Causes;
-use super::slot::{Held, Slot, Status, WaitKind};
 use crate::base::event::{Class, Field, Value};
 use crate::base::failure::Failure;
 use crate::base::ids::Incarnation;
 use crate::base::shared_sort;
+use crate::sim::core::Core;
+use crate::sim::slot::{Held, Slot, Status, WaitKind};
 use crate::world::recorder::fields_of;
 
 /// The most threads that the `fail` event lists.
@@ -15,7 +15,7 @@ const THREADS_MAX: usize = 100;
 impl Core {
     /// Logs the run's failure as a `fail` event, with the extra fields from `further`. Does nothing if the run has
     /// failed before.
-    pub(super) fn record_failure(&self, failure: &Failure, further: impl FnOnce() -> Vec<Field>) {
+    pub(in crate::sim) fn record_failure(&self, failure: &Failure, further: impl FnOnce() -> Vec<Field>) {
         if self.config.record && !self.world.has_failed() && !self.world.ignores(failure) {
             let fields = [fields_of(failure), vec![("threads", self.recorded_threads())], further()].concat();
             self.emit(Class::Milestone, "fail", Causes::Last, fields);
@@ -24,7 +24,7 @@ impl Core {
 
     /// Describes one thread for the run's `fail` event. Returns the event fields with its name, its node, the time
     /// `nanos`, and the locks that it held then.
-    pub(super) fn recorded_thread(
+    pub(in crate::sim) fn recorded_thread(
         &self,
         name: &str,
         incarnation: Option<Incarnation>,

@@ -31,7 +31,7 @@ const BEING_FILLED: u32 = 1 << 8;
 /// Why a signal handler ran on a simulation's OS thread. All reasons but `Sampled` are fatal, and leave the thread
 /// asleep in the handler for ever.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Caught {
+pub(in crate::sim) enum Caught {
     /// A simulated thread ran into the guard page of its stack.
     StackOverflow = 1,
     /// The process was about to be aborted.
@@ -55,7 +55,7 @@ impl Caught {
     }
 
     /// Returns the signal's name and its likely cause for a processor fault, and `None` otherwise.
-    pub(super) fn fault(self) -> Option<(&'static str, &'static str)> {
+    pub(in crate::sim) fn fault(self) -> Option<(&'static str, &'static str)> {
         match self {
             Self::Segv => Some(("SIGSEGV", "unsafe code accessed invalid memory")),
             Self::Bus => Some(("SIGBUS", "unsafe code accessed nonexistent or misaligned memory")),
@@ -70,7 +70,7 @@ impl Caught {
 ///
 /// The handlers of one OS thread fill it, and may interrupt each other. The watchdog empties it. The record of a fatal
 /// signal is never lost: it replaces a sample, even one that is being read.
-pub(super) struct Trap {
+pub(in crate::sim) struct Trap {
     state: AtomicU32,
     depth: AtomicUsize,
     addresses: [AtomicUsize; DEPTH_MAX],
@@ -83,19 +83,19 @@ pub(super) struct Trap {
 }
 
 #[derive(Clone)]
-pub(super) struct Catch {
-    pub(super) caught: Caught,
-    pub(super) addresses: Vec<usize>,
+pub(in crate::sim) struct Catch {
+    pub(in crate::sim) caught: Caught,
+    pub(in crate::sim) addresses: Vec<usize>,
     /// The name of the interrupted thread, or an empty string if it could not be read.
-    pub(super) thread: String,
-    pub(super) node: Option<u32>,
+    pub(in crate::sim) thread: String,
+    pub(in crate::sim) node: Option<u32>,
     /// The run's step count when the signal arrived.
-    pub(super) step: u64,
+    pub(in crate::sim) step: u64,
 }
 
 // Only signal handlers fill it, and not every system has them.
 impl Trap {
-    pub(super) const fn new() -> Self {
+    pub(in crate::sim) const fn new() -> Self {
         Self {
             state: AtomicU32::new(EMPTY),
             depth: AtomicUsize::new(0),
@@ -111,7 +111,7 @@ impl Trap {
     /// occupied, and then the handler must store nothing. As an exception, the trace of a fatal signal may overwrite
     /// one that the watchdog merely asked for. Nothing overwrites the trace of a fatal signal.
     #[allow(deprecated, reason = "Rust 1.89 lacks `try_update`, the new name of `fetch_update`")]
-    pub(super) fn begin(&self, caught: Caught) -> bool {
+    pub(in crate::sim) fn begin(&self, caught: Caught) -> bool {
         let is_free = |state: u32| {
             let holds_sample = state & !BEING_FILLED == Caught::Sampled as u32;
             state == EMPTY || caught != Caught::Sampled && holds_sample
@@ -131,14 +131,14 @@ impl Trap {
     /// Appends one frame's address to the stack trace in the mailbox. Called by a signal handler. If the stack is too
     /// deep, the middle is lost: the innermost frames are kept, and so are the outermost, which show the locks that the
     /// thread holds.
-    pub(super) fn add(&self, address: usize) {
+    pub(in crate::sim) fn add(&self, address: usize) {
         let depth = self.depth.load(Ordering::Relaxed);
         self.addresses[index_of(depth)].store(address, Ordering::Relaxed);
         self.depth.store(depth + 1, Ordering::Relaxed);
     }
 
     /// Stores the name and the node of the thread. Called by a signal handler.
-    pub(super) fn set_thread(&self, name: &str, node: Option<u32>) {
+    pub(in crate::sim) fn set_thread(&self, name: &str, node: Option<u32>) {
         let bytes = name.len().min(NAME_BYTES);
         for (slot, byte) in self.name.iter().zip(name.bytes()) {
             slot.store(byte, Ordering::Relaxed);
@@ -148,23 +148,23 @@ impl Trap {
     }
 
     /// Stores the run's step count. Called by a signal handler.
-    pub(super) fn set_step(&self, step: u64) {
+    pub(in crate::sim) fn set_step(&self, step: u64) {
         self.step.store(step, Ordering::Relaxed);
     }
 
     /// Returns the run's step count at the latest signal, or `u64::MAX` if there was none.
-    pub(super) fn step(&self) -> u64 {
+    pub(in crate::sim) fn step(&self) -> u64 {
         self.step.load(Ordering::Relaxed)
     }
 
     /// Marks the mailbox as completely filled, so that the watchdog may read it. Called by a signal handler.
-    pub(super) fn finish(&self) {
+    pub(in crate::sim) fn finish(&self) {
         self.state.fetch_and(!BEING_FILLED, Ordering::Release);
     }
 
     /// Returns the stack trace that a signal handler has left, or `None` if there is no complete one. A trace that the
     /// watchdog asked for is removed from the mailbox, and that of a fatal signal stays.
-    pub(super) fn take(&self) -> Option<Catch> {
+    pub(in crate::sim) fn take(&self) -> Option<Catch> {
         let state = self.state.load(Ordering::Acquire);
         let caught = Caught::from_code(state)?;
         let catch = self.copy(caught);
