@@ -130,5 +130,5 @@ fn truncated(mut text: String) -> String {
 /// assert_eq!(outcome.record.threads[line.thread as usize].name, "voter");
 /// ```
 pub fn record_printed(new_lines: impl FnMut() -> Vec<String> + 'static) {
-    dispatch::in_simulation(|core| core.printed.replace(Some(Box::new(new_lines))));
+    dispatch::in_simulation(|core| core.set_line_source(Box::new(new_lines)));
 }

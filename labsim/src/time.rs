@@ -66,7 +66,7 @@ impl Instant {
             Mode::Simulated => {
                 let place = std::panic::Location::caller();
                 Self::at(crate::sim::with(|core| {
-                    core.has_used_time.set(true);
+                    core.mark_time_used();
                     core.point(place);
                     core.clock_now()
                 }))

@@ -195,7 +195,7 @@ pub fn is_lock_held_on(node: NodeId) -> Option<bool> {
 /// ```
 pub fn tolerate(listener: impl FnMut(&Hazard) -> bool + 'static) {
     // Drop the previous listener only after its cell is no longer borrowed.
-    let _former = dispatch::in_simulation(|core| core.hazard_listener.replace(Some(Box::new(listener))));
+    let _former = dispatch::in_simulation(|core| core.set_hazard_listener(Box::new(listener)));
 }
 
 /// Fails the run with `message`. Checkers call this when they detect an error.

@@ -352,7 +352,7 @@ impl<T> Channel<T> {
 /// Records, for deadlock reports, whether a channel without receivers still contains messages.
 fn note_undeliverable(core: &Core, owner: &Owner, created_at: CallSite, is_discarded: bool) {
     let serial = owner.in_simulation(core, created_at);
-    let mut known = core.undeliverable.borrow_mut();
+    let mut known = core.undeliverable().borrow_mut();
     if is_discarded {
         known.remove(&serial);
     } else {

@@ -2,52 +2,126 @@
 //!
 //! How one thread is unwound is in `crash.rs`.
 
+use std::cell::Cell;
+use std::ops::ControlFlow;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
+use cpu_time::ThreadTime;
+
 use super::core::Core;
-use super::os::exit::{self, park_for_ever};
-use super::slot::Status;
+use super::os::exit::{self, park_forever};
 use super::spawn::NewThread;
 use super::watchdog::Fate;
+use crate::base::config::Config;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::CallSite;
+use crate::base::node_clock::{Seconds, nanos};
 use crate::base::outcome::Outcome;
 use crate::base::stack_traces;
 use crate::base::tolerance_rules::LeftBehind;
 
 /// How long the remaining threads may run after the main thread returns. See [`LeftBehind::Drain`].
 const DRAIN_NANOS: u64 = 1_000_000_000;
-const DRAIN_STEPS: u64 = 10_000;
+const DRAIN_OPERATIONS: u64 = 10_000;
+
+/// The state that determines when a run ends.
+pub(super) struct Ending {
+    is_over: Cell<bool>,
+    /// `Config::time_limit` in nanoseconds.
+    time_limit: u64,
+    /// When the remaining threads must stop under [`LeftBehind::Drain`]. This is `None` until the main thread returns.
+    drain_limit: Cell<Option<DrainLimit>>,
+    /// The OS thread's CPU time at the start of the run.
+    cpu_start: ThreadTime,
+}
+
+#[derive(Clone, Copy)]
+struct DrainLimit {
+    nanos: u64,
+    operations: u64,
+}
+
+impl Ending {
+    pub(super) fn new(config: &Config) -> Self {
+        Self {
+            is_over: Cell::new(false),
+            time_limit: nanos(config.time_limit.as_nanos()),
+            drain_limit: Cell::new(None),
+            cpu_start: ThreadTime::now(),
+        }
+    }
+
+    /// Returns true once the run is over, whether it passed or failed.
+    #[inline]
+    pub(super) fn is_over(&self) -> bool {
+        self.is_over.get()
+    }
+
+    /// Marks the run as over.
+    pub(super) fn stop(&self) {
+        self.is_over.set(true);
+    }
+
+    /// Returns `time` or the deadline for threads that outlive the main thread, whichever is earlier.
+    #[inline]
+    pub(super) fn clamp_to_drain_limit(&self, time: u64) -> u64 {
+        self.drain_limit.get().map_or(time, |limit| time.min(limit.nanos))
+    }
+
+    /// Returns true if the main thread has returned and the other threads have used up their extra time or operations.
+    #[inline]
+    fn is_drained(&self, now: u64, operations: u64) -> bool {
+        self.drain_limit.get().is_some_and(|limit| now >= limit.nanos || operations >= limit.operations)
+    }
+}
 
 impl Core {
-    pub(super) fn main_has_returned(&self) {
+    /// Ends the run or lets the remaining threads continue, depending on `Rules::left_behind`.
+    pub(super) fn handle_main_exit(&self) {
         match self.config.rules.left_behind {
-            LeftBehind::Stop => self.stopping.set(true),
+            LeftBehind::Stop => self.ending.stop(),
             LeftBehind::Drain => {
-                let nanos = self.now.get().saturating_add(DRAIN_NANOS).min(self.time_limit);
-                self.drains_until.set(Some((nanos, (self.steps.get() + DRAIN_STEPS).min(self.config.step_limit))));
+                let nanos = self.now().saturating_add(DRAIN_NANOS).min(self.ending.time_limit);
+                let operations = (self.clock.operations() + DRAIN_OPERATIONS).min(self.config.step_limit);
+                self.ending.drain_limit.set(Some(DrainLimit { nanos, operations }));
             }
             LeftBehind::Finish => {}
         }
     }
 
-    /// Stops the run, and returns true, if the main thread has returned and the other threads have used up the extra
-    /// time or steps that they get to finish.
+    /// Ends the run and returns `Break` if it has reached a limit. Exceeding the time limit or the operation limit is a
+    /// failure, but using up the extra time after the main thread has returned is not.
     #[inline]
-    pub(super) fn is_drained(&self) -> bool {
-        let is_over = |(nanos, steps)| self.now.get() >= nanos || self.steps.get() >= steps;
-        self.drains_until.get().is_some_and(is_over) && {
-            self.stopping.set(true);
-            true
+    pub(super) fn check_limits(&self) -> ControlFlow<()> {
+        if self.ending.is_drained(self.now(), self.clock.operations()) {
+            self.ending.stop();
+            return ControlFlow::Break(());
+        }
+        if self.now() > self.ending.time_limit || self.clock.operations() > self.config.step_limit {
+            self.report_exceeded_limit();
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
+    }
+
+    #[cold]
+    fn report_exceeded_limit(&self) {
+        if self.now() > self.ending.time_limit {
+            let message = format!("the run exceeded its time limit of {}", Seconds(self.ending.time_limit));
+            self.fail(FailureKind::TimeLimit, self.with_unread_message_hint(message), None);
+        } else {
+            let message =
+                format!("the run took more than {} steps; is a thread stuck in a loop?", self.config.step_limit);
+            self.fail(FailureKind::Limit, message, None);
         }
     }
 
     /// Reports a deadlock. Called when no thread is ready and no timer is set. Does nothing if all threads have ended,
     /// or if those that wait have only outlived the main thread.
-    pub(super) fn all_wait_for_ever(&self) {
-        if self.drains_until.get().is_none() && self.schedule.borrow().count() > 0 {
+    pub(super) fn report_deadlock_if_any(&self) {
+        if self.ending.drain_limit.get().is_none() && self.threads.borrow().count() > 0 {
             self.report_deadlock();
         }
     }
@@ -56,21 +130,24 @@ impl Core {
     pub(super) fn end(&self) {
         self.report_unjoined_panic();
         self.report_unfinished_panic();
-        if self.drains_until.get().is_some() && !self.world.has_failed() {
+        if self.ending.drain_limit.get().is_some() && !self.world.has_failed() {
             self.report_cycle("deadlock: threads that outlived `main` are waiting for each other", |_| true);
         }
-        self.stopping.set(true);
+        self.ending.stop();
         if self.config.stacks {
-            *self.stacks.borrow_mut() = self.collect_stacks();
+            self.collect_stacks();
         }
         // What follows is not part of the run.
-        self.pulse.last_position.get_or_init(|| (self.now.get(), self.steps.get(), self.hash.get()));
+        self.detectors
+            .watchdog
+            .last_position
+            .get_or_init(|| (self.now(), self.clock.operations(), self.recording.hash()));
         self.world.ignores_panics.store(true, Ordering::Relaxed);
         // A thread that waits in the middle of a panic cannot be unwound a second time.
         if self.config.rules.unwinds_at_end && !std::thread::panicking() {
             self.tear_down();
         } else {
-            self.schedule
+            self.threads
                 .borrow_mut()
                 .slots
                 .iter_mut()
@@ -81,17 +158,8 @@ impl Core {
 
     /// Cleans up at the end of a run: kills each remaining thread and unwinds its stack, so that its destructors run.
     fn tear_down(&self) {
-        {
-            let mut schedule = self.schedule.borrow_mut();
-            schedule.ready.retain(|_| false);
-            for slot in &mut schedule.slots {
-                if slot.status != Status::Free {
-                    slot.status = Status::Dying;
-                }
-            }
-        }
-        self.kills_pending.set(true);
-        self.unwind_dying_threads();
+        self.kill_all_threads();
+
         // Observers may own objects of this simulation, so they are dropped before it ends. Not
         // here at the root, where nothing can wait or be unwound.
         let watchers = std::mem::take(&mut *self.world.watchers.lock());
@@ -100,8 +168,9 @@ impl Core {
             return;
         }
         // Instead they belong to a thread that is killed before its first step.
-        if self.spawn(NewThread::of_the_world("watchers"), move || drop((watchers, values))).is_some() {
-            self.schedule.borrow_mut().threads_made -= 1; // No thread of the program: it does not count.
+        let owner = self.spawn(NewThread::without_node("watchers"), move || drop((watchers, values)));
+        if owner.is_some() {
+            self.threads.borrow_mut().threads_spawned -= 1; // No thread of the program: it does not count.
             self.tear_down();
         }
     }
@@ -112,7 +181,7 @@ impl Core {
         let message = format!("thread `{}` {what}", self.current_name());
         self.fail(FailureKind::Panic, message, Some(place));
         self.send_outcome(Fate::Abandoned);
-        park_for_ever()
+        park_forever()
     }
 
     /// Fails and ends the run because the running thread used something outside of the simulator's control. `what`
@@ -121,7 +190,7 @@ impl Core {
     pub(crate) fn leave_world(&self, what: &str) -> ! {
         self.fail_outside(format!("thread `{}` {what}", self.current_name()));
         self.send_outcome(Fate::Abandoned);
-        park_for_ever()
+        park_forever()
     }
 
     /// Handles a simulated thread's call of `process::exit`: fails the run and sends its outcome. Returns a channel on
@@ -129,9 +198,9 @@ impl Core {
     #[cold]
     pub(crate) fn leave_program(&self, status: i32) -> Receiver<Option<i32>> {
         self.fail_outside(format!("thread `{}` called process::exit({status})", self.current_name()));
-        let may_go = exit::leave();
+        let permission = exit::register_exit_call();
         self.send_outcome(Fate::Fatal);
-        may_go
+        permission
     }
 
     fn fail_outside(&self, message: String) {
@@ -141,7 +210,7 @@ impl Core {
 
     /// Fails the run because the scheduler itself has panicked, which is a bug in this crate.
     pub(super) fn report_own_panic(&self, message: &str) {
-        let at = Duration::from_nanos(self.now.get());
+        let at = Duration::from_nanos(self.now());
         let message = format!("the simulator could not continue: {message}");
         self.world.ignores_panics.store(false, Ordering::Relaxed);
         self.world.fail(Failure::new(FailureKind::Panic, message, at, "scheduler"));
@@ -149,7 +218,7 @@ impl Core {
 
     fn send_outcome(&self, fate: Fate) {
         if let Some(outcome) = self.take_outcome(fate) {
-            self.pulse.send(fate, outcome);
+            self.detectors.watchdog.send(fate, outcome);
         }
     }
 
@@ -157,16 +226,16 @@ impl Core {
     pub(super) fn take_outcome(&self, fate: Fate) -> Option<Outcome<()>> {
         self.publish_position();
         // To a program without a clock, a delay is a preemption like any other.
-        if let Some(mut remarks) = self.world.remarks.try_lock().filter(|_| !self.has_used_time.get()) {
+        if let Some(mut remarks) = self.world.remarks.try_lock().filter(|_| !self.clock.was_used()) {
             remarks.retain(|remark| !remark.is_about_a_delay);
         }
-        let mut outcome = self.pulse.take_outcome(fate, None)?;
-        outcome.timer_events = self.timer_events.get();
-        outcome.threads = self.schedule.try_borrow().map_or(0, |schedule| schedule.threads_made.into());
-        outcome.trace = self.trace.take();
-        outcome.cpu = self.begun.elapsed() + self.pulse.others_cpu();
+        let mut outcome = self.detectors.watchdog.take_outcome(fate, None)?;
+        outcome.timer_events = self.clock.timer_events();
+        outcome.threads = self.threads.try_borrow().map_or(0, |table| table.threads_spawned.into());
+        outcome.trace = self.recording.take_trace();
+        outcome.cpu = self.ending.cpu_start.elapsed() + self.detectors.watchdog.nested_cpu();
         if let Err(failure) = &mut outcome.result {
-            failure.raw_stacks = self.stacks.take();
+            failure.raw_stacks = self.detectors.stacks.take();
         }
         Some(outcome)
     }

@@ -59,7 +59,7 @@ pub(super) struct Fiber {
 
 impl Fiber {
     /// Returns true once the fiber has been resumed for the first time.
-    pub(super) fn has_begun(&self) -> bool {
+    pub(super) fn has_started(&self) -> bool {
         self.coroutine.started()
     }
 
@@ -83,7 +83,8 @@ impl Fiber {
     /// May be called from within another fiber, which then waits for this one.
     pub(super) fn resume(&mut self) -> bool {
         // Restored on every way out, also if the fiber's end throws.
-        let (outer, limit) = (CURRENT.take(), LIMIT.replace(self.limit));
+        let outer = CURRENT.take();
+        let limit = LIMIT.replace(self.limit);
         let _restore = OnDrop(|| {
             CURRENT.set(outer);
             LIMIT.set(limit);

@@ -27,7 +27,8 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
     }
     with(|core| {
         // An observer that only starts simulations takes no step, so it must obey here.
-        if core.obey_watchdog(Some(place)) {
+        let has_failed = core.poll_watchdog(Some(place));
+        if has_failed {
             core.stop_here(place);
         }
         core.record_printed();
@@ -37,7 +38,7 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
         }
         let inner = core.wait_for_another(|| run([&core.outer[..], &[core.id]].concat()));
         core.take_printed(); // No thread of the outer run has printed these lines.
-        core.pulse.account(&inner);
+        core.detectors.watchdog.add_nested_run(&inner);
         inner
     })
 }
@@ -47,7 +48,7 @@ impl Core {
     /// does not take this run for stalled, and labsim treats the OS thread as an ordinary one.
     pub(super) fn wait_for_another<R>(&self, wait: impl FnOnce() -> R) -> R {
         let set_waiting = |waits| {
-            self.pulse.waits_for_another.store(waits, Ordering::Relaxed);
+            self.detectors.watchdog.waits_for_another.store(waits, Ordering::Relaxed);
             set_mode(if waits { Mode::Outside } else { Mode::Simulated });
         };
         set_waiting(true);

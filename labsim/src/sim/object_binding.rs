@@ -2,6 +2,8 @@
 //!
 //! Each type in `sync` resets its own state when a static passes to the next run.
 
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -44,8 +46,11 @@ impl Owner {
     /// earlier runs left in it.
     #[inline]
     pub(crate) fn enter(&self, core: &Core, place: CallSite, reset: impl FnOnce()) -> u32 {
-        if !self.is_in(core) && self.move_in(core, place) {
-            reset();
+        if !self.is_in(core) {
+            let needs_reset = self.bind_to_simulation(core, place);
+            if needs_reset {
+                reset();
+            }
         }
         self.bound.load(Ordering::Relaxed) as u32
     }
@@ -55,7 +60,7 @@ impl Owner {
     #[track_caller]
     pub(crate) fn outside(&self) {
         if self.run_id() != OUTSIDE {
-            self.move_out(Location::caller());
+            self.bind_to_os_threads(Location::caller());
         }
     }
 
@@ -67,14 +72,14 @@ impl Owner {
     /// Assigns a synchronization object to the simulation `core` at its first use there. Returns true if it is a static
     /// that this run may take over from earlier runs, so that its state has to be reset.
     #[cold]
-    fn move_in(&self, core: &Core, place: CallSite) -> bool {
+    fn bind_to_simulation(&self, core: &Core, place: CallSite) -> bool {
         let is_lent = static_addresses::address_of(self).is_some() && core.lease_statics();
-        self.bind(core.id, core.new_serial(), is_lent, place);
+        self.bind(core.id, core.objects.new_serial(), is_lent, place);
         is_lent
     }
 
     #[cold]
-    fn move_out(&self, place: CallSite) {
+    fn bind_to_os_threads(&self, place: CallSite) {
         let is_free = || static_addresses::address_of(self).is_some() && statics_lease::holder() != Some(self.run_id());
         self.bind(OUTSIDE, 0, self.run_id() != 0 && is_free(), place);
     }
@@ -93,6 +98,25 @@ impl Owner {
     }
 }
 
+/// Tracks the locks, channels and atomics that a run has used.
+pub(super) struct Objects {
+    next_serial: Cell<u32>,
+    has_used_atomics: Cell<bool>,
+    statics: RefCell<BTreeMap<usize, (u64, u64)>>,
+}
+
+impl Objects {
+    pub(super) fn new() -> Self {
+        Self { next_serial: Cell::new(1), has_used_atomics: Cell::new(false), statics: RefCell::default() }
+    }
+
+    fn new_serial(&self) -> u32 {
+        let serial = self.next_serial.get();
+        self.next_serial.set(serial.checked_add(1).expect("more than 4 billion locks in one run"));
+        serial
+    }
+}
+
 impl Core {
     /// Gets this run the exclusive right to use locks and channels in statics, and waits while a parallel run has it.
     /// Returns true once it has the right. Returns false at once if this run is nested in the run that has it.
@@ -107,11 +131,27 @@ impl Core {
     /// Records that the static at `address` was reset for this run, so that the report of a later failure can say so.
     pub(crate) fn note_static_reset(&self, address: usize, place: CallSite) {
         // The failure of a nested run may become a part of the outer run, which must not depend on earlier runs.
-        if self.outer.is_empty() && !self.stopping.get() {
+        if self.outer.is_empty() && !self.ending.is_over() {
             let mut resets = self.world.static_resets.lock();
             if resets.iter().all(|(known, _)| *known != address) {
                 resets.push((address, place));
             }
         }
+    }
+
+    /// True if the run has used a lock, a channel or an atomic of this crate.
+    pub(crate) fn has_used_objects(&self) -> bool {
+        self.objects.next_serial.get() > 1 || self.objects.has_used_atomics.get()
+    }
+
+    #[inline]
+    pub(crate) fn mark_atomics_used(&self) {
+        self.objects.has_used_atomics.set(true);
+    }
+
+    /// Returns this run's private copies of the `static` atomics, which keep runs from affecting each other. Each
+    /// atomic's address maps to a version number and the bits of its value.
+    pub(crate) fn statics(&self) -> &RefCell<BTreeMap<usize, (u64, u64)>> {
+        &self.objects.statics
     }
 }

@@ -1,178 +1,88 @@
-//! Holds the scheduler's main loop, which picks the next thread and runs it.
+//! The scheduler's main loop, which picks the next thread and runs it.
 //!
-//! It takes the timers that are due, picks the ready thread with the lowest rank, and switches to it
-//! until it waits, ends, or is preempted. If no thread is ready it moves the clock to the next timer. If
-//! there is none, nothing can ever happen again: that is a deadlock. The loop runs on the stack of the
-//! OS thread itself, the *root*, and every simulated thread on a fiber of its own.
+//! Only one simulated thread runs at a time. Each has its own stack, and the loop runs between their turns on the stack
+//! of the OS thread. The numbered steps match `docs/scheduler.md`. A step returns `Break` if the run is over.
 //!
-//! Read on in `ready_queue.rs` (how threads get their ranks), `preemption.rs` (how a running thread is preempted), and
-//! `wait_list.rs` (which waiting thread is woken).
+//! Continue with `ready_queue.rs` and `strategies/mod.rs`, which determine the order of the ready threads. The calls to
+//! `run_detectors` only look for bugs in the program, so you can ignore them on a first reading.
 
-use std::borrow::Cow;
+use std::cell::RefMut;
+use std::ops::ControlFlow;
 
 use super::core::Core;
-use super::slot::{Slot, Status, WaitKind};
+use super::detectors::Checkpoint;
 use super::spawn::NewThread;
-use super::timers::Timer;
-use crate::base::failure::FailureKind;
-use crate::base::node_clock::Seconds;
-use crate::base::outcome::TraceStep;
-use crate::base::unwinding;
+use super::thread_table::ThreadTable;
 
 impl Core {
-    /// Runs the whole simulation.
+    /// Runs the whole simulation, with `body` as its main thread.
     pub(super) fn run(&self, body: Box<dyn FnOnce()>) {
-        let main = self.spawn(NewThread::of_the_world("main"), body);
-        let mut main = Some(main.expect("the first thread is below the limit").slot);
-        while !self.stopping.get() {
-            let Some(slot) = self.next_thread() else { break };
-            if self.switch_to(slot) && main.take_if(|main| *main == slot).is_some() {
-                self.main_has_returned();
-            }
-        }
+        let main = self.spawn(NewThread::without_node("main"), body);
+        let _ = self.main_loop(main.expect("the first thread is below the limit").slot);
         self.end();
     }
 
-    /// Picks the next thread to run, and advances the clock if none is ready. Returns `None` if the run is over.
-    fn next_thread(&self) -> Option<u32> {
-        self.take_step();
-        if self.obey_watchdog(None) {
-            return None;
-        }
+    fn main_loop(&self, main_slot: u32) -> ControlFlow<()> {
+        let mut main_slot = Some(main_slot);
         loop {
-            if self.is_past_limit() {
-                return None;
-            }
-            self.fire_due_timers();
-            let mut schedule = self.schedule.borrow_mut();
-            schedule.ready.set_time(self.now.get());
-            if let Some(slot) = schedule.ready.pop() {
-                drop(schedule);
-                return if self.seems_busy() && self.sample_busy(slot, None) { None } else { Some(slot) };
-            }
-            // If only timers are left whose waits ended before they came due, this is a deadlock.
-            // It is reported now, and not when they would come due.
-            schedule.drop_stale_timers();
-            let due = if schedule.all_timers_are_paused() { u64::MAX } else { schedule.next_due() };
-            self.next_due.set(due);
-            drop(schedule); // Reports and checks read the table.
-            if due == u64::MAX {
-                self.all_wait_for_ever();
-                return None;
-            }
-            self.was_idle();
-            self.now.set(self.drains_until.get().map_or(due, |(end, _)| due.min(end)));
-            if self.check_waits() {
-                return None;
-            }
-        }
-    }
+            // 1. Count one operation, and stop if the run has exceeded a limit.
+            self.count_and_check_limits()?;
 
-    /// Wakes the threads whose timers are due.
-    #[inline]
-    pub(super) fn fire_due_timers(&self) {
-        if self.now.get() >= self.next_due.get() {
-            self.fire_timers();
-        }
-    }
+            let slot = loop {
+                // 2. Wake the threads whose timers have expired.
+                self.expire_due_timers();
 
-    fn fire_timers(&self) {
-        let mut schedule = self.schedule.borrow_mut();
-        schedule.ready.set_time(self.now.get());
-        let mut fired = 0;
-        while schedule.next_due() <= self.now.get() {
-            let Some(waiter) = schedule.timers.pop().map(Timer::waiter) else { break };
-            if schedule.wake(waiter) {
-                schedule.slots[waiter.slot as usize].timed_out = true;
-                fired += 1;
-            }
-        }
-        self.next_due.set(schedule.next_due());
-        self.timer_events.set(self.timer_events.get() + fired);
-    }
-
-    /// Lets a thread run until it waits, ends or is preempted. Returns whether
-    /// it ended.
-    pub(super) fn switch_to(&self, slot: u32) -> bool {
-        self.mix((u64::from(slot) << 48) ^ self.now.get());
-        if self.config.trace {
-            self.trace_switch(slot);
-        }
-        self.current.set(slot);
-        self.turn_began.set(self.now.get());
-        self.beat();
-        loop {
-            let fiber = {
-                let mut schedule = self.schedule.borrow_mut();
-                let thread = &mut schedule.slots[slot as usize];
-                thread.status = Status::Running;
-                thread.why = WaitKind::Ready;
-                self.draws.set(thread.draws);
-                thread.fiber.take()
+                let mut table = self.threads.borrow_mut();
+                match table.ready.pop(self.now()) {
+                    // 3. Run the ready thread with the lowest rank.
+                    Some(slot) => break slot,
+                    // 4. If no thread is ready, advance the clock to the next timer and go back to step 2.
+                    None => self.advance_to_next_timer(table)?,
+                }
             };
-            let mut fiber = fiber.expect("a thread that is not running has its fiber in its slot");
-            unwinding::forget_nesting();
-            self.some_thread_unwinds.set(std::thread::panicking());
-            let has_ended = fiber.resume();
-            self.record_printed();
-            if has_ended {
-                self.finish(slot, fiber);
-                self.unwind_dying_threads();
-                return true;
+            let has_exited = self.run_thread(slot)?;
+
+            // 5. End the run if something has failed or the main thread has returned.
+            if has_exited && main_slot == Some(slot) {
+                main_slot = None; // Another thread may reuse the slot.
+                self.handle_main_exit();
             }
-            {
-                let thread = &mut self.schedule.borrow_mut().slots[slot as usize];
-                thread.fiber = Some(fiber);
-                thread.draws = self.draws.get();
-                thread.draws.next(); // That one is for the step that picks the next thread.
-            }
-            // Crashes are carried out here, on the root's stack, which is never unwound. The thread
-            // that asked for a crash goes on at once: it is not preempted.
-            if !self.kills_pending.get() {
-                return false;
-            }
-            self.unwind_dying_threads();
-            if self.schedule.borrow().slots[slot as usize].status != Status::Running {
-                return false;
+            if self.ending.is_over() {
+                return ControlFlow::Break(());
             }
         }
     }
 
-    #[cold]
-    fn trace_switch(&self, slot: u32) {
-        let schedule = self.schedule.borrow();
-        let Slot { serial: thread, name, place, .. } = &schedule.slots[slot as usize];
-        let mut trace = self.trace.borrow_mut();
-        let number = *thread as usize;
-        if trace.threads.len() < number {
-            trace.threads.resize(number, Cow::Borrowed("never ran"));
-        }
-        trace.threads[number - 1] = name.clone();
-        trace.steps.push(TraceStep { hash: self.hash.get(), nanos: self.now.get(), thread: *thread, place });
-    }
-
-    /// Fails the run if it is past its time limit or step limit. Returns true if the run is over.
+    /// Counts the scheduling decision as an operation, which takes virtual time, and checks the run's limits.
     #[inline]
-    pub(super) fn is_past_limit(&self) -> bool {
-        if self.is_drained() {
-            return true;
-        }
-        let is_past = self.now.get() > self.time_limit || self.steps.get() > self.config.step_limit;
-        if is_past {
-            self.fail_limit();
-        }
-        is_past
+    fn count_and_check_limits(&self) -> ControlFlow<()> {
+        self.count_operation();
+        self.run_detectors(Checkpoint::Operation { place: None })?;
+        self.check_limits()
     }
 
-    #[cold]
-    fn fail_limit(&self) {
-        if self.now.get() > self.time_limit {
-            let message = format!("the run exceeded its time limit of {}", Seconds(self.time_limit));
-            self.fail(FailureKind::TimeLimit, self.with_wait_for_unread(message), None);
-        } else {
-            let message =
-                format!("the run took more than {} steps; is a thread stuck in a loop?", self.config.step_limit);
-            self.fail(FailureKind::Limit, message, None);
+    /// Runs the thread in `slot` until it blocks, exits or is preempted. Returns `Continue(true)` if it exited.
+    #[inline]
+    fn run_thread(&self, slot: u32) -> ControlFlow<(), bool> {
+        self.run_detectors(Checkpoint::Running { slot, place: None })?;
+        ControlFlow::Continue(self.switch_to(slot))
+    }
+
+    /// Advances the clock to the next timer. If there is none, no thread can ever run again, so the run ends.
+    #[inline]
+    fn advance_to_next_timer(&self, mut table: RefMut<'_, ThreadTable>) -> ControlFlow<()> {
+        // Discard timers whose waits have already ended, so that they do not postpone a deadlock report.
+        table.drop_stale_timers();
+        let due = if table.all_timers_are_paused() { u64::MAX } else { table.next_due() };
+        self.clock.set_next_due(due);
+        drop(table); // The deadlock report and the detectors need to borrow the table.
+        if due == u64::MAX {
+            self.report_deadlock_if_any();
+            return ControlFlow::Break(());
         }
+
+        self.clock.jump_to(self.ending.clamp_to_drain_limit(due));
+        self.run_detectors(Checkpoint::Idle)?;
+        self.check_limits()
     }
 }

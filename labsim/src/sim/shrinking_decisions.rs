@@ -22,7 +22,7 @@ impl Core {
     /// second event just after that point. `text` describes the event, in words that follow the thread's name.
     #[inline]
     pub(super) fn decide_for_thread(&self, kind: Kind, after: bool, text: impl Fn() -> String) -> bool {
-        let draws = self.draws.get();
+        let draws = self.running.draws();
         self.decide(Name(kind, draws.key, 2 * draws.points + u64::from(after)), || {
             format!("{} {}", self.name_with_node(&self.current_name(), self.incarnation()), text())
         })
@@ -31,14 +31,14 @@ impl Core {
     #[cold]
     fn look_up(&self, decisions: &Decisions, name: Name, text: &dyn Fn() -> String) -> bool {
         let is_kept = decisions.kept.has(name);
-        if !is_kept || self.stopping.get() {
+        if !is_kept || self.ending.is_over() {
             return is_kept;
         }
         let decision = (self.config.record && decisions.kept.names.contains(&name)).then(|| {
             let text = text().replace(char::is_control, " ").trim().to_owned();
             let fields = vec![("name", name.to_string().into()), ("text", text.clone().into())];
             self.emit(Class::Milestone, "decision", Causes::Aside, fields);
-            Decision { name, at: Duration::from_micros(self.now.get() / 1000), text }
+            Decision { name, at: Duration::from_micros(self.now() / 1000), text }
         });
         let Taken { counts, names, story, .. } = &mut *decisions.taken.lock();
         let count = counts.entry(name.kind()).or_default();

@@ -12,7 +12,7 @@ use std::rc::Rc;
 
 use super::fiber::Fiber;
 use super::random_streams::{Children, Draws};
-use super::ready_queue::SchedulingState;
+use super::strategies::SchedulingState;
 use crate::base::event::Field;
 use crate::base::failure::Failure;
 use crate::base::ids::{CallSite, Incarnation};
@@ -122,8 +122,8 @@ pub(super) struct Slot {
     /// When the thread's node was last resumed after a pause. A value from the slot's former thread is below `since`.
     pub(super) resumed_at: u64,
     /// Whether the thread's current wait has no time-out, so that only another thread can end it.
-    pub(super) waits_for_ever: bool,
-    /// Whether the detector of missed notifications (`check_waits`) has woken the thread, only so that it evaluates its
+    pub(super) waits_forever: bool,
+    /// Whether the detector of missed notifications (`check_for_stuck_threads`) has woken the thread, only so that it evaluates its
     /// `wait_while` condition and waits again.
     pub(super) woken_to_check: bool,
     pub(super) timed_out: bool,
@@ -194,10 +194,19 @@ impl Slot {
     /// Resets this entry of the thread table after its thread has ended, so that a new thread can reuse it. Its vectors
     /// keep their capacity.
     pub(super) fn clear(&mut self) {
-        (self.status, self.why, self.scheduling) = (Status::Free, WaitKind::Ready, SchedulingState::default());
+        self.status = Status::Free;
+        self.why = WaitKind::Ready;
+        self.scheduling = SchedulingState::default();
         self.epoch = self.epoch.wrapping_add(1);
-        [self.waits_for_ever, self.parking_token, self.visits, self.unwinds, self.quiet] = [false; 5];
-        (self.panic, self.recorded_as, self.host, self.waits_briefly) = (None, None, None, false);
+        self.waits_forever = false;
+        self.parking_token = false;
+        self.visits = false;
+        self.unwinds = false;
+        self.quiet = false;
+        self.panic = None;
+        self.recorded_as = None;
+        self.host = None;
+        self.waits_briefly = false;
         self.ends_with_host = false;
         self.has_locked = false;
         self.held.clear();
@@ -218,7 +227,7 @@ impl Slot {
             place,
             since: 0,
             resumed_at: 0,
-            waits_for_ever: false,
+            waits_forever: false,
             woken_to_check: false,
             timed_out: false,
             parking_token: false,

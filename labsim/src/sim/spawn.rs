@@ -32,7 +32,7 @@ impl NewThread {
     /// Returns the spawn arguments for a thread called `name` that belongs to no node and starts at once, such as the
     /// main thread.
     #[track_caller]
-    pub(super) fn of_the_world(name: &'static str) -> Self {
+    pub(super) fn without_node(name: &'static str) -> Self {
         Self {
             name: Cow::Borrowed(name),
             incarnation: None,
@@ -64,7 +64,7 @@ impl Core {
     /// Spawns a simulated thread that runs `body`. If the run has reached its limit of threads, or there is no memory
     /// for a stack, fails the run and returns `None`.
     pub(crate) fn spawn(&self, new: NewThread, body: impl FnOnce() + 'static) -> Option<ThreadKey> {
-        let stack = self.stack_for_a_thread(new.stack_bytes, new.place)?;
+        let stack = self.allocate_stack(new.stack_bytes, new.place)?;
         // The panic hook has reported a student's panic already. The payload that arrives here is
         // not needed any more, but may own something whose destructor panics.
         let fiber = Fiber::new(stack, move || {
@@ -81,33 +81,34 @@ impl Core {
     /// Runs first on a new thread, and logs its start in the run's record. Returns false if the thread was killed
     /// before it could begin, so that its closure must not run.
     fn begin_thread(&self) -> bool {
-        if self.dying.get() {
-            self.throw_unless_panicking();
+        if self.is_dying() {
+            self.unwind_unless_panicking();
             return false;
         }
-        self.schedule.borrow_mut().slots[self.current.get() as usize].returns_if_killed = false;
+        self.threads.borrow_mut().slots[self.running.slot() as usize].returns_if_killed = false;
         self.record_begin();
         true
     }
 
     /// Returns a stack of at least `bytes` for a new simulated thread, from the pool if the usual size is enough. If
     /// the run has too many threads or there is no memory, fails the run and returns `None`.
-    fn stack_for_a_thread(&self, bytes: usize, place: CallSite) -> Option<DefaultStack> {
-        let mut schedule = self.schedule.borrow_mut();
-        if schedule.count() >= self.config.thread_limit {
+    fn allocate_stack(&self, bytes: usize, place: CallSite) -> Option<DefaultStack> {
+        let mut table = self.threads.borrow_mut();
+        if table.count() >= self.config.thread_limit {
             let limit = self.config.thread_limit;
-            let crowd = schedule.most_common_name();
-            drop(schedule); // Failing reads names.
-            let crowd = crowd.map_or(String::new(), |(count, name, incarnation)| {
+            let most_common = table.most_common_name();
+            drop(table); // Failing reads names.
+            let most_common = most_common.map_or(String::new(), |(count, name, incarnation)| {
                 format!(", {count} of them {}", self.name_with_node(&name, incarnation))
             });
-            let message =
-                format!("more than {limit} threads at once{crowd}; are threads being spawned in an endless loop?");
+            let message = format!(
+                "more than {limit} threads at once{most_common}; are threads being spawned in an endless loop?"
+            );
             self.fail(FailureKind::Limit, message, Some(place));
             return None;
         }
-        let stack = if bytes > self.config.stack_bytes { DefaultStack::new(bytes) } else { schedule.stacks.take() };
-        drop(schedule);
+        let stack = if bytes > self.config.stack_bytes { DefaultStack::new(bytes) } else { table.stacks.take() };
+        drop(table);
         let failed = |error| {
             let message = format!("not enough memory for another thread's stack: {error}");
             self.fail(FailureKind::Limit, message, Some(place));
@@ -117,44 +118,50 @@ impl Core {
 
     fn add_thread(&self, new: NewThread, fiber: Fiber) -> ThreadKey {
         let event = if self.config.record { self.record_spawn(new.incarnation, new.place) } else { 0 };
-        let mut schedule = self.schedule.borrow_mut();
-        let (cause, draws) = match schedule.slots.get_mut(self.current.get() as usize) {
-            Some(parent) => (parent.cause, parent.children.add(self.draws.get(), &new.name, new.incarnation)),
-            None => (0, Draws::new(self.draw(Draws::next))),
+        let mut table = self.threads.borrow_mut();
+        let (cause, draws) = match table.slots.get_mut(self.running.slot() as usize) {
+            Some(parent) => (parent.cause, parent.children.add(self.running.draws(), &new.name, new.incarnation)),
+            None => (0, Draws::new(self.running.draw(Draws::next))),
         };
-        let slot = schedule.free.pop().unwrap_or_else(|| {
+        let slot = table.free.pop().unwrap_or_else(|| {
             // A signal handler reads the table if it is not borrowed, so it must
             // see the table change only within the borrow.
             compiler_fence(Ordering::SeqCst);
-            schedule.slots.push(Slot::empty(new.place));
+            table.slots.push(Slot::empty(new.place));
             compiler_fence(Ordering::SeqCst);
-            schedule.slots.len() as u32 - 1
+            table.slots.len() as u32 - 1
         });
         if self.config.record {
             let parent =
-                schedule.slots.get(self.current.get() as usize).filter(|parent| parent.incarnation == new.incarnation);
+                table.slots.get(self.running.slot() as usize).filter(|parent| parent.incarnation == new.incarnation);
             let section = parent.and_then(Slot::section);
-            let thread = &mut schedule.slots[slot as usize];
+            let thread = &mut table.slots[slot as usize];
             thread.waker_section = section;
             thread.waker_event = event;
             thread.section_event = 0;
         }
-        schedule.threads_made += 1;
-        let serial = schedule.threads_made;
-        let now = self.now.get();
-        let thread = &mut schedule.slots[slot as usize];
+        table.threads_spawned += 1;
+        let serial = table.threads_spawned;
+        let now = self.now();
+        let thread = &mut table.slots[slot as usize];
         thread.name = if new.name.is_empty() { name_by_number(serial).into() } else { new.name };
-        (thread.fiber, thread.has_own_stack) = (Some(fiber), new.stack_bytes > self.config.stack_bytes);
-        (thread.serial, thread.incarnation, thread.place, thread.since) = (serial, new.incarnation, new.place, now);
-        (thread.cause, thread.draws, thread.last_section) = (cause, draws, new.place);
+        thread.fiber = Some(fiber);
+        thread.has_own_stack = new.stack_bytes > self.config.stack_bytes;
+        thread.serial = serial;
+        thread.incarnation = new.incarnation;
+        thread.place = new.place;
+        thread.since = now;
+        thread.cause = cause;
+        thread.draws = draws;
+        thread.last_section = new.place;
         thread.returns_if_killed = true;
         if new.delay_nanos == 0 {
-            schedule.make_ready(slot);
+            table.make_ready(slot);
         } else {
             thread.status = Status::Waiting;
             let waiter = Waiter { slot, epoch: thread.epoch };
-            let due = schedule.set_timer(now.saturating_add(new.delay_nanos), waiter);
-            self.next_due.set(due);
+            let due = table.set_timer(now.saturating_add(new.delay_nanos), waiter);
+            self.clock.set_next_due(due);
         }
         ThreadKey { simulation: self.id, slot, serial }
     }
@@ -163,17 +170,18 @@ impl Core {
     pub(super) fn finish(&self, slot: u32, fiber: Fiber) {
         let stack = fiber.into_stack();
         self.record_end();
-        let mut schedule = self.schedule.borrow_mut();
-        if !schedule.slots[slot as usize].has_own_stack {
-            schedule.stacks.give(stack);
+        let mut table = self.threads.borrow_mut();
+        if !table.slots[slot as usize].has_own_stack {
+            table.stacks.give(stack);
         }
-        let thread = &mut schedule.slots[slot as usize];
+        let thread = &mut table.slots[slot as usize];
         thread.clear();
         let joiners = std::mem::take(&mut thread.joiners);
-        schedule.free.push(slot);
+        table.free.push(slot);
         for joiner in joiners {
-            if schedule.wake(joiner) && self.config.record {
-                schedule.pass_cause(slot, joiner.slot);
+            let is_woken = table.wake(joiner);
+            if is_woken && self.config.record {
+                table.pass_cause(slot, joiner.slot);
             }
         }
     }

@@ -2,6 +2,7 @@
 //!
 //! `crate::stall` has the public functions.
 
+use std::cell::{Cell, RefCell};
 use std::panic::Location;
 use std::time::Duration;
 
@@ -37,16 +38,25 @@ pub struct Stall {
     waiter: Waiter,
 }
 
+/// The run's stall policy, if it has one.
+#[derive(Default)]
+pub(super) struct Stalls {
+    /// The callback, set by `stall::at_unlocks`, that decides whether a thread stalls after an unlock.
+    policy: RefCell<Option<StallPolicy>>,
+    /// Whether `policy` is set. Every unlock checks this flag, which is cheaper than borrowing the policy.
+    has_policy: Cell<bool>,
+}
+
 impl Core {
     pub(crate) fn set_stall_policy(&self, policy: StallPolicy) -> Option<StallPolicy> {
-        self.has_stall_policy.set(true);
-        self.stall_policy.replace(Some(policy))
+        self.stalls.has_policy.set(true);
+        self.stalls.policy.replace(Some(policy))
     }
 
     /// Lets the policy stall the running thread, which has just released the lock that it took at `section`.
     #[inline]
     pub(crate) fn offer_stall(&self, section: CallSite) {
-        if self.has_stall_policy.get() {
+        if self.stalls.has_policy.get() {
             self.stall_if_wanted(section);
         }
     }
@@ -54,10 +64,11 @@ impl Core {
     #[inline(never)]
     fn stall_if_wanted(&self, section: CallSite) {
         // With a kill pending, the wait would begin only after another switch, and the handle would not name it.
-        if self.must_not_switch() || self.kills_pending.get() || self.is_unwinding() || self.last_taken().is_some() {
+        if self.must_not_switch() || self.kills.are_pending() || self.is_unwinding() || self.last_taken().is_some() {
             return;
         }
-        let (name, host) = (self.current_name(), self.host());
+        let name = self.current_name();
+        let host = self.host();
         let unlock = Unlock {
             thread: &name,
             node: host.or_else(|| self.incarnation()).map(|incarnation| incarnation.node),
@@ -65,8 +76,10 @@ impl Core {
             section,
             stall: Stall { simulation: self.id, waiter: self.next_wait() },
         };
-        let Some(duration) = self.stall_policy.borrow_mut().as_mut().and_then(|policy| policy(&unlock)) else { return };
-        self.put_off_check_of_waits(self.now.get().saturating_add(nanos(duration.as_nanos())));
+        let Some(duration) = self.stalls.policy.borrow_mut().as_mut().and_then(|policy| policy(&unlock)) else {
+            return;
+        };
+        self.postpone_stuck_check(self.now().saturating_add(nanos(duration.as_nanos())));
         self.record_stall("stall", &unlock);
         self.sleep_in_world(duration, section);
         self.end_stranded_visit();
@@ -90,8 +103,8 @@ impl Core {
 
     pub(crate) fn end_stall(&self, stall: Stall, delay: Duration) {
         if stall.simulation == self.id && self.is_waiting(stall.waiter) {
-            let due = self.now.get().saturating_add(nanos(delay.as_nanos()));
-            self.next_due.set(self.schedule.borrow_mut().set_timer(due, stall.waiter));
+            let due = self.now().saturating_add(nanos(delay.as_nanos()));
+            self.clock.set_next_due(self.threads.borrow_mut().set_timer(due, stall.waiter));
         }
     }
 }

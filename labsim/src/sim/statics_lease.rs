@@ -28,7 +28,8 @@ pub(super) fn acquire(run: u32) {
 
 /// Gives up the exclusive right of `run` to use statics. Does nothing if `run` does not have it.
 pub(super) fn release(run: u32) {
-    if lock().take_if(|holder| *holder == run).is_some() {
+    let released = lock().take_if(|holder| *holder == run);
+    if released.is_some() {
         RELEASED.notify_one();
     }
 }

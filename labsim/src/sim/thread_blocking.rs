@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::core::Core;
 use super::slot::{Status, ThreadKey, WaitKind, Waiter};
-use super::thread_table::Schedule;
+use super::thread_table::ThreadTable;
 use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
 use crate::base::node_clock::nanos;
@@ -16,14 +16,26 @@ impl Core {
     /// a wait list before it blocks, so that others can wake it.
     #[inline]
     pub(crate) fn next_wait(&self) -> Waiter {
-        let slot = self.current.get();
-        Waiter { slot, epoch: self.schedule.borrow().slots[slot as usize].epoch }
+        let slot = self.running.slot();
+        Waiter { slot, epoch: self.threads.borrow().slots[slot as usize].epoch }
     }
 
     /// Returns true if the wait that `waiter` identifies is still going on: its thread has not been woken or killed
     /// since.
     pub(crate) fn is_waiting(&self, waiter: Waiter) -> bool {
-        Schedule::is_waiting(&self.schedule.borrow().slots, waiter)
+        ThreadTable::is_waiting(&self.threads.borrow().slots, waiter)
+    }
+
+    /// Wakes the thread that `waiter` names, and returns whether it was still in that wait. The waking thread's last
+    /// event becomes the cause of the woken thread's next event.
+    #[inline]
+    pub(crate) fn wake(&self, waiter: Waiter) -> bool {
+        let mut table = self.threads.borrow_mut();
+        let is_woken = table.wake(waiter);
+        if is_woken && self.config.record {
+            table.pass_cause(self.running.slot(), waiter.slot);
+        }
+        is_woken
     }
 
     /// Blocks until woken, or until the clock of the thread's node shows `until`. Returns true on a time-out.
@@ -31,7 +43,7 @@ impl Core {
     /// The code that will wake the thread must have its `next_wait` by now.
     #[inline]
     pub(crate) fn wait(&self, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
-        self.wait_from(self.now.get(), why, place, until)
+        self.wait_from(self.now(), why, place, until)
     }
 
     /// Blocks the running thread until it is woken, or until its node's clock shows `until`. Returns true on a
@@ -39,28 +51,28 @@ impl Core {
     /// its total waiting time.
     #[inline]
     pub(crate) fn wait_from(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
-        self.wait_in_world(since, why, place, until.map(|until| self.when(until)))
+        self.wait_in_world(since, why, place, until.map(|until| self.to_global_time(until)))
     }
 
     /// Sleeps for `duration` on the simulation's global clock, whatever the node's own clock shows.
     pub(crate) fn sleep_in_world(&self, duration: Duration, place: CallSite) {
-        let now = self.now.get();
+        let now = self.now();
         self.wait_in_world(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
     }
 
     /// Sleeps for `duration` on the simulation's global clock. If the thread is killed meanwhile, returns false instead
     /// of unwinding it.
     pub(crate) fn sleep_unless_killed(&self, duration: Duration, place: CallSite) -> bool {
-        let now = self.now.get();
-        let set_flag =
-            |is_set| self.schedule.borrow_mut().slots[self.current.get() as usize].returns_if_killed = is_set;
+        let now = self.now();
+        let set_returns_if_killed =
+            |is_set| self.threads.borrow_mut().slots[self.running.slot() as usize].returns_if_killed = is_set;
         let event = self.begin_wait(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
-        set_flag(true);
-        if !self.suspend_and_survive() {
-            self.throw_unless_panicking();
+        set_returns_if_killed(true);
+        if !self.suspend_without_unwinding() {
+            self.unwind_unless_panicking();
             return false;
         }
-        set_flag(false);
+        set_returns_if_killed(false);
         self.end_wait(event, now, WaitKind::World, place);
         true
     }
@@ -77,9 +89,9 @@ impl Core {
     #[inline(always)]
     fn begin_wait(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> u64 {
         if self.must_not_switch() {
-            self.refuse_to_wait(why, place);
+            self.reject_wait(why, place);
         }
-        if self.kills_pending.get() {
+        if self.kills.are_pending() {
             self.suspend(); // Perhaps this very thread was killed.
         }
         if why.may_outlast_a_crash() {
@@ -87,21 +99,21 @@ impl Core {
         }
         self.mix(until.unwrap_or(u64::MAX)); // So two runs differ from the turn on in which they part.
         let event = self.record_wait(why, place);
-        let current = self.current.get();
+        let current = self.running.slot();
         {
-            let mut schedule = self.schedule.borrow_mut();
-            let thread = &mut schedule.slots[current as usize];
+            let mut table = self.threads.borrow_mut();
+            let thread = &mut table.slots[current as usize];
             thread.status = Status::Waiting;
             thread.why = why;
             thread.place = place;
             thread.since = since;
             thread.timed_out = false;
-            thread.waits_for_ever = until.is_none();
+            thread.waits_forever = until.is_none();
             thread.woken_to_check = false;
             if let Some(until) = until {
                 let waiter = Waiter { slot: current, epoch: thread.epoch };
-                let due = schedule.set_timer(until, waiter);
-                self.next_due.set(due);
+                let due = table.set_timer(until, waiter);
+                self.clock.set_next_due(due);
             }
         }
         event
@@ -117,7 +129,7 @@ impl Core {
         if why.may_outlast_a_crash() {
             self.end_stranded_visit();
         }
-        let timed_out = self.schedule.borrow().slots[self.current.get() as usize].timed_out;
+        let timed_out = self.threads.borrow().slots[self.running.slot() as usize].timed_out;
         if !timed_out && !matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
             self.did_work();
         }
@@ -130,7 +142,7 @@ impl Core {
     /// Returns true if the running thread was not notified, but only woken by the detector of missed notifications to
     /// evaluate its `wait_while` condition.
     pub(crate) fn was_woken_to_check(&self) -> bool {
-        self.schedule.borrow().slots[self.current.get() as usize].woken_to_check
+        self.threads.borrow().slots[self.running.slot() as usize].woken_to_check
     }
 
     /// Decides at random whether the wait that the running thread is about to begin ends with a spurious wake-up.
@@ -143,41 +155,46 @@ impl Core {
     // Joining and parking.
 
     /// Checks that the thread `key` belongs to this simulation, before it is joined or unparked. Panics if it does not.
-    fn own(&self, key: ThreadKey) {
+    fn assert_same_simulation(&self, key: ThreadKey) {
         assert!(key.simulation == self.id, "cannot join or unpark a thread that belongs to another simulation");
     }
 
     pub(crate) fn join(&self, key: ThreadKey, place: CallSite) {
         while !self.is_finished(key) {
             let waiter = self.next_wait();
-            self.schedule.borrow_mut().slots[key.slot as usize].joiners.push(waiter);
+            self.threads.borrow_mut().slots[key.slot as usize].joiners.push(waiter);
             self.wait(WaitKind::Join(key.serial), place, None);
         }
     }
 
     pub(crate) fn is_finished(&self, key: ThreadKey) -> bool {
-        self.own(key);
-        let schedule = self.schedule.borrow();
-        let thread = &schedule.slots[key.slot as usize];
+        self.assert_same_simulation(key);
+        let table = self.threads.borrow();
+        let thread = &table.slots[key.slot as usize];
         thread.serial != key.serial || thread.status == Status::Free
     }
 
     pub(crate) fn current_serial(&self) -> u32 {
-        self.schedule.borrow().slots[self.current.get() as usize].serial
+        self.threads.borrow().slots[self.running.slot() as usize].serial
     }
 
     pub(crate) fn current_key(&self) -> ThreadKey {
-        ThreadKey { simulation: self.id, slot: self.current.get(), serial: self.current_serial() }
+        ThreadKey { simulation: self.id, slot: self.running.slot(), serial: self.current_serial() }
     }
 
     /// Blocks the running thread until it is unparked or `until` is reached. Returns at once if an unpark is pending.
     pub(crate) fn park(&self, place: CallSite, until: Option<u64>) {
-        let current = self.current.get();
+        let current = self.running.slot();
         let take_token = || {
-            let mut schedule = self.schedule.borrow_mut();
-            std::mem::take(&mut schedule.slots[current as usize].parking_token)
+            let mut table = self.threads.borrow_mut();
+            std::mem::take(&mut table.slots[current as usize].parking_token)
         };
-        if take_token() || self.wakes_spuriously() {
+        let had_token = take_token();
+        if had_token {
+            return;
+        }
+        let is_spurious = self.wakes_spuriously();
+        if is_spurious {
             return;
         }
         self.wait(WaitKind::Park, place, until);
@@ -186,16 +203,16 @@ impl Core {
 
     /// Wakes the thread `key` if it is parked, or else makes its next `park` return at once.
     pub(crate) fn unpark(&self, key: ThreadKey) {
-        self.own(key);
-        let mut schedule = self.schedule.borrow_mut();
-        let thread = &mut schedule.slots[key.slot as usize];
+        self.assert_same_simulation(key);
+        let mut table = self.threads.borrow_mut();
+        let thread = &mut table.slots[key.slot as usize];
         if thread.serial != key.serial {
             return;
         }
         thread.parking_token = true;
         if thread.why == WaitKind::Park {
             let waiter = Waiter { slot: key.slot, epoch: thread.epoch };
-            drop(schedule);
+            drop(table);
             self.wake(waiter);
         }
     }

@@ -10,30 +10,30 @@ impl Core {
     /// Returns the running thread's value for `key`, created by `make` at first use. Returns `None` once it is
     /// destroyed.
     pub(crate) fn local(&self, key: usize, make: impl FnOnce() -> Rc<dyn Any>) -> Option<Rc<dyn Any>> {
-        let slot = self.current.get() as usize;
-        let find = || self.schedule.borrow().slots[slot].locals.iter().rfind(|(known, _)| *known == key).cloned();
+        let slot = self.running.slot() as usize;
+        let find = || self.threads.borrow().slots[slot].locals.iter().rfind(|(known, _)| *known == key).cloned();
         if let Some((_, value)) = find() {
             return value;
         }
         let value = make();
-        self.schedule.borrow_mut().slots[slot].locals.push((key, Some(Rc::clone(&value))));
+        self.threads.borrow_mut().slots[slot].locals.push((key, Some(Rc::clone(&value))));
         Some(value)
     }
 
     /// Destroys the thread-locals of the running thread, the youngest first. A destructor may make further ones.
     pub(super) fn drop_locals(&self) {
-        let slot = self.current.get() as usize;
-        let next =
-            || self.schedule.borrow_mut().slots[slot].locals.iter_mut().rev().find_map(|(_, value)| value.take());
-        while let Some(value) = next() {
+        let slot = self.running.slot() as usize;
+        let take_newest =
+            || self.threads.borrow_mut().slots[slot].locals.iter_mut().rev().find_map(|(_, value)| value.take());
+        while let Some(value) = take_newest() {
             let dropped = catch_unwind(AssertUnwindSafe(|| {
                 let _value = value;
-                if self.dying.get() {
-                    self.throw(); // So it is dropped like all else that a dead thread owns.
+                if self.is_dying() {
+                    self.start_unwinding(); // So it is dropped like all else that a dead thread owns.
                 }
             }));
             if let Err(payload) = dropped
-                && !self.dying.get()
+                && !self.is_dying()
             {
                 self.body_panicked(payload.as_ref(), Location::caller());
                 self.report_unjoined_panic(); // std would abort.

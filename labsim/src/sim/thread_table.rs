@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::fiber::Stacks;
-use super::ready_queue::Ready;
+use super::ready_queue::ReadyQueue;
 use super::slot::{Held, Slot, Status, Waiter};
 use super::timers::{Timer, Timers};
 use crate::base::config::Config;
@@ -19,24 +19,24 @@ use crate::base::shared_sort;
 const TIMERS_BEFORE_CLEARING: usize = 64;
 
 /// The scheduler's table of all threads, with the ready queue and the timers.
-pub(super) struct Schedule {
+pub(super) struct ThreadTable {
     pub(super) slots: Vec<Slot>,
     pub(super) free: Vec<u32>,
     /// The slot of the holder of each lock that is held.
     pub(super) lock_holders: Vec<u32>,
-    pub(super) ready: Ready,
+    pub(super) ready: ReadyQueue,
     pub(super) timers: Timers,
     /// The node incarnations that are paused now.
     pub(super) paused: Vec<Incarnation>,
     /// The length of the timer queue after it was last cleared of obsolete timers. It determines when the next clearing
     /// happens.
     timers_kept: usize,
-    pub(super) threads_made: u32,
+    pub(super) threads_spawned: u32,
     pub(super) stacks: Stacks,
 }
 
-impl Schedule {
-    pub(super) fn new(config: &Config, ready: Ready) -> Self {
+impl ThreadTable {
+    pub(super) fn new(config: &Config, ready: ReadyQueue) -> Self {
         Self {
             slots: Vec::new(),
             free: Vec::new(),
@@ -45,7 +45,7 @@ impl Schedule {
             timers: Timers::default(),
             paused: Vec::new(),
             timers_kept: 0,
-            threads_made: 0,
+            threads_spawned: 0,
             stacks: Stacks::new(config.stack_bytes),
         }
     }
@@ -57,14 +57,14 @@ impl Schedule {
     /// Finds the most common thread name, counted per node, for the message about too many threads. Returns how many
     /// threads have it, the name, and their node.
     pub(super) fn most_common_name(&self) -> Option<(usize, Cow<'static, str>, Option<Incarnation>)> {
-        let mut crowds: BTreeMap<_, (usize, Option<Incarnation>)> = BTreeMap::new();
+        let mut counts: BTreeMap<_, (usize, Option<Incarnation>)> = BTreeMap::new();
         for slot in self.slots.iter().filter(|slot| slot.status != Status::Free) {
-            crowds
+            counts
                 .entry((&slot.name, slot.incarnation.map(|incarnation| incarnation.node)))
                 .or_insert((0, slot.incarnation))
                 .0 += 1;
         }
-        let most = crowds.into_iter().max_by_key(|(_, (count, _))| *count);
+        let most = counts.into_iter().max_by_key(|(_, (count, _))| *count);
         most.map(|((name, _), (count, incarnation))| (count, name.clone(), incarnation))
     }
 
@@ -114,16 +114,16 @@ impl Schedule {
     #[inline]
     pub(super) fn make_ready(&mut self, slot: u32) {
         let thread = &mut self.slots[slot as usize];
-        let rank = self.ready.rank(&mut thread.scheduling, &mut thread.draws);
-        self.make_ready_with(slot, rank);
+        let rank = self.ready.strategy.rank(&mut thread.scheduling, &mut thread.draws);
+        self.make_ready_with_rank(slot, rank);
     }
 
     #[inline]
-    pub(super) fn make_ready_with(&mut self, slot: u32, rank: u64) {
-        let is_frozen = self.is_frozen(slot);
+    pub(super) fn make_ready_with_rank(&mut self, slot: u32, rank: u64) {
+        let is_paused = self.is_paused(slot);
         let thread = &mut self.slots[slot as usize];
         thread.epoch = thread.epoch.wrapping_add(1);
-        if is_frozen {
+        if is_paused {
             thread.status = Status::Paused;
         } else {
             thread.status = Status::Ready;

@@ -81,7 +81,8 @@ mod tests {
 
     #[test]
     fn timers_come_out_in_the_order_of_a_sorted_list() {
-        let (mut timers, mut sorted) = (Timers::default(), Vec::new());
+        let mut timers = Timers::default();
+        let mut sorted = Vec::new();
         for epoch in 0..2000 {
             let bits = scramble(epoch.into());
             if bits.is_multiple_of(2) {

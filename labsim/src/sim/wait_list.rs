@@ -63,25 +63,26 @@ impl WaitList {
     /// Wakes one of the waiting threads, chosen at random by the seed, and returns its entry. Returns `None` if no
     /// thread waits.
     pub(crate) fn call_one(&self, core: &Core) -> Option<Waiter> {
-        self.call(core, |count| core.pick(count))
+        self.wake_chosen(core, |count| core.pick(count))
     }
 
     /// Wakes the thread that has waited longest, as a fair unlock requires. Returns that thread's serial number, or
     /// `None` if no thread waits.
     pub(crate) fn call_oldest(&self, core: &Core) -> Option<u32> {
-        self.call(core, |_| 0).map(|waiter| core.schedule.borrow().slots[waiter.slot as usize].serial)
+        self.wake_chosen(core, |_| 0).map(|waiter| core.threads.borrow().slots[waiter.slot as usize].serial)
     }
 
     /// Wakes and returns one waiter. `choose` gets the number of waiters, and returns the index of the one to wake.
     #[inline]
-    fn call(&self, core: &Core, choose: impl Fn(usize) -> usize) -> Option<Waiter> {
+    fn wake_chosen(&self, core: &Core, choose: impl Fn(usize) -> usize) -> Option<Waiter> {
         while !self.is_empty() {
             let mut entries = self.entries.lock();
             let at = if entries.len() == 1 { 0 } else { choose(entries.len()) };
             let waiter = entries.remove(at);
             self.len.store(entries.len(), Ordering::Relaxed);
             drop(entries); // Waking borrows the table of threads.
-            if core.wake(waiter) {
+            let is_woken = core.wake(waiter);
+            if is_woken {
                 return Some(waiter);
             }
         }

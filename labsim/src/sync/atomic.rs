@@ -48,7 +48,7 @@ fn apply<W: Word, R>(word: &W, kind: Operation, operation: impl Fn(&W) -> R) -> 
 #[inline]
 fn preemption_point(place: CallSite) {
     dispatch::in_simulation(|core| {
-        core.has_used_atomics.set(true);
+        core.mark_atomics_used();
         core.point_of(Point::Atomic, place);
     })
     .unwrap_or_else(dispatch::check);

@@ -313,7 +313,7 @@ fn apply_to_both(copy: Operand<'_>, shared: Operand<'_>, address: usize, kind: O
         core.lease_statics(); // The atomic may be a spin lock that protects data shared by all runs.
         IS_IN_USE.store(true, Ordering::Relaxed);
         let mut words = WORDS.lock();
-        let mut copies = core.statics.borrow_mut();
+        let mut copies = core.statics().borrow_mut();
         let present = word.bits();
 
         // On first use, or after a write from outside a simulation, the current value becomes the initial value.

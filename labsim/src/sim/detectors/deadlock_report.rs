@@ -1,15 +1,16 @@
 //! Writes deadlock reports, which say what each thread waits for, where, since when, and who holds it.
 
+use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::Duration;
 
-use crate::base::failure::{Failure, FailureKind, RawStack};
+use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::{CallSite, Incarnation, NodeId};
 use crate::base::node_clock::Seconds;
 use crate::base::stack_traces;
 use crate::base::thread_hazards::{WaitReason, WaitingThread};
 use crate::sim::core::Core;
-use crate::sim::fiber::Fiber;
 use crate::sim::slot::{Slot, Status, WaitKind};
 
 /// The most threads that a deadlock report lists.
@@ -27,37 +28,38 @@ impl Core {
     #[cold]
     pub(in crate::sim) fn report_deadlock(&self) {
         self.report_unfinished_panic();
-        let alive = self.schedule.borrow().alive();
-        let headline = if self.schedule.borrow().paused.is_empty() {
+        let alive = self.threads.borrow().alive();
+        let headline = if self.threads.borrow().paused.is_empty() {
             "deadlock: every thread is blocked, and no timer is set"
         } else {
             "deadlock: every thread is blocked or paused, and no timer can wake any of them"
         };
         let message = self.describe(headline, &alive);
         // No thread is at fault alone: the report names the first one.
-        self.current.set(alive.first().copied().unwrap_or_default());
+        self.running.set_slot(alive.first().copied().unwrap_or_default());
         self.fail_among(FailureKind::Deadlock, message, None, &alive);
     }
 
     /// Fails the run with a deadlock report under `headline`, if threads wait for each other in a cycle. It considers
-    /// only the kinds of wait, such as for a lock, for which `counts` returns true.
-    pub(in crate::sim) fn report_cycle(&self, headline: &str, counts: fn(WaitKind) -> bool) {
+    /// only the kinds of wait, such as for a lock, for which `includes` returns true.
+    pub(in crate::sim) fn report_cycle(&self, headline: &str, includes: fn(WaitKind) -> bool) {
         let is_blocked = |slot: &u32| {
-            let thread = &self.schedule.borrow().slots[*slot as usize];
-            thread.status == Status::Waiting && thread.waits_for_ever && counts(thread.why)
+            let thread = &self.threads.borrow().slots[*slot as usize];
+            thread.status == Status::Waiting && thread.waits_forever && includes(thread.why)
         };
-        let is_closed = |chain: &Vec<u32>| {
+        let is_cycle = |chain: &Vec<u32>| {
             chain.iter().all(is_blocked) && chain.last().is_some_and(|last| self.waits_on(*last).is_some())
         };
-        let alive = self.schedule.borrow().alive();
+        let alive = self.threads.borrow().alive();
         // Every cycle has such a thread. To begin at each waiter of a crowded lock would take long.
-        let may_begin = |slot: &u32| {
-            let thread = &self.schedule.borrow().slots[*slot as usize];
+        let may_start_cycle = |slot: &u32| {
+            let thread = &self.threads.borrow().slots[*slot as usize];
             !thread.held.is_empty() || matches!(thread.why, WaitKind::Join(_) | WaitKind::Once(_))
         };
-        if let Some(cycle) = alive.into_iter().filter(may_begin).map(|slot| self.involved(slot)).find(is_closed) {
-            self.current.set(cycle[0]);
-            let place = self.schedule.borrow().slots[cycle[0] as usize].place;
+        if let Some(cycle) = alive.into_iter().filter(may_start_cycle).map(|slot| self.wait_chain(slot)).find(is_cycle)
+        {
+            self.running.set_slot(cycle[0]);
+            let place = self.threads.borrow().slots[cycle[0] as usize].place;
             self.fail_among(FailureKind::Deadlock, self.describe(headline, &cycle), Some(place), &cycle);
         }
     }
@@ -65,14 +67,8 @@ impl Core {
     /// Fails the run for a problem that involves several `threads`, such as a deadlock. The failure also stores the
     /// source locations at which they wait.
     #[track_caller]
-    pub(in crate::sim) fn fail_among(
-        &self,
-        kind: FailureKind,
-        message: String,
-        place: Option<CallSite>,
-        threads: &[u32],
-    ) {
-        let waits = threads.iter().map(|slot| self.schedule.borrow().slots[*slot as usize].place).collect();
+    pub(super) fn fail_among(&self, kind: FailureKind, message: String, place: Option<CallSite>, threads: &[u32]) {
+        let waits = threads.iter().map(|slot| self.threads.borrow().slots[*slot as usize].place).collect();
         self.fail_with(Failure { place: place.map(ToString::to_string), waits, ..self.failure(kind, message) });
     }
 
@@ -89,7 +85,8 @@ impl Core {
         );
         // The second lock may be in a correct method. The mistake is then in its caller, which the
         // stack shows.
-        let (addresses, place_text) = (stack_traces::addresses(), Some(place.to_string()));
+        let addresses = stack_traces::addresses();
+        let place_text = Some(place.to_string());
         self.fail_with(Failure { addresses, place: place_text, ..self.failure(FailureKind::Deadlock, message) });
         self.stop_here(place);
     }
@@ -118,28 +115,28 @@ impl Core {
     }
 
     /// Returns the chain of threads that begins with the one in `slot`, in which each thread waits for the next.
-    pub(in crate::sim) fn involved(&self, slot: u32) -> Vec<u32> {
-        let mut involved = vec![slot];
-        while let Some(last) = involved.last()
+    pub(super) fn wait_chain(&self, slot: u32) -> Vec<u32> {
+        let mut wait_chain = vec![slot];
+        while let Some(last) = wait_chain.last()
             && let Some(next) = self.waits_on(*last)
-            && !involved.contains(&next)
+            && !wait_chain.contains(&next)
         {
-            involved.push(next);
+            wait_chain.push(next);
         }
-        involved
+        wait_chain
     }
 
     /// Returns the index of the thread that the thread with the index `slot` waits for: the holder of its lock, the
     /// thread that it joins, or the one that runs its initialiser.
     fn waits_on(&self, slot: u32) -> Option<u32> {
-        let why = self.schedule.borrow().slots[slot as usize].why;
+        let why = self.threads.borrow().slots[slot as usize].why;
         match why {
             WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) => {
                 // A reader that upgrades waits for the other holders.
-                let holders = self.schedule.borrow().holders(serial);
+                let holders = self.threads.borrow().holders(serial);
                 holders.into_iter().map(|(holder, _)| holder).min_by_key(|holder| *holder == slot)
             }
-            WaitKind::Join(serial) | WaitKind::Once(serial) => self.schedule.borrow().slot_of(serial),
+            WaitKind::Join(serial) | WaitKind::Once(serial) => self.threads.borrow().slot_of(serial),
             _ => None,
         }
     }
@@ -154,8 +151,10 @@ impl Core {
         if threads.len() > THREADS_SHOWN {
             let _ = write!(text, "\n  and {} more threads", threads.len() - THREADS_SHOWN);
         }
-        let receives = |slot: &u32| is_receiving(&self.schedule.borrow().slots[*slot as usize]);
-        if let Some(made) = self.undeliverable.borrow().values().next_back().filter(|_| threads.iter().any(receives)) {
+        let receives = |slot: &u32| is_receiving(&self.threads.borrow().slots[*slot as usize]);
+        if let Some(made) =
+            self.detectors.undeliverable.borrow().values().next_back().filter(|_| threads.iter().any(receives))
+        {
             let _ = write!(
                 text,
                 "\n  the bounded channel created at {made} has lost its last receiver but keeps its unread messages \
@@ -168,13 +167,13 @@ impl Core {
 
     /// Returns the failure message `headline`, with a hint if the main thread may wait for a reply that cannot come.
     /// That is so if it waits to receive while a channel without receivers keeps an unread message.
-    pub(in crate::sim) fn with_wait_for_unread(&self, headline: String) -> String {
+    pub(in crate::sim) fn with_unread_message_hint(&self, headline: String) -> String {
         let is_blocked = |slot: &u32| {
-            let thread = &self.schedule.borrow().slots[*slot as usize];
-            thread.status == Status::Waiting && thread.waits_for_ever && is_receiving(thread)
+            let thread = &self.threads.borrow().slots[*slot as usize];
+            thread.status == Status::Waiting && thread.waits_forever && is_receiving(thread)
         };
-        let first = self.schedule.borrow().slot_of(1).filter(is_blocked);
-        match first.filter(|_| !self.undeliverable.borrow().is_empty()) {
+        let first = self.threads.borrow().slot_of(1).filter(is_blocked);
+        match first.filter(|_| !self.detectors.undeliverable.borrow().is_empty()) {
             Some(slot) => self.describe(&headline, &[slot]),
             None => headline,
         }
@@ -183,17 +182,17 @@ impl Core {
     /// Returns the threads of `node` that are waiting without a time-out.
     pub(crate) fn waiting_threads(&self, node: NodeId) -> Vec<WaitingThread> {
         let waits: Vec<u32> = {
-            let schedule = self.schedule.borrow();
-            let is_meant = |(_, slot): &(u32, &Slot)| {
+            let table = self.threads.borrow();
+            let is_blocked_on_node = |(_, slot): &(u32, &Slot)| {
                 slot.status == Status::Waiting
                     && slot.incarnation.is_some_and(|incarnation| incarnation.node == node)
-                    && slot.waits_for_ever
+                    && slot.waits_forever
             };
-            (0..).zip(&schedule.slots).filter(is_meant).map(|(slot, _)| slot).collect()
+            (0..).zip(&table.slots).filter(is_blocked_on_node).map(|(slot, _)| slot).collect()
         };
-        let info = |slot: u32| {
+        let to_waiting_thread = |slot: u32| {
             let line = self.describe_thread(slot);
-            let thread = &self.schedule.borrow().slots[slot as usize];
+            let thread = &self.threads.borrow().slots[slot as usize];
             let reason = match thread.why {
                 WaitKind::Lock(_) | WaitKind::BehindWriter(_) => WaitReason::Lock,
                 WaitKind::Condvar | WaitKind::Condition => WaitReason::Notification,
@@ -201,18 +200,19 @@ impl Core {
                 WaitKind::Send | WaitKind::HandOver => WaitReason::Send,
                 _ => WaitReason::Other,
             };
-            let (name, since) = (thread.name.to_string(), Duration::from_nanos(thread.since));
+            let name = thread.name.to_string();
+            let since = Duration::from_nanos(thread.since);
             WaitingThread { name, reason, place: thread.place, since, line }
         };
-        waits.into_iter().map(info).collect()
+        waits.into_iter().map(to_waiting_thread).collect()
     }
 
     pub(in crate::sim) fn describe_thread(&self, slot: u32) -> String {
         let name = self.full_name(slot);
-        let (status, why, place, since, is_frozen) = {
-            let schedule = self.schedule.borrow();
-            let thread = &schedule.slots[slot as usize];
-            (thread.status, thread.why, thread.place, thread.since, schedule.is_frozen(slot))
+        let (status, why, place, since, is_paused) = {
+            let table = self.threads.borrow();
+            let thread = &table.slots[slot as usize];
+            (thread.status, thread.why, thread.place, thread.since, table.is_paused(slot))
         };
         let state = match status {
             Status::Waiting => "waits",
@@ -243,12 +243,12 @@ impl Core {
             WaitKind::Ready | WaitKind::Failed => "its turn".to_owned(),
         };
         let since = Seconds(since);
-        let paused = if is_frozen { ", and its node is paused" } else { "" };
+        let paused = if is_paused { ", and its node is paused" } else { "" };
         format!("{name} {state} at {place} for {what}, since {since}{paused}")
     }
 
     fn describe_lock(&self, serial: u32) -> String {
-        let mut holders = self.schedule.borrow().holders(serial);
+        let mut holders = self.threads.borrow().holders(serial);
         holders.reverse(); // Oldest first, as the lines of the report.
         let shown = holders.iter().take(HOLDERS_SHOWN);
         let mut owners: Vec<String> =
@@ -263,22 +263,9 @@ impl Core {
         }
     }
 
-    /// Collects the stack trace of every started thread, by resuming each one just long enough to record it.
-    pub(in crate::sim) fn collect_stacks(&self) -> Vec<RawStack> {
-        let alive = self.schedule.borrow().alive();
-        self.showing_stack.set(true);
-        let mut stacks = Vec::new();
-        for slot in alive {
-            let fiber = self.schedule.borrow_mut().slots[slot as usize].fiber.take();
-            let Some(mut fiber) = fiber else { continue };
-            if fiber.has_begun() {
-                let ended = Fiber::resume(&mut fiber);
-                assert!(!ended, "a thread resumed for a stack trace must not continue");
-                stacks.push((self.full_name(slot), self.shown_stack.take()));
-            }
-            self.schedule.borrow_mut().slots[slot as usize].fiber = Some(fiber);
-        }
-        self.showing_stack.set(false);
-        stacks
+    /// Returns the creation sites of bounded channels that contain messages but have no receivers. Channels keep this
+    /// map up to date, using their serial numbers as keys.
+    pub(crate) fn undeliverable(&self) -> &RefCell<BTreeMap<u32, CallSite>> {
+        &self.detectors.undeliverable
     }
 }

@@ -2,20 +2,31 @@
 //!
 //! The locks themselves are in `sync`.
 
+use std::cell::{Cell, RefCell};
+
 use crate::base::failure::FailureKind;
 use crate::base::ids::{CallSite, NodeId};
-use crate::base::thread_hazards::{Hazard, HazardKind};
+use crate::base::thread_hazards::{Hazard, HazardKind, HazardListener};
 use crate::sim::core::Core;
 use crate::sim::recording::moments::Moment;
 use crate::sim::slot::Held;
 
+/// Tracks whether the run tolerates *hazards*, which are likely bugs such as sleeping while holding a lock.
+#[derive(Default)]
+pub(super) struct Hazards {
+    /// The callback, set by `watch::tolerate`, that decides whether the run continues after a hazard.
+    listener: RefCell<Option<HazardListener>>,
+    /// Whether the listener has ever allowed a thread to wait while holding a lock.
+    pub(super) has_waited_under_lock: Cell<bool>,
+}
+
 impl Core {
     #[inline]
     pub(crate) fn lock_taken(&self, serial: u32, place: CallSite, is_shared: bool) {
-        let mut schedule = self.schedule.borrow_mut();
-        schedule.held(self.current.get()).push(Held { serial, place, is_shared });
-        schedule.lock_holders.push(self.current.get());
-        drop(schedule);
+        let mut table = self.threads.borrow_mut();
+        table.held(self.running.slot()).push(Held { serial, place, is_shared });
+        table.lock_holders.push(self.running.slot());
+        drop(table);
         if self.config.record {
             self.reach(Moment::Section(place));
             self.record_section(place);
@@ -24,31 +35,31 @@ impl Core {
 
     #[inline]
     pub(crate) fn lock_released(&self, serial: u32) -> CallSite {
-        let mut schedule = self.schedule.borrow_mut();
-        let held = schedule.held(self.current.get());
+        let mut table = self.threads.borrow_mut();
+        let held = table.held(self.running.slot());
         // Nearly always the last one taken.
         let found = held.pop_if(|last| last.serial == serial).or_else(|| {
             let at = held.iter().rposition(|held| held.serial == serial);
             at.map(|at| held.remove(at))
         });
-        if let Some((held, thread)) = found.zip(schedule.slots.get_mut(self.current.get() as usize)) {
+        if let Some((held, thread)) = found.zip(table.slots.get_mut(self.running.slot() as usize)) {
             thread.last_section = held.place;
         }
-        if let Some(at) = schedule.lock_holders.iter().rposition(|slot| *slot == self.current.get()) {
-            schedule.lock_holders.swap_remove(at);
+        if let Some(at) = table.lock_holders.iter().rposition(|slot| *slot == self.running.slot()) {
+            table.lock_holders.swap_remove(at);
         }
         if self.config.record {
-            schedule.settle_notified(self.current.get());
+            table.settle_notified(self.running.slot());
         }
-        drop(schedule); // The panic hook reads it.
+        drop(table); // The panic hook reads it.
         found.expect("a guard must be dropped by the thread that took the lock").place
     }
 
     /// Returns where the running thread took the lock with the number `serial`, or `None` if it does not hold it.
     pub(crate) fn where_taken(&self, serial: u32) -> Option<CallSite> {
-        self.schedule
+        self.threads
             .borrow_mut()
-            .held(self.current.get())
+            .held(self.running.slot())
             .iter()
             .find(|held| held.serial == serial)
             .map(|held| held.place)
@@ -58,21 +69,21 @@ impl Core {
     /// it holds none.
     #[inline]
     pub(crate) fn last_taken(&self) -> Option<CallSite> {
-        self.schedule.borrow_mut().held(self.current.get()).last().map(|held| held.place)
+        self.threads.borrow_mut().held(self.running.slot()).last().map(|held| held.place)
     }
 
     /// Returns the source location at which the running thread took the newest lock that it holds. If it holds none,
     /// returns where it took the lock that it released last, or else where it was spawned.
     pub(crate) fn last_section(&self) -> Option<CallSite> {
-        let schedule = self.schedule.borrow();
-        let thread = schedule.slots.get(self.current.get() as usize)?;
+        let table = self.threads.borrow();
+        let thread = table.slots.get(self.running.slot() as usize)?;
         Some(thread.held.last().map_or(thread.last_section, |held| held.place))
     }
 
     /// Returns true if a thread that belongs to `node`, or visits it, holds any lock.
     pub(crate) fn is_lock_held_on(&self, node: NodeId) -> bool {
-        let schedule = self.schedule.borrow();
-        let mut holders = schedule.lock_holders.iter().map(|slot| &schedule.slots[*slot as usize]);
+        let table = self.threads.borrow();
+        let mut holders = table.lock_holders.iter().map(|slot| &table.slots[*slot as usize]);
         // A thread that leaked a guard stays in the list after it has ended.
         holders.any(|thread| {
             !thread.held.is_empty()
@@ -83,13 +94,13 @@ impl Core {
     /// Sets whether the running thread is exempt from the rule against waiting while it holds a lock, as it is inside
     /// `brief_wait`. Returns the previous setting.
     pub(crate) fn set_waits_briefly(&self, waits_briefly: bool) -> bool {
-        let mut schedule = self.schedule.borrow_mut();
-        std::mem::replace(&mut schedule.slots[self.current.get() as usize].waits_briefly, waits_briefly)
+        let mut table = self.threads.borrow_mut();
+        std::mem::replace(&mut table.slots[self.running.slot() as usize].waits_briefly, waits_briefly)
     }
 
     /// Returns the call sites at which the running thread took the locks that it holds.
     pub(crate) fn locks_held(&self) -> Vec<CallSite> {
-        self.schedule.borrow_mut().held(self.current.get()).iter().map(|held| held.place).collect()
+        self.threads.borrow_mut().held(self.running.slot()).iter().map(|held| held.place).collect()
     }
 
     /// Fails the run if the running thread holds a lock. Called before a wait that may take long.
@@ -111,14 +122,14 @@ impl Core {
     fn report_wait_under_lock(&self, doing: &str, taken: CallSite, place: CallSite, is_ready: bool) {
         // A thread that unwinds drops its guards soon, and will not wait.
         if !self.config.rules.waits_with_lock && !self.must_not_switch() {
-            if self.schedule.borrow().slots[self.current.get() as usize].waits_briefly {
+            if self.threads.borrow().slots[self.running.slot() as usize].waits_briefly {
                 return;
             }
             let name = self.current_name();
             let message = format!("thread `{name}` {doing} while holding the lock taken at {taken}; release it first");
             let hazard = Hazard { is_ready, ..self.hazard(HazardKind::WaitUnderLock, message, place) };
             let Some(message) = self.unless_tolerated(hazard) else {
-                return self.has_waited_under_lock.set(true);
+                return self.detectors.hazards.has_waited_under_lock.set(true);
             };
             self.world.remark("set Rules::waits_with_lock to allow this".to_owned());
             self.fail(FailureKind::LockHeld, message, Some(place));
@@ -127,14 +138,25 @@ impl Core {
     }
 
     /// Describes a risky operation of the running thread, such as a wait under a lock.
-    pub(in crate::sim) fn hazard(&self, kind: HazardKind, message: String, place: CallSite) -> Hazard {
+    pub(super) fn hazard(&self, kind: HazardKind, message: String, place: CallSite) -> Hazard {
         let node = self.host().or_else(|| self.incarnation()).map(|incarnation| incarnation.node);
         Hazard { kind, thread: self.current_name().into_owned(), node, place, message, is_ready: false }
     }
 
     /// Returns the message with which `hazard` fails the run, or `None` if the run's hazard listener tolerates it.
-    pub(in crate::sim) fn unless_tolerated(&self, hazard: Hazard) -> Option<String> {
-        let is_tolerated = self.hazard_listener.borrow_mut().as_mut().is_some_and(|listener| listener(&hazard));
+    pub(super) fn unless_tolerated(&self, hazard: Hazard) -> Option<String> {
+        let is_tolerated =
+            self.detectors.hazards.listener.borrow_mut().as_mut().is_some_and(|listener| listener(&hazard));
         (!is_tolerated).then_some(hazard.message)
+    }
+
+    /// Returns the slot of a thread that holds the lock `serial`, and the source location at which it took the lock.
+    pub(in crate::sim) fn holder(&self, serial: u32) -> Option<(u32, CallSite)> {
+        self.threads.borrow().holders(serial).first().copied()
+    }
+
+    /// Sets the hazard listener and returns the previous one.
+    pub(crate) fn set_hazard_listener(&self, listener: HazardListener) -> Option<HazardListener> {
+        self.detectors.hazards.listener.replace(Some(listener))
     }
 }

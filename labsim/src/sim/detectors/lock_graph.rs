@@ -18,35 +18,35 @@ const PAIRS_MAX: usize = 4096;
 
 /// A record that a thread took a lock while it held another one.
 #[derive(Clone)]
-pub(in crate::sim) struct Acquisition {
+pub(super) struct Acquisition {
     /// The thread's serial number.
-    pub(in crate::sim) thread: u32,
-    pub(in crate::sim) name: Cow<'static, str>,
-    pub(in crate::sim) incarnation: Option<Incarnation>,
+    pub(super) thread: u32,
+    pub(super) name: Cow<'static, str>,
+    pub(super) incarnation: Option<Incarnation>,
     /// How many threads had been spawned when the lock was taken. A thread that was spawned later cannot deadlock with
     /// this acquisition.
-    pub(in crate::sim) threads_made: u32,
-    pub(in crate::sim) nanos: u64,
-    pub(in crate::sim) held: Held,
-    pub(in crate::sim) taken: Held,
+    pub(super) threads_spawned: u32,
+    pub(super) nanos: u64,
+    pub(super) held: Held,
+    pub(super) taken: Held,
     /// All locks that the thread held, except the one that it has just taken. Two acquisitions that both happen under a
     /// common exclusive lock cannot deadlock.
-    pub(in crate::sim) all_held: Vec<Held>,
+    pub(super) all_held: Vec<Held>,
 }
 
 impl Acquisition {
     /// Returns true if the two acquisitions are duplicates: the same thread takes the same lock, while it holds the
     /// same other locks.
     fn repeats(&self, other: &Self) -> bool {
-        let marks = |held: &Held| (held.serial, held.is_shared);
+        let lock_and_mode = |held: &Held| (held.serial, held.is_shared);
         self.thread == other.thread
-            && marks(&self.held) == marks(&other.held)
-            && marks(&self.taken) == marks(&other.taken)
-            && self.all_held.iter().map(marks).eq(other.all_held.iter().map(marks))
+            && lock_and_mode(&self.held) == lock_and_mode(&other.held)
+            && lock_and_mode(&self.taken) == lock_and_mode(&other.taken)
+            && self.all_held.iter().map(lock_and_mode).eq(other.all_held.iter().map(lock_and_mode))
     }
 
     fn may_overlap(&self, other: &Self) -> bool {
-        let both_exist = self.thread <= other.threads_made && other.thread <= self.threads_made;
+        let both_exist = self.thread <= other.threads_spawned && other.thread <= self.threads_spawned;
         let is_guard = |lock: &Held| other.all_held.iter().any(|theirs| theirs.excludes(lock));
         self.thread != other.thread && both_exist && !self.all_held.iter().any(is_guard)
     }
@@ -68,7 +68,7 @@ impl Held {
 
 /// The graph of the nested lock acquisitions so far, keyed by the lock that was held and the lock that was taken.
 #[derive(Default)]
-pub(in crate::sim) struct LockOrder {
+pub(super) struct LockOrder {
     acquisitions: BTreeMap<(u32, u32), VecDeque<Acquisition>>,
     /// The keys of `acquisitions`, each the serial numbers of a held lock and a taken lock. They are in the order of
     /// insertion, so that the oldest can be dropped when the graph is full.
@@ -78,7 +78,7 @@ pub(in crate::sim) struct LockOrder {
 impl LockOrder {
     /// Adds a nested lock acquisition to the graph. If it closes a cycle, returns the cycle's acquisitions, this one
     /// first.
-    pub(in crate::sim) fn add(&mut self, acquisition: Acquisition) -> Option<Vec<Acquisition>> {
+    pub(super) fn add(&mut self, acquisition: Acquisition) -> Option<Vec<Acquisition>> {
         let pair = (acquisition.held.serial, acquisition.taken.serial);
         if !self.acquisitions.contains_key(&pair) {
             if self.pairs.len() == PAIRS_MAX {
@@ -90,7 +90,7 @@ impl LockOrder {
         let acquisitions = self.acquisitions.entry(pair).or_default();
         if let Some(known) = acquisitions.iter_mut().find(|known| known.repeats(&acquisition)) {
             // No thread was started since that could close a cycle with it.
-            if known.threads_made == acquisition.threads_made {
+            if known.threads_spawned == acquisition.threads_spawned {
                 return None;
             }
             *known = acquisition.clone();
@@ -108,16 +108,18 @@ impl LockOrder {
     /// Searches for a possible deadlock that involves the acquisition `first`, and returns its acquisitions. It finds
     /// two threads that take two locks in opposite orders, and three threads that take three locks in a circle.
     fn find_cycle(&self, first: Acquisition) -> Option<Vec<Acquisition>> {
-        let (a, b) = (first.held.serial, first.taken.serial);
-        let closes = |last: &&Acquisition| last.may_overlap(&first) && first.blocks(last);
-        let is_opposite = |last: &&Acquisition| closes(last) && last.blocks(&first);
+        let a = first.held.serial;
+        let b = first.taken.serial;
+        let closes_cycle = |last: &&Acquisition| last.may_overlap(&first) && first.blocks(last);
+        let is_opposite = |last: &&Acquisition| closes_cycle(last) && last.blocks(&first);
         if let Some(last) = self.of((b, a)).find(is_opposite) {
             let last = last.clone();
             return Some(vec![first, last]);
         }
         for ((_, c), seconds) in self.acquisitions.range((b, 0)..=(b, u32::MAX)) {
             for second in seconds.iter().filter(|second| second.may_overlap(&first) && second.blocks(&first)) {
-                let is_third = |last: &&Acquisition| closes(last) && last.may_overlap(second) && last.blocks(second);
+                let is_third =
+                    |last: &&Acquisition| closes_cycle(last) && last.may_overlap(second) && last.blocks(second);
                 if let Some(third) = self.of((*c, a)).find(is_third) {
                     let others = [second.clone(), third.clone()];
                     return Some([vec![first], others.to_vec()].concat());

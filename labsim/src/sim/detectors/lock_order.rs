@@ -33,7 +33,7 @@ impl Core {
     /// Checks the lock order after the running thread has taken a lock with a blocking call. A cycle fails the run.
     #[inline]
     pub(crate) fn check_order(&self, place: CallSite) {
-        if self.config.lock_order && self.schedule.borrow_mut().held(self.current.get()).len() > 1 {
+        if self.config.lock_order && self.threads.borrow_mut().held(self.running.slot()).len() > 1 {
             self.check_order_slow(place);
         }
     }
@@ -44,7 +44,7 @@ impl Core {
             return; // It is being unwound, or runs an observer.
         }
         for acquisition in self.acquisitions() {
-            let cycle = self.order.borrow_mut().add(acquisition);
+            let cycle = self.detectors.lock_order.borrow_mut().add(acquisition);
             if let Some(cycle) = cycle {
                 self.report_order(&cycle, place);
             }
@@ -54,16 +54,16 @@ impl Core {
     /// Returns the new edges for the lock-order graph after the running thread has taken a lock: one `Acquisition` for
     /// each other lock that the thread holds.
     fn acquisitions(&self) -> Vec<Acquisition> {
-        let schedule = self.schedule.borrow();
-        let thread = &schedule.slots[self.current.get() as usize];
+        let table = self.threads.borrow();
+        let thread = &table.slots[self.running.slot() as usize];
         let Some((taken, before)) = thread.held.split_last() else { return Vec::new() };
         let others = before.iter().filter(|held| held.serial != taken.serial);
         let acquisition = |held: &Held| Acquisition {
             thread: thread.serial,
             name: thread.name.clone(),
             incarnation: thread.incarnation,
-            threads_made: schedule.threads_made,
-            nanos: self.now.get(),
+            threads_spawned: table.threads_spawned,
+            nanos: self.now(),
             held: *held,
             taken: *taken,
             all_held: others.clone().copied().collect(),
@@ -83,9 +83,11 @@ impl Core {
         };
         text += "; under another schedule they could block each other forever";
         for (at, (name, acquisition)) in names.iter().zip(cycle).enumerate() {
-            let (held, taken) = (LOCKS[at], LOCKS[(at + 1) % cycle.len()]);
+            let held = LOCKS[at];
+            let taken = LOCKS[(at + 1) % cycle.len()];
             let at = Seconds(acquisition.nanos);
-            let (first, second) = (acquisition.held.place, acquisition.taken.place);
+            let first = acquisition.held.place;
+            let second = acquisition.taken.place;
             let _ = write!(text, "\n  {name} took {held} at {first} and then {taken} at {second}, at {at}");
         }
         let waits = cycle.iter().flat_map(|one| [one.held.place, one.taken.place]).collect();

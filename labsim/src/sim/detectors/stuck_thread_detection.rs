@@ -9,7 +9,8 @@
 //!
 //! `deadlock_report.rs` describes the stuck threads in the report.
 
-use std::collections::BTreeSet;
+use std::cell::Cell;
+use std::collections::BTreeMap;
 
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
@@ -23,31 +24,47 @@ const CHECK_EVERY: u64 = 1_000_000_000;
 
 /// Gives more time to a thread that was allowed to wait while it holds a lock. The threads that need that lock count as
 /// stuck only after the holder has been blocked for this many times `Config::stuck_after`.
-const SLOW_HOLDER: u64 = 2;
+const SLOW_HOLDER_FACTOR: u64 = 2;
+
+/// Schedules the periodic checks for stuck threads.
+#[derive(Default)]
+pub(super) struct StuckThreadDetector {
+    /// The virtual time at which the next check is due.
+    next_check: Cell<u64>,
+}
 
 impl Core {
     /// Makes no check until some time after `until`. A stalled thread may owe others a notification or a message until then.
-    pub(in crate::sim) fn put_off_check_of_waits(&self, until: u64) {
-        self.next_check.set(self.next_check.get().max(until.saturating_add(CHECK_EVERY)));
+    pub(in crate::sim) fn postpone_stuck_check(&self, until: u64) {
+        self.detectors
+            .stuck_threads
+            .next_check
+            .set(self.detectors.stuck_threads.next_check.get().max(until.saturating_add(CHECK_EVERY)));
     }
 
-    /// Checks all waiting threads for being stuck, if the next check is due. Returns true if the run has failed.
-    pub(in crate::sim) fn check_waits(&self) -> bool {
-        let now = self.now.get();
-        if now < self.next_check.get() {
+    /// Looks for stuck threads if a check is due. Returns true if the run has failed.
+    #[inline]
+    pub(super) fn check_for_stuck_threads(&self) -> bool {
+        if self.now() < self.detectors.stuck_threads.next_check.get() {
             return false;
         }
-        self.next_check.set(now.saturating_add(CHECK_EVERY));
+        self.check_waiting_threads()
+    }
+
+    #[cold]
+    fn check_waiting_threads(&self) -> bool {
+        let now = self.now();
+        self.detectors.stuck_threads.next_check.set(now.saturating_add(CHECK_EVERY));
         let stuck_after = nanos(self.config.stuck_after.as_nanos());
         let wait_limit = self.config.wait_limit.map_or(u64::MAX, |limit| nanos(limit.as_nanos()));
         let mut to_wake = Vec::new();
         let mut stuck = None;
-        let mut slow_locks = BTreeSet::new();
+        let mut slow_locks = BTreeMap::new(); // Caches the result of `has_slow_holder` for each lock.
         {
-            let schedule = self.schedule.borrow();
-            for slot in schedule.alive() {
-                let thread = &schedule.slots[slot as usize];
-                if thread.status != Status::Waiting || !thread.waits_for_ever || schedule.is_frozen(slot) {
+            let table = self.threads.borrow();
+            for slot in table.alive() {
+                let thread = &table.slots[slot as usize];
+                if thread.status != Status::Waiting || !thread.waits_forever || table.is_paused(slot) {
                     continue;
                 }
                 let waited = now - thread.since;
@@ -55,12 +72,11 @@ impl Core {
                 let waited_awake = now - thread.since.max(thread.resumed_at);
                 let too_long = match thread.why {
                     WaitKind::Lock(lock) | WaitKind::BehindWriter(lock) if !self.config.rules.waits_with_lock => {
-                        let mut is_slow = || {
-                            slow_locks.contains(&lock)
-                                || self.has_slow_holder(slot, stuck_after) && slow_locks.insert(lock)
-                        };
+                        let is_overdue = waited_awake >= stuck_after;
+                        let mut is_holder_slow =
+                            || *slow_locks.entry(lock).or_insert_with(|| self.has_slow_holder(slot, stuck_after));
                         waited_awake >= wait_limit
-                            || waited_awake >= stuck_after && !(self.has_waited_under_lock.get() && is_slow())
+                            || is_overdue && !(self.detectors.hazards.has_waited_under_lock.get() && is_holder_slow())
                     }
                     WaitKind::Failed => false,
                     _ => waited_awake >= wait_limit,
@@ -88,10 +104,11 @@ impl Core {
         // One after the other, and before any other thread: each checks and waits
         // again before a notification could come.
         for waiter in to_wake {
-            if self.schedule.borrow_mut().wake_to_check(waiter) {
+            let is_woken = self.threads.borrow_mut().wake_to_check(waiter);
+            if is_woken {
                 self.switch_to(waiter.slot);
             }
-            if self.stopping.get() {
+            if self.ending.is_over() {
                 return true;
             }
         }
@@ -99,11 +116,11 @@ impl Core {
     }
 
     fn report_stuck(&self, slot: u32, waited: u64) {
-        self.current.set(slot);
-        let place = self.schedule.borrow().slots[slot as usize].place;
+        self.running.set_slot(slot);
+        let place = self.threads.borrow().slots[slot as usize].place;
         let headline = format!("stuck: {} has waited for {}", self.full_name(slot), seconds(waited));
-        let message = self.describe(&headline, &self.involved(slot));
-        self.fail_among(FailureKind::Stuck, message, Some(place), &self.involved(slot));
+        let message = self.describe(&headline, &self.wait_chain(slot));
+        self.fail_among(FailureKind::Stuck, message, Some(place), &self.wait_chain(slot));
     }
 
     /// Fails the run for a missed notification, unless the run's hazard listener tolerates that. It is called when the
@@ -111,8 +128,8 @@ impl Core {
     /// woken it. `since` is when the wait began.
     #[cold]
     pub(crate) fn report_lost_wake_up(&self, since: u64, place: CallSite) {
-        let waited = seconds(self.now.get() - since);
-        let name = self.full_name(self.current.get());
+        let waited = seconds(self.now() - since);
+        let name = self.full_name(self.running.slot());
         let message = format!(
             "stuck: {name} has been waiting for {waited} at {place}: its condition became true, but the Condvar was \
              not notified; if the condition is correct, notify after every change that affects it, and use \
@@ -127,16 +144,11 @@ impl Core {
     /// chain of threads that wait for each other. The last one counts as slow if it runs, has a time-out, waits for the
     /// network or a disk, or has only recently blocked on something other than a lock.
     fn has_slow_holder(&self, slot: u32, stuck_after: u64) -> bool {
-        let last = *self.involved(slot).last().expect("the chain begins with `slot`");
-        let holder = &self.schedule.borrow().slots[last as usize];
-        let is_blocked = holder.status == Status::Waiting && holder.waits_for_ever && holder.why != WaitKind::World;
-        let blocked_for = self.now.get() - holder.since.max(holder.resumed_at);
-        !is_blocked || !matches!(holder.why, WaitKind::Lock(_)) && blocked_for < SLOW_HOLDER * stuck_after
-    }
-
-    /// Returns true if the run has failed or is ending for another reason, so that the calling thread should not go on.
-    pub(crate) fn has_failed(&self) -> bool {
-        self.stopping.get()
+        let last = *self.wait_chain(slot).last().expect("the chain begins with `slot`");
+        let holder = &self.threads.borrow().slots[last as usize];
+        let is_blocked = holder.status == Status::Waiting && holder.waits_forever && holder.why != WaitKind::World;
+        let blocked_for = self.now() - holder.since.max(holder.resumed_at);
+        !is_blocked || !matches!(holder.why, WaitKind::Lock(_)) && blocked_for < SLOW_HOLDER_FACTOR * stuck_after
     }
 }
 

@@ -24,7 +24,7 @@ static FATAL: Mutex<Option<(String, Duration)>> = Mutex::new(None);
 
 /// The channel that lets a simulated thread go on with its call of `process::exit`, where it waits until its run's
 /// failure is reported. Sending `Some(code)` replaces its exit code, and `None` keeps it.
-static LEAVING: Mutex<Option<Sender<Option<i32>>>> = Mutex::new(None);
+static EXIT_PERMISSION: Mutex<Option<Sender<Option<i32>>>> = Mutex::new(None);
 
 /// Ends the process with the exit code `code`. Unlike `std::process::exit`, it also works after a simulated thread has
 /// called `process::exit`.
@@ -33,47 +33,47 @@ static LEAVING: Mutex<Option<Sender<Option<i32>>>> = Mutex::new(None);
 /// `process::exit` (see [`Outcome::fatal`](crate::Outcome::fatal)), std blocks all
 /// others that call it. This function lets the simulated one go on, with this code.
 pub fn exit(code: i32) -> ! {
-    let leaving = LEAVING.lock().clone();
-    if let Some(leaving) = leaving {
-        let _ = leaving.send(Some(code)); // If it has gone already, the process ends.
-        park_for_ever();
+    let permission = EXIT_PERMISSION.lock().clone();
+    if let Some(permission) = permission {
+        let _ = permission.send(Some(code)); // If it has gone already, the process ends.
+        park_forever();
     }
     std::process::exit(code)
 }
 
 /// Registers that a simulated thread has called `process::exit`. Returns the channel on which that thread waits for
 /// permission to end the process.
-pub(in crate::sim) fn leave() -> Receiver<Option<i32>> {
-    let (may_go_tx, may_go_rx) = mpsc::channel();
-    *LEAVING.lock() = Some(may_go_tx);
-    may_go_rx
+pub(in crate::sim) fn register_exit_call() -> Receiver<Option<i32>> {
+    let (sender, receiver) = mpsc::channel();
+    *EXIT_PERMISSION.lock() = Some(sender);
+    receiver
 }
 
 /// Starts a countdown at whose end the watchdog ends the process and prints `failure`. It is called after a run that
 /// the process cannot survive. Later calls do not restart the countdown.
-pub(in crate::sim) fn note_fatal(failure: Option<&Failure>) {
+pub(in crate::sim) fn start_countdown(failure: Option<&Failure>) {
     let report = failure.map(ToString::to_string).unwrap_or_default();
     FATAL.lock().get_or_insert((report, END_WITHIN));
 }
 
-/// Advances by `time` the countdown that `note_fatal` starts after a run that the process cannot survive. Ends the
+/// Advances by `time` the countdown that `start_countdown` starts after a run that the process cannot survive. Ends the
 /// process when no time is left. Does nothing if there was no such run.
-pub(in crate::sim) fn pass(time: Duration) {
+pub(in crate::sim) fn advance_countdown(time: Duration) {
     let mut fatal = FATAL.lock();
     let Some((report, left)) = &mut *fatal else { return };
     *left = left.saturating_sub(time);
     if !left.is_zero() {
         return;
     }
-    if let Some(leaving) = &*LEAVING.lock() {
-        let _ = leaving.send(None);
+    if let Some(permission) = &*EXIT_PERMISSION.lock() {
+        let _ = permission.send(None);
     } else if !is_traced() {
-        signals::end_at_once(&format!("{report}\nthe process could not continue after this failure\n"), 101);
+        signals::exit_immediately(&format!("{report}\nthe process could not continue after this failure\n"), 101);
     }
 }
 
 /// Parks the calling OS thread for ever, for when it can neither continue nor end.
-pub(in crate::sim) fn park_for_ever() -> ! {
+pub(in crate::sim) fn park_forever() -> ! {
     loop {
         std::thread::park();
     }

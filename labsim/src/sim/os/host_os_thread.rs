@@ -23,7 +23,7 @@ use crate::sim::watchdog::{self, Fate};
 thread_local! {
     /// Tells the code that started a run when the run's OS thread has destroyed its thread-locals: dropping this sender
     /// closes a channel. It is the first thread-local to be set, so it is the last to be dropped.
-    static LAST_TO_GO: Cell<Option<mpsc::Sender<()>>> = const { Cell::new(None) };
+    static DROPPED_LAST: Cell<Option<mpsc::Sender<()>>> = const { Cell::new(None) };
 }
 
 /// Runs one simulation on a new OS thread. `outer` has the ids of the runs that it is nested in.
@@ -34,22 +34,27 @@ pub(in crate::sim) fn run_on_new_thread(
 ) -> Outcome<()> {
     signals::install();
     watchdog::start_watchdog();
-    let patience = config.stall_limit;
+    let exit_timeout = config.stall_limit;
     // This channel is bounded, so that it is allocated here. A run may be lost while its thread holds the lock of
     // its own allocator.
-    let (ended, outcomes) = mpsc::sync_channel(1);
+    let (outcome_sender, outcomes) = mpsc::sync_channel(1);
     let (alive, gone) = mpsc::channel();
     let work = move || {
-        LAST_TO_GO.set(Some(alive));
+        DROPPED_LAST.set(Some(alive));
         let _stack = signals::AlternateStack::install();
-        let outcome = run(&Core::new(config, outer, OsThread::current(), ended.clone()), body);
+        let outcome = run(&Core::new(config, outer, OsThread::current(), outcome_sender.clone()), body);
         if let Some(outcome) = outcome {
-            let _ = ended.send((Fate::Ends, outcome));
+            let _ = outcome_sender.send((Fate::Ends, outcome));
         }
     };
     std::thread::Builder::new().name("simulation".to_owned()).spawn(work).expect(load::REFUSED);
     let (fate, mut outcome) = outcomes.recv().expect("the scheduler itself failed; see above");
-    if fate == Fate::Ends && !is_gone(&gone, patience) {
+    if fate != Fate::Ends {
+        return outcome;
+    }
+
+    let has_exited = wait_for_thread_exit(&gone, exit_timeout);
+    if !has_exited {
         outcome.abandoned = true;
         let message = "the destructor of a thread-local value did not return at the end of the run";
         let stuck = Failure::new(FailureKind::Stuck, message, outcome.elapsed, "unknown");
@@ -63,13 +68,13 @@ fn run(core: &Core, body: Box<dyn FnOnce() + Send>) -> Option<Outcome<()>> {
     if let Err(payload) = within(core, || catch_unwind(AssertUnwindSafe(|| core.run(body)))) {
         core.report_own_panic(&unwinding::message(payload.as_ref()));
     }
-    core.pulse.end();
+    core.detectors.watchdog.end();
     core.take_outcome(Fate::Ends)
 }
 
 /// Waits until a finished run's OS thread has destroyed its thread-locals, which closes the channel `gone`. Returns
 /// false if that takes longer than `timeout`, since a student's destructor may hang.
-fn is_gone(gone: &mpsc::Receiver<()>, timeout: Duration) -> bool {
+fn wait_for_thread_exit(gone: &mpsc::Receiver<()>, timeout: Duration) -> bool {
     while load::receive(gone, timeout) == Err(mpsc::RecvTimeoutError::Timeout) {
         if !watchdog::is_traced() {
             return false;

@@ -7,9 +7,9 @@ pub(in crate::sim) struct OsThread {
     pub(in crate::sim) id: i32,
 }
 
-pub(in crate::sim) fn install() {}
+pub(super) fn install() {}
 
-pub(in crate::sim) fn end_at_once(text: &str, code: i32) -> ! {
+pub(super) fn exit_immediately(text: &str, code: i32) -> ! {
     eprint!("{text}");
     std::process::exit(code)
 }
@@ -19,14 +19,14 @@ impl OsThread {
         Self { id: 0 }
     }
 
-    pub(in crate::sim) fn ask(&self) {}
+    pub(in crate::sim) fn request_sample(&self) {}
 }
 
 /// An empty stand-in for the alternate signal stack, as this system has no signal handlers.
-pub(in crate::sim) struct AlternateStack;
+pub(super) struct AlternateStack;
 
 impl AlternateStack {
-    pub(in crate::sim) fn install() -> Option<Self> {
+    pub(super) fn install() -> Option<Self> {
         None
     }
 }

@@ -17,7 +17,7 @@ const NAME_BYTES: usize = 64;
 /// form a ring buffer, which ends up with the outermost calls. So a deeper stack loses only its middle.
 const INNERMOST: usize = DEPTH_MAX / 2;
 
-/// Returns where in the array `Trap::addresses` a stack trace stores the frame that is `depth` calls from the innermost
+/// Returns where in the array `Mailbox::addresses` a stack trace stores the frame that is `depth` calls from the innermost
 /// one. In a very deep stack, outer frames overwrite those of the middle.
 fn index_of(depth: usize) -> usize {
     if depth < INNERMOST { depth } else { INNERMOST + (depth - INNERMOST) % (DEPTH_MAX - INNERMOST) }
@@ -25,13 +25,13 @@ fn index_of(depth: usize) -> usize {
 
 const EMPTY: u32 = 0;
 
-/// The flag that is set in `Trap::state` while a signal handler is filling the mailbox.
+/// The flag that is set in `Mailbox::state` while a signal handler is filling the mailbox.
 const BEING_FILLED: u32 = 1 << 8;
 
 /// Why a signal handler ran on a simulation's OS thread. All reasons but `Sampled` are fatal, and leave the thread
 /// asleep in the handler for ever.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(in crate::sim) enum Caught {
+pub(in crate::sim) enum SignalKind {
     /// A simulated thread ran into the guard page of its stack.
     StackOverflow = 1,
     /// The process was about to be aborted.
@@ -46,12 +46,12 @@ pub(in crate::sim) enum Caught {
     Sampled = 7,
 }
 
-impl Caught {
+impl SignalKind {
     const ALL: [Self; 7] =
         [Self::StackOverflow, Self::Abort, Self::Segv, Self::Bus, Self::Ill, Self::Fpe, Self::Sampled];
 
     fn from_code(code: u32) -> Option<Self> {
-        Self::ALL.into_iter().find(|caught| *caught as u32 == code)
+        Self::ALL.into_iter().find(|kind| *kind as u32 == code)
     }
 
     /// Returns the signal's name and its likely cause for a processor fault, and `None` otherwise.
@@ -70,7 +70,7 @@ impl Caught {
 ///
 /// The handlers of one OS thread fill it, and may interrupt each other. The watchdog empties it. The record of a fatal
 /// signal is never lost: it replaces a sample, even one that is being read.
-pub(in crate::sim) struct Trap {
+pub(in crate::sim) struct Mailbox {
     state: AtomicU32,
     depth: AtomicUsize,
     addresses: [AtomicUsize; DEPTH_MAX],
@@ -79,22 +79,22 @@ pub(in crate::sim) struct Trap {
     /// The id of the interrupted thread's node plus one, or 0 if it has no node.
     node: AtomicU32,
     /// The run's step count at the latest signal. It remains after the watchdog has emptied the mailbox.
-    step: AtomicU64,
+    operation: AtomicU64,
 }
 
 #[derive(Clone)]
-pub(in crate::sim) struct Catch {
-    pub(in crate::sim) caught: Caught,
+pub(in crate::sim) struct SignalReport {
+    pub(in crate::sim) kind: SignalKind,
     pub(in crate::sim) addresses: Vec<usize>,
     /// The name of the interrupted thread, or an empty string if it could not be read.
     pub(in crate::sim) thread: String,
     pub(in crate::sim) node: Option<u32>,
     /// The run's step count when the signal arrived.
-    pub(in crate::sim) step: u64,
+    pub(in crate::sim) operation: u64,
 }
 
 // Only signal handlers fill it, and not every system has them.
-impl Trap {
+impl Mailbox {
     pub(in crate::sim) const fn new() -> Self {
         Self {
             state: AtomicU32::new(EMPTY),
@@ -103,7 +103,7 @@ impl Trap {
             name_bytes: AtomicUsize::new(0),
             name: [const { AtomicU8::new(0) }; NAME_BYTES],
             node: AtomicU32::new(0),
-            step: AtomicU64::new(u64::MAX),
+            operation: AtomicU64::new(u64::MAX),
         }
     }
 
@@ -111,12 +111,12 @@ impl Trap {
     /// occupied, and then the handler must store nothing. As an exception, the trace of a fatal signal may overwrite
     /// one that the watchdog merely asked for. Nothing overwrites the trace of a fatal signal.
     #[allow(deprecated, reason = "Rust 1.89 lacks `try_update`, the new name of `fetch_update`")]
-    pub(in crate::sim) fn begin(&self, caught: Caught) -> bool {
+    pub(in crate::sim) fn begin(&self, kind: SignalKind) -> bool {
         let is_free = |state: u32| {
-            let holds_sample = state & !BEING_FILLED == Caught::Sampled as u32;
-            state == EMPTY || caught != Caught::Sampled && holds_sample
+            let holds_sample = state & !BEING_FILLED == SignalKind::Sampled as u32;
+            state == EMPTY || kind != SignalKind::Sampled && holds_sample
         };
-        let begun = |state: u32| is_free(state).then_some(caught as u32 | BEING_FILLED);
+        let begun = |state: u32| is_free(state).then_some(kind as u32 | BEING_FILLED);
         if self.state.fetch_update(Ordering::AcqRel, Ordering::Acquire, begun).is_err() {
             return false;
         }
@@ -138,7 +138,7 @@ impl Trap {
     }
 
     /// Stores the name and the node of the thread. Called by a signal handler.
-    pub(in crate::sim) fn set_thread(&self, name: &str, node: Option<u32>) {
+    pub(super) fn set_thread(&self, name: &str, node: Option<u32>) {
         let bytes = name.len().min(NAME_BYTES);
         for (slot, byte) in self.name.iter().zip(name.bytes()) {
             slot.store(byte, Ordering::Relaxed);
@@ -148,13 +148,13 @@ impl Trap {
     }
 
     /// Stores the run's step count. Called by a signal handler.
-    pub(in crate::sim) fn set_step(&self, step: u64) {
-        self.step.store(step, Ordering::Relaxed);
+    pub(super) fn set_operation(&self, operation: u64) {
+        self.operation.store(operation, Ordering::Relaxed);
     }
 
     /// Returns the run's step count at the latest signal, or `u64::MAX` if there was none.
-    pub(in crate::sim) fn step(&self) -> u64 {
-        self.step.load(Ordering::Relaxed)
+    pub(in crate::sim) fn operation(&self) -> u64 {
+        self.operation.load(Ordering::Relaxed)
     }
 
     /// Marks the mailbox as completely filled, so that the watchdog may read it. Called by a signal handler.
@@ -164,19 +164,19 @@ impl Trap {
 
     /// Returns the stack trace that a signal handler has left, or `None` if there is no complete one. A trace that the
     /// watchdog asked for is removed from the mailbox, and that of a fatal signal stays.
-    pub(in crate::sim) fn take(&self) -> Option<Catch> {
+    pub(in crate::sim) fn take(&self) -> Option<SignalReport> {
         let state = self.state.load(Ordering::Acquire);
-        let caught = Caught::from_code(state)?;
-        let catch = self.copy(caught);
-        if caught == Caught::Sampled {
+        let kind = SignalKind::from_code(state)?;
+        let report = self.copy(kind);
+        if kind == SignalKind::Sampled {
             // If a fatal catch was put in meanwhile, the copy mixes both.
             fence(Ordering::SeqCst);
             self.state.compare_exchange(state, EMPTY, Ordering::AcqRel, Ordering::Relaxed).ok()?;
         }
-        Some(catch)
+        Some(report)
     }
 
-    fn copy(&self, caught: Caught) -> Catch {
+    fn copy(&self, kind: SignalKind) -> SignalReport {
         let depth = self.depth.load(Ordering::Relaxed);
         let kept = (0..depth.min(INNERMOST)).chain(depth.saturating_sub(DEPTH_MAX - INNERMOST).max(INNERMOST)..depth);
         let addresses = kept.map(|depth| self.addresses[index_of(depth)].load(Ordering::Relaxed)).collect();
@@ -184,7 +184,7 @@ impl Trap {
         let name: Vec<u8> = self.name[..bytes].iter().map(|slot| slot.load(Ordering::Relaxed)).collect();
         let thread = String::from_utf8_lossy(&name).into_owned();
         let node = self.node.load(Ordering::Relaxed).checked_sub(1);
-        Catch { caught, addresses, thread, node, step: self.step() }
+        SignalReport { kind, addresses, thread, node, operation: self.operation() }
     }
 }
 
@@ -192,47 +192,47 @@ impl Trap {
 mod tests {
     use super::*;
 
-    fn fill(trap: &Trap, caught: Caught, addresses: impl IntoIterator<Item = usize>) {
-        assert!(trap.begin(caught));
-        addresses.into_iter().for_each(|address| trap.add(address));
-        trap.finish();
+    fn fill(mailbox: &Mailbox, kind: SignalKind, addresses: impl IntoIterator<Item = usize>) {
+        assert!(mailbox.begin(kind));
+        addresses.into_iter().for_each(|address| mailbox.add(address));
+        mailbox.finish();
     }
 
     #[test]
     fn a_sample_stays_until_it_is_taken_out() {
-        let trap = Trap::new();
-        assert!(trap.take().is_none());
-        assert!(trap.begin(Caught::Sampled));
-        assert!(trap.take().is_none(), "it is not complete");
-        trap.add(7);
-        trap.set_thread("ticker", Some(2));
-        trap.finish();
-        assert!(!trap.begin(Caught::Sampled), "it is full");
-        let catch = trap.take().expect("it is complete");
-        assert_eq!((catch.caught, catch.addresses, catch.node), (Caught::Sampled, vec![7], Some(2)));
-        assert_eq!(catch.thread, "ticker");
-        assert!(trap.take().is_none(), "it was taken out");
-        fill(&trap, Caught::Sampled, [8, 9]);
-        assert_eq!(trap.take().map(|catch| (catch.addresses, catch.thread)), Some((vec![8, 9], String::new())));
+        let mailbox = Mailbox::new();
+        assert!(mailbox.take().is_none());
+        assert!(mailbox.begin(SignalKind::Sampled));
+        assert!(mailbox.take().is_none(), "it is not complete");
+        mailbox.add(7);
+        mailbox.set_thread("ticker", Some(2));
+        mailbox.finish();
+        assert!(!mailbox.begin(SignalKind::Sampled), "it is full");
+        let report = mailbox.take().expect("it is complete");
+        assert_eq!((report.kind, report.addresses, report.node), (SignalKind::Sampled, vec![7], Some(2)));
+        assert_eq!(report.thread, "ticker");
+        assert!(mailbox.take().is_none(), "it was taken out");
+        fill(&mailbox, SignalKind::Sampled, [8, 9]);
+        assert_eq!(mailbox.take().map(|report| (report.addresses, report.thread)), Some((vec![8, 9], String::new())));
     }
 
     #[test]
-    fn a_fatal_catch_replaces_only_a_sample() {
-        for fatal in Caught::ALL.into_iter().filter(|caught| *caught != Caught::Sampled) {
+    fn a_fatal_report_replaces_only_a_sample() {
+        for fatal in SignalKind::ALL.into_iter().filter(|kind| *kind != SignalKind::Sampled) {
             for is_complete in [false, true] {
-                let trap = Trap::new();
-                assert!(trap.begin(Caught::Sampled));
-                trap.add(7);
+                let mailbox = Mailbox::new();
+                assert!(mailbox.begin(SignalKind::Sampled));
+                mailbox.add(7);
                 if is_complete {
-                    trap.finish();
+                    mailbox.finish();
                 }
-                fill(&trap, fatal, [1, 2]);
-                for later in Caught::ALL {
-                    assert!(!trap.begin(later), "{later:?} after {fatal:?}");
+                fill(&mailbox, fatal, [1, 2]);
+                for later in SignalKind::ALL {
+                    assert!(!mailbox.begin(later), "{later:?} after {fatal:?}");
                 }
                 for _ in 0..2 {
-                    let catch = trap.take().expect("it is complete, and stays");
-                    assert_eq!((catch.caught, catch.addresses), (fatal, vec![1, 2]));
+                    let report = mailbox.take().expect("it is complete, and stays");
+                    assert_eq!((report.kind, report.addresses), (fatal, vec![1, 2]));
                 }
             }
         }
@@ -241,44 +241,44 @@ mod tests {
     /// Shows that a thread that reads the mailbox while it is being written gets the stack trace of a fatal signal
     /// intact, never mixed with the trace that it overwrites.
     #[test]
-    fn a_fatal_catch_is_not_lost_while_a_sample_is_read() {
+    fn a_fatal_report_is_not_lost_while_a_sample_is_read() {
         for round in 0..2000 {
-            let trap = Trap::new();
+            let mailbox = Mailbox::new();
             let first_read = std::thread::scope(|scope| {
                 let filler = scope.spawn(|| {
                     for _ in 0..round % 4 {
-                        if trap.begin(Caught::Sampled) {
-                            (0..round % 50).for_each(|_| trap.add(7));
-                            trap.finish();
+                        if mailbox.begin(SignalKind::Sampled) {
+                            (0..round % 50).for_each(|_| mailbox.add(7));
+                            mailbox.finish();
                         }
                     }
-                    fill(&trap, Caught::Abort, [1; 60]);
+                    fill(&mailbox, SignalKind::Abort, [1; 60]);
                 });
                 loop {
                     let is_filled = filler.is_finished();
-                    match trap.take() {
-                        Some(catch) if catch.caught == Caught::Sampled => {
-                            assert!(catch.addresses.iter().all(|address| *address == 7), "round {round}");
+                    match mailbox.take() {
+                        Some(report) if report.kind == SignalKind::Sampled => {
+                            assert!(report.addresses.iter().all(|address| *address == 7), "round {round}");
                         }
-                        Some(catch) => return catch,
+                        Some(report) => return report,
                         None => assert!(!is_filled, "it is lost"),
                     }
                 }
             });
-            assert_eq!((first_read.caught, first_read.addresses), (Caught::Abort, vec![1; 60]), "round {round}");
+            assert_eq!((first_read.kind, first_read.addresses), (SignalKind::Abort, vec![1; 60]), "round {round}");
         }
     }
 
     #[test]
-    fn long_stacks_and_names_are_cut() {
-        let trap = Trap::new();
-        assert!(trap.begin(Caught::Abort));
-        (0..1000).for_each(|depth| trap.add(depth));
-        trap.set_thread(&"x".repeat(NAME_BYTES + 10), None);
-        trap.finish();
-        let catch = trap.take().expect("it is complete");
-        assert_eq!((catch.thread.len(), catch.node), (NAME_BYTES, None));
+    fn long_stacks_and_names_are_truncated() {
+        let mailbox = Mailbox::new();
+        assert!(mailbox.begin(SignalKind::Abort));
+        (0..1000).for_each(|depth| mailbox.add(depth));
+        mailbox.set_thread(&"x".repeat(NAME_BYTES + 10), None);
+        mailbox.finish();
+        let report = mailbox.take().expect("it is complete");
+        assert_eq!((report.thread.len(), report.node), (NAME_BYTES, None));
         let kept: Vec<usize> = (0..DEPTH_MAX / 2).chain(1000 - DEPTH_MAX / 2..1000).collect();
-        assert_eq!(catch.addresses, kept, "the first and the last");
+        assert_eq!(report.addresses, kept, "the first and the last");
     }
 }

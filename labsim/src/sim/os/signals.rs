@@ -18,14 +18,14 @@ use std::ptr;
 use std::sync::Once;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
-use super::signal_mailbox::Caught;
+use super::signal_mailbox::SignalKind;
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::stack_traces::as_return_address;
 use crate::sim::current_simulation::with;
 use crate::sim::fiber;
 
 /// The signal that asks a thread for its stack trace. It is ignored by default, so a stray one does no harm.
-const ASK: libc::c_int = libc::SIGURG;
+const SAMPLE_SIGNAL: libc::c_int = libc::SIGURG;
 
 /// The size of the stack that signal handlers run on. The unwinder alone takes several thousand bytes.
 const ALTERNATE_STACK_BYTES: usize = 64 * 1024;
@@ -38,7 +38,7 @@ const SENT_BY_KILL: libc::c_int = 0;
 static PREVIOUS: [AtomicPtr<libc::sigaction>; FATAL.len()] = [const { AtomicPtr::new(ptr::null_mut()) }; FATAL.len()];
 const FATAL: [libc::c_int; 5] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGABRT, libc::SIGILL, libc::SIGFPE];
 
-pub(in crate::sim) fn install() {
+pub(super) fn install() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         for (previous, signal) in PREVIOUS.iter().zip(FATAL) {
@@ -48,7 +48,7 @@ pub(in crate::sim) fn install() {
                 previous.store(Box::leak(Box::new(action)), Ordering::Release);
             }
         }
-        set_handler(ASK, on_ask, libc::SA_SIGINFO | libc::SA_ONSTACK | libc::SA_RESTART);
+        set_handler(SAMPLE_SIGNAL, on_sample_request, libc::SA_SIGINFO | libc::SA_ONSTACK | libc::SA_RESTART);
     });
 }
 
@@ -77,9 +77,9 @@ extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context
         // SA_SIGINFO. Its address is meaningful for faults, and its sender for signals
         // that were sent. Otherwise each is merely a number.
         let (address, code, sender) = unsafe { ((*info).si_addr() as usize, (*info).si_code, (*info).si_pid()) };
-        if let Some(caught) = meaning(signal, code, address, sender) {
-            note(caught, None);
-            sleep_for_ever();
+        if let Some(kind) = classify(signal, code, address, sender) {
+            store_report(kind, None);
+            sleep_forever();
         }
     }
     let at = FATAL.iter().position(|fatal| *fatal == signal);
@@ -111,25 +111,25 @@ extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context
 
 /// Tells what a signal on a simulation's OS thread means: a stack overflow, an abort or another fault. Returns `None`
 /// if no simulated thread caused it, as when another process sent it.
-fn meaning(signal: libc::c_int, code: libc::c_int, address: usize, sender: libc::pid_t) -> Option<Caught> {
+fn classify(signal: libc::c_int, code: libc::c_int, address: usize, sender: libc::pid_t) -> Option<SignalKind> {
     match signal {
         // A signal from another process is meant for the process, and not for a thread. Only the sender tells, since
         // macOS gives `abort` and `kill` the same code (`psignal_internal` in XNU).
-        libc::SIGABRT => (u32::try_from(sender) == Ok(std::process::id())).then_some(Caught::Abort),
+        libc::SIGABRT => (u32::try_from(sender) == Ok(std::process::id())).then_some(SignalKind::Abort),
         _ if code <= SENT_BY_KILL => None,
-        libc::SIGSEGV | libc::SIGBUS if fiber::is_in_guard(address) => Some(Caught::StackOverflow),
-        libc::SIGSEGV => Some(Caught::Segv),
-        libc::SIGBUS => Some(Caught::Bus),
-        libc::SIGILL => Some(Caught::Ill),
-        libc::SIGFPE => Some(Caught::Fpe),
+        libc::SIGSEGV | libc::SIGBUS if fiber::is_in_guard(address) => Some(SignalKind::StackOverflow),
+        libc::SIGSEGV => Some(SignalKind::Segv),
+        libc::SIGBUS => Some(SignalKind::Bus),
+        libc::SIGILL => Some(SignalKind::Ill),
+        libc::SIGFPE => Some(SignalKind::Fpe),
         _ => None,
     }
 }
 
-extern "C" fn on_ask(_signal: libc::c_int, _info: *mut libc::siginfo_t, context: *mut libc::c_void) {
+extern "C" fn on_sample_request(_signal: libc::c_int, _info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     // Between two stacks there is no stack to walk.
     if mode() == Mode::Simulated && !fiber::is_switching() {
-        note(Caught::Sampled, interrupted_at(context));
+        store_report(SignalKind::Sampled, interrupted_at(context));
     }
 }
 
@@ -147,28 +147,28 @@ fn interrupted_at(_context: *mut libc::c_void) -> Option<usize> {
 }
 
 /// Stores the stack trace and the name of the running simulated thread where the watchdog can read them. It runs in a
-/// signal handler, and `caught` says why the signal came.
+/// signal handler, and `kind` says why the signal came.
 ///
 /// Allocates nothing, takes no lock and makes no system call, so `errno` does not change. It only reads thread-locals
 /// that need no initialisation, and writes atomics.
-fn note(caught: Caught, interrupted_at: Option<usize>) {
+fn store_report(kind: SignalKind, interrupted_at: Option<usize>) {
     with(|core| {
-        let trap = &core.pulse.trap;
-        if !trap.begin(caught) {
+        let mailbox = &core.detectors.watchdog.mailbox;
+        if !mailbox.begin(kind) {
             // A fatal signal comes twice if noting it has caused a fault: then the
             // notes so far must do. No sample interrupts a fatal signal.
-            if caught != Caught::Sampled {
-                trap.finish();
+            if kind != SignalKind::Sampled {
+                mailbox.finish();
             }
             return;
         }
         core.publish_position();
-        trap.set_step(core.steps.get());
+        mailbox.set_operation(core.clock.operations());
         // Unless it was interrupted while it changed the table of threads.
-        if let Ok(schedule) = core.schedule.try_borrow()
-            && let Some(thread) = schedule.slots.get(core.current.get() as usize)
+        if let Ok(table) = core.threads.try_borrow()
+            && let Some(thread) = table.slots.get(core.running.slot() as usize)
         {
-            trap.set_thread(&thread.name, thread.incarnation.map(|incarnation| incarnation.node.0));
+            mailbox.set_thread(&thread.name, thread.incarnation.map(|incarnation| incarnation.node.0));
         }
         // SAFETY: the crate allows no other use at the same time, because on some
         // systems its unwinder is not safe for threads. On Unix it is
@@ -180,15 +180,15 @@ fn note(caught: Caught, interrupted_at: Option<usize>) {
         unsafe {
             backtrace::trace_unsynchronized(|frame| {
                 let address = frame.ip() as usize;
-                trap.add(if Some(address) == interrupted_at { as_return_address(address) } else { address });
+                mailbox.add(if Some(address) == interrupted_at { as_return_address(address) } else { address });
                 true
             });
         }
-        trap.finish();
+        mailbox.finish();
     });
 }
 
-fn sleep_for_ever() -> ! {
+fn sleep_forever() -> ! {
     loop {
         // SAFETY: waits for a signal; allowed in a handler.
         unsafe { libc::pause() };
@@ -196,7 +196,7 @@ fn sleep_for_ever() -> ! {
 }
 
 /// Writes `text` to standard error and ends the process at once, without taking any lock.
-pub(in crate::sim) fn end_at_once(text: &str, code: i32) -> ! {
+pub(super) fn exit_immediately(text: &str, code: i32) -> ! {
     // SAFETY: the text is valid for reads of its length; a standard error that is
     // closed makes `write` fail, which changes nothing. `_exit` runs no handler
     // and takes no lock.
@@ -231,22 +231,22 @@ impl OsThread {
 
     /// Signals the thread to record its stack trace. The thread must still exist, so the caller holds the lock under
     /// which a thread unregisters itself.
-    pub(in crate::sim) fn ask(&self) {
+    pub(in crate::sim) fn request_sample(&self) {
         // SAFETY: the thread exists, as said above, so its handle is valid. The
         // handler was installed before any simulation began.
-        unsafe { libc::pthread_kill(self.thread as libc::pthread_t, ASK) };
+        unsafe { libc::pthread_kill(self.thread as libc::pthread_t, SAMPLE_SIGNAL) };
     }
 }
 
 /// A separate stack for the signal handlers of an OS thread, whose own stack may have overflowed.
-pub(in crate::sim) struct AlternateStack {
+pub(super) struct AlternateStack {
     _bytes: Box<[MaybeUninit<u8>]>,
     previous: libc::stack_t,
 }
 
 impl AlternateStack {
     /// Gives the calling OS thread a separate stack for signal handlers, until it drops the result.
-    pub(in crate::sim) fn install() -> Option<Self> {
+    pub(super) fn install() -> Option<Self> {
         let mut bytes = Box::new_uninit_slice(ALTERNATE_STACK_BYTES);
         let new = libc::stack_t { ss_sp: bytes.as_mut_ptr().cast(), ss_flags: 0, ss_size: ALTERNATE_STACK_BYTES };
         let mut previous = MaybeUninit::uninit();
@@ -277,12 +277,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_abort_is_told_from_a_kill_by_its_sender() {
+    fn the_sender_distinguishes_abort_from_kill() {
         let own = std::process::id() as libc::pid_t;
         // The codes of `abort` on Linux and on macOS.
         for code in [-6, 0] {
-            assert_eq!(meaning(libc::SIGABRT, code, 0, own), Some(Caught::Abort));
-            assert_eq!(meaning(libc::SIGABRT, code, 0, own + 1), None);
+            assert_eq!(classify(libc::SIGABRT, code, 0, own), Some(SignalKind::Abort));
+            assert_eq!(classify(libc::SIGABRT, code, 0, own + 1), None);
         }
     }
 }

@@ -11,8 +11,8 @@ use super::moments::Moment;
 use crate::base::event::{Class, Event, Field, ThreadName, Value};
 use crate::base::ids::{CallSite, Incarnation};
 use crate::sim::core::Core;
-use crate::sim::slot::{Notified, WaitKind, Waiter};
-use crate::sim::thread_table::Schedule;
+use crate::sim::slot::{Notified, WaitKind};
+use crate::sim::thread_table::ThreadTable;
 
 #[derive(Clone, Copy)]
 pub(crate) enum Causes<'a> {
@@ -38,21 +38,15 @@ impl Core {
         number
     }
 
-    pub(in crate::sim) fn add_event(
-        &self,
-        class: Class,
-        kind: &'static str,
-        causes: Causes<'_>,
-        fields: Vec<Field>,
-    ) -> u64 {
-        let Ok(mut schedule) = self.schedule.try_borrow_mut() else { return 0 };
-        let Some(thread) = schedule.slots.get_mut(self.current.get() as usize) else { return 0 };
+    pub(super) fn add_event(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
+        let Ok(mut table) = self.threads.try_borrow_mut() else { return 0 };
+        let Some(thread) = table.slots.get_mut(self.running.slot() as usize) else { return 0 };
         let node = thread.incarnation.map(|incarnation| incarnation.node);
         let mut record = self.world.record.lock();
         let name = || ThreadName { name: thread.name.clone(), node };
         let event = Event {
             number: 0,
-            at: Duration::from_nanos(self.now.get()),
+            at: Duration::from_nanos(self.now()),
             node,
             thread: *thread.recorded_as.get_or_insert_with(|| record.add_thread(name())),
             kind,
@@ -71,13 +65,13 @@ impl Core {
 
     /// Returns the number of the running thread's latest recorded event, or 0 if there is none.
     pub(crate) fn last_event(&self) -> u64 {
-        self.schedule.borrow().slots.get(self.current.get() as usize).map_or(0, |thread| thread.cause)
+        self.threads.borrow().slots.get(self.running.slot() as usize).map_or(0, |thread| thread.cause)
     }
 
     /// Returns the fields that [`record::sections`](crate::record::sections) describes.
     pub(crate) fn section_fields(&self) -> Vec<Field> {
-        let schedule = self.schedule.borrow();
-        let Some(thread) = schedule.slots.get(self.current.get() as usize) else { return Vec::new() };
+        let table = self.threads.borrow();
+        let Some(thread) = table.slots.get(self.running.slot() as usize) else { return Vec::new() };
         let sections = [("section", thread.section()), ("waker_section", thread.waker_section)];
         let places = sections.into_iter().filter_map(|(name, place)| Some((name, self.recorded_place(place?))));
         places.chain(thread.waker_field()).collect()
@@ -85,8 +79,8 @@ impl Core {
 
     /// Sets whether the running thread's waits are left out of the event log. Returns the previous setting.
     pub(crate) fn set_quiet(&self, quiet: bool) -> bool {
-        let mut schedule = self.schedule.borrow_mut();
-        std::mem::replace(&mut schedule.slots[self.current.get() as usize].quiet, quiet)
+        let mut table = self.threads.borrow_mut();
+        std::mem::replace(&mut table.slots[self.running.slot() as usize].quiet, quiet)
     }
 
     // Events of threads.
@@ -101,7 +95,7 @@ impl Core {
 
     #[inline]
     pub(in crate::sim) fn record_end(&self) {
-        if self.config.record && !self.dying.get() && !self.stopping.get() {
+        if self.config.record && !self.is_dying() && !self.ending.is_over() {
             self.emit(Class::Detail, "thread_end", Causes::Aside, Vec::new());
         }
     }
@@ -133,7 +127,7 @@ impl Core {
     /// Adds the end time to the `lock_wait` event with this number.
     #[cold]
     pub(in crate::sim) fn record_wait_end(&self, event: u64) {
-        self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now.get() as f64 / 1000.0))]);
+        self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now() as f64 / 1000.0))]);
     }
 
     /// Adds a `timer` event to the run's event log, because the running thread's wait has timed out. The wait began at
@@ -141,7 +135,7 @@ impl Core {
     #[cold]
     pub(in crate::sim) fn record_timer(&self, why: WaitKind, since: u64, place: CallSite) {
         if why != WaitKind::World && self.incarnation().is_some() && !self.is_quiet() {
-            let waited_us = (self.now.get() - since) / 1000;
+            let waited_us = (self.now() - since) / 1000;
             let fields = vec![("waited_us", waited_us.into()), ("place", self.recorded_place(place))];
             self.emit(Class::Detail, "timer", Causes::Last, fields);
         }
@@ -155,43 +149,31 @@ impl Core {
     }
 
     fn is_quiet(&self) -> bool {
-        self.schedule.borrow().slots[self.current.get() as usize].quiet
+        self.threads.borrow().slots[self.running.slot() as usize].quiet
     }
 
     pub(in crate::sim) fn name_and_incarnation(
         &self,
         slot: u32,
     ) -> (std::borrow::Cow<'static, str>, Option<Incarnation>) {
-        let schedule = self.schedule.borrow();
-        (schedule.name(slot), schedule.incarnation(slot))
-    }
-
-    // How a thread takes over another one's last event.
-
-    /// Wakes the thread that `waiter` names, and returns whether it was still in that wait. The waking thread's last
-    /// event becomes the cause of the woken thread's next event.
-    #[inline]
-    pub(crate) fn wake(&self, waiter: Waiter) -> bool {
-        let mut schedule = self.schedule.borrow_mut();
-        let is_woken = schedule.wake(waiter);
-        if is_woken && self.config.record {
-            schedule.pass_cause(self.current.get(), waiter.slot);
-        }
-        is_woken
+        let table = self.threads.borrow();
+        (table.name(slot), table.incarnation(slot))
     }
 }
 
-impl Schedule {
+impl ThreadTable {
     /// Makes the last event of the waking thread (slot `from`) the cause of the next event of the woken thread (slot
     /// `to`).
     #[cold]
     pub(in crate::sim) fn pass_cause(&mut self, from: u32, to: u32) {
         let Some(waker) = self.slots.get(from as usize) else { return };
-        let (cause, holds_lock) = (waker.cause, !waker.held.is_empty());
+        let cause = waker.cause;
+        let holds_lock = !waker.held.is_empty();
         let section = waker.section();
         let section_event = waker.section_event;
         let woken = &mut self.slots[to as usize];
-        let (serial, why) = (woken.serial, woken.why);
+        let serial = woken.serial;
+        let why = woken.why;
         if matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
             return;
         }
@@ -212,7 +194,8 @@ impl Schedule {
     pub(in crate::sim) fn settle_notified(&mut self, from: u32) {
         let Some(waker) = self.slots.get_mut(from as usize) else { return };
         waker.has_locked = true;
-        let (cause, is_last) = (waker.cause, waker.held.is_empty());
+        let cause = waker.cause;
+        let is_last = waker.held.is_empty();
         let mut notified = std::mem::take(&mut waker.notified);
         for Notified { slot, serial, cause: former } in &mut notified {
             // The woken thread may have gone on already, by another lock than this one.

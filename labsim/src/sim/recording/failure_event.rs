@@ -13,11 +13,11 @@ use crate::world::recorder::fields_of;
 const THREADS_MAX: usize = 100;
 
 impl Core {
-    /// Logs the run's failure as a `fail` event, with the extra fields from `further`. Does nothing if the run has
+    /// Logs the run's failure as a `fail` event, with the extra fields from `extra_fields`. Does nothing if the run has
     /// failed before.
-    pub(in crate::sim) fn record_failure(&self, failure: &Failure, further: impl FnOnce() -> Vec<Field>) {
+    pub(in crate::sim) fn record_failure(&self, failure: &Failure, extra_fields: impl FnOnce() -> Vec<Field>) {
         if self.config.record && !self.world.has_failed() && !self.world.ignores(failure) {
-            let fields = [fields_of(failure), vec![("threads", self.recorded_threads())], further()].concat();
+            let fields = [fields_of(failure), vec![("threads", self.recorded_threads())], extra_fields()].concat();
             self.emit(Class::Milestone, "fail", Causes::Last, fields);
         }
     }
@@ -44,20 +44,20 @@ impl Core {
     /// timeout, longest first.
     fn recorded_threads(&self) -> Value {
         // A panic may come while the table is in use.
-        let Ok(schedule) = self.schedule.try_borrow() else { return Value::List(Vec::new()) };
-        let current = self.current.get();
-        let matters = |(slot, thread): &(u32, &Slot)| {
-            let is_blocked = thread.status == Status::Waiting && thread.waits_for_ever;
+        let Ok(table) = self.threads.try_borrow() else { return Value::List(Vec::new()) };
+        let current = self.running.slot();
+        let is_relevant = |(slot, thread): &(u32, &Slot)| {
+            let is_blocked = thread.status == Status::Waiting && thread.waits_forever;
             thread.status != Status::Free && (*slot == current || is_blocked || !thread.held.is_empty())
         };
-        let mut threads: Vec<_> = (0..).zip(&schedule.slots).filter(matters).collect();
+        let mut threads: Vec<_> = (0..).zip(&table.slots).filter(is_relevant).collect();
         shared_sort::by_key(&mut threads, |(slot, thread)| (*slot != current, thread.held.is_empty(), thread.since));
         Value::List(threads.iter().take(THREADS_MAX).map(|(_, thread)| self.recorded_slot(thread).into()).collect())
     }
 
     fn recorded_slot(&self, thread: &Slot) -> Vec<Field> {
         if thread.status != Status::Waiting {
-            return self.recorded_thread(&thread.name, thread.incarnation, self.now.get(), &thread.held);
+            return self.recorded_thread(&thread.name, thread.incarnation, self.now(), &thread.held);
         }
         let mut fields = self.recorded_thread(&thread.name, thread.incarnation, thread.since, &thread.held);
         let waits_for = match thread.why {

@@ -19,27 +19,27 @@ pub enum Moment {
 }
 
 /// A function that gets each moment, and a number that identifies the running thread.
-pub(in crate::sim) type Observer = fn(Moment, u32);
+pub(super) type Observer = fn(Moment, u32);
 
 /// Calls `observer` at each further moment of the current run. It must not use the run's locks, channels or threads.
 pub fn observe(observer: Observer) {
-    in_simulation(|core| core.moment_observer.set(Some(observer)));
+    in_simulation(|core| core.recording.moment_observer.set(Some(observer)));
 }
 
 /// Returns the virtual time and the name of the running thread, or `None` outside a simulation.
 pub fn position() -> Option<String> {
-    in_simulation(|core| format!("{}, thread {}", Seconds(core.now.get()), core.full_name(core.current.get())))
+    in_simulation(|core| format!("{}, thread {}", Seconds(core.now()), core.full_name(core.running.slot())))
 }
 
 /// Returns one line for each thread. Returns `None` outside a simulation, and while labsim is changing its threads.
 pub fn threads() -> Option<Vec<String>> {
     in_simulation(|core| {
-        let schedule = core.schedule.try_borrow().ok()?;
-        let line = |slot: u32| match schedule.slots[slot as usize].status {
+        let table = core.threads.try_borrow().ok()?;
+        let line = |slot: u32| match table.slots[slot as usize].status {
             Status::Running => format!("* {} is running", core.full_name(slot)),
             _ => format!("  {}", core.describe_thread(slot)),
         };
-        Some(schedule.alive().into_iter().map(line).collect())
+        Some(table.alive().into_iter().map(line).collect())
     })?
 }
 
@@ -66,7 +66,7 @@ fn in_simulation<R>(f: impl FnOnce(&Core) -> R) -> Option<R> {
 impl Core {
     #[inline]
     pub(in crate::sim) fn reach(&self, moment: Moment) {
-        if let Some(observer) = self.moment_observer.get() {
+        if let Some(observer) = self.recording.moment_observer.get() {
             observer(moment, self.current_serial());
         }
     }

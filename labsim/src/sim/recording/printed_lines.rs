@@ -15,6 +15,11 @@ pub const PRINTED: &str = "printed";
 pub(crate) type LineSource = Box<dyn FnMut() -> Vec<String>>;
 
 impl Core {
+    /// Sets the source of printed lines and returns the previous one.
+    pub(crate) fn set_line_source(&self, source: LineSource) -> Option<LineSource> {
+        self.recording.line_source.replace(Some(source))
+    }
+
     /// Records the lines that the running thread has printed since the last call.
     #[inline]
     pub(in crate::sim) fn record_printed(&self) {
@@ -29,7 +34,7 @@ impl Core {
 
     /// Returns the lines that were printed since the last call, without recording them.
     pub(in crate::sim) fn take_printed(&self) -> Vec<String> {
-        let source = self.printed.try_borrow_mut().ok();
+        let source = self.recording.line_source.try_borrow_mut().ok();
         source.and_then(|mut source| source.as_mut().map(|source| source())).unwrap_or_default()
     }
 }

@@ -39,7 +39,7 @@ pub const KIND: &str = "flow";
 const STACKS_MAX: usize = 20_000;
 
 /// The state of a run that records `flow` events.
-pub(in crate::sim) struct ValueFlow {
+pub(super) struct ValueFlow {
     digest: fn(&[u8]) -> u64,
     needs_stack: fn(&str) -> bool,
     stacks: usize,
@@ -51,7 +51,7 @@ pub(in crate::sim) struct ValueFlow {
 /// selects the source files whose calls and spawns have a `stack`.
 pub fn start(digest: fn(&[u8]) -> u64, needs_stack: fn(&str) -> bool) {
     let flow = ValueFlow { digest, needs_stack, stacks: 0, is_provided: BTreeMap::new() };
-    if_recorded(|core| *core.value_flow.borrow_mut() = Some(flow));
+    if_recorded(|core| *core.recording.value_flow.borrow_mut() = Some(flow));
 }
 
 /// Records that the line `place` sends the encoded request `bytes`.
@@ -94,7 +94,8 @@ impl Core {
     /// Records that the running thread spawns a thread in `incarnation`. Returns the event's number, or 0 if there is none.
     #[cold]
     pub(in crate::sim) fn record_spawn(&self, incarnation: Option<Incarnation>, place: CallSite) -> u64 {
-        let is_on_own_node = self.value_flow.borrow().is_some() && self.host().or(self.incarnation()) == incarnation;
+        let is_on_own_node =
+            self.recording.value_flow.borrow().is_some() && self.host().or(self.incarnation()) == incarnation;
         if !is_on_own_node {
             return 0;
         }
@@ -105,7 +106,7 @@ impl Core {
     #[cold]
     pub(in crate::sim) fn record_section(&self, place: CallSite) {
         if let Some(event) = self.record_flow("lock", place, &|_| Vec::new()) {
-            self.schedule.borrow_mut().slots[self.current.get() as usize].section_event = event;
+            self.threads.borrow_mut().slots[self.running.slot() as usize].section_event = event;
         }
     }
 
@@ -139,24 +140,24 @@ impl Core {
         &self,
         action: &'static str,
         place: CallSite,
-        further: &dyn Fn(&mut ValueFlow) -> Vec<Field>,
+        extra_fields: &dyn Fn(&mut ValueFlow) -> Vec<Field>,
     ) -> Option<u64> {
-        let mut state = self.value_flow.try_borrow_mut().ok()?;
-        let flow = state.as_mut().filter(|_| !self.dying.get() && !self.stopping.get())?;
+        let mut state = self.recording.value_flow.try_borrow_mut().ok()?;
+        let flow = state.as_mut().filter(|_| !self.is_dying() && !self.ending.is_over())?;
         let known = flow.is_provided.entry(std::ptr::from_ref(place).addr());
         if *known.or_insert_with(|| stack_traces::is_provided(place.file())) {
             return None;
         }
         let mut fields = vec![("action", action.into()), ("place", self.recorded_place(place))];
-        fields.extend(further(flow));
+        fields.extend(extra_fields(flow));
         drop(state);
 
-        let schedule = self.schedule.try_borrow().ok()?;
-        let thread = schedule.slots.get(self.current.get() as usize)?;
+        let table = self.threads.try_borrow().ok()?;
+        let thread = table.slots.get(self.running.slot() as usize)?;
         fields.extend(thread.host.map(|host| ("server", host.node.into())));
         fields.extend((!thread.held.is_empty()).then(|| ("is_locked", true.into())));
         fields.extend(thread.waker_field());
-        drop(schedule);
+        drop(table);
         Some(self.emit(Class::Detail, KIND, Causes::Aside, fields))
     }
 }

@@ -13,12 +13,12 @@ use std::time::Duration;
 
 use super::cpu_profile::Profile;
 use super::process_status::is_traced;
-use super::shared_run_state::{Order, Pulse};
+use super::shared_run_state::{SharedRunState, StopRequest};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::load::Usage;
 use crate::base::node_clock::{Seconds, nanos};
 use crate::base::stack_traces::Stack;
-use crate::sim::os::signal_mailbox::Catch;
+use crate::sim::os::signal_mailbox::SignalReport;
 
 /// Stack sampling begins when only `1 / LAST_PART` of a run's CPU time limit is left.
 const LAST_PART: u32 = 4;
@@ -30,7 +30,7 @@ const SAMPLES: u32 = 20;
 const SAMPLES_MIN: u32 = 3;
 
 /// How long a run may take to fail after the watchdog has ordered it to, before it is abandoned.
-const OBEY_WITHIN: Duration = Duration::from_secs(1);
+const STOP_WITHIN: Duration = Duration::from_secs(1);
 
 /// The end of the message for a run that spends most of its time saving. Its second line is the advice.
 const SLOW_SAVES: &str = "its steps are too slow\n\
@@ -39,7 +39,7 @@ const SLOW_SAVES: &str = "its steps are too slow\n\
 
 /// How much of its CPU time limit a run has used, and the stack samples taken near the limit.
 #[derive(Default)]
-pub(super) struct Spending {
+pub(super) struct CpuBudget {
     limit: Duration,
     /// The time that the run has computed or slept. It is wall-clock time on systems that report no CPU time.
     used: Duration,
@@ -47,20 +47,20 @@ pub(super) struct Spending {
     asleep: Duration,
     /// How much CPU time the run must have used (see `used`) before the watchdog next samples its stack, to find out
     /// where it is slow.
-    next_ask: Duration,
+    next_sample_at: Duration,
     requested_samples: u32,
-    samples: Vec<Catch>,
+    samples: Vec<SignalReport>,
     /// The time that the run has computed or slept since it was ordered to fail, or `None` before the order.
-    disobedient_for: Option<Duration>,
+    since_stop_request: Option<Duration>,
 }
 
 /// A closure that builds the failure of a run that is out of CPU time. It takes the virtual time at which the run
 /// ended.
 pub(super) type TooSlow = Box<dyn FnOnce(Duration) -> Failure + Send>;
 
-impl Spending {
+impl CpuBudget {
     pub(super) fn within(limit: Duration) -> Self {
-        Self { limit, next_ask: limit - limit / LAST_PART, ..Self::default() }
+        Self { limit, next_sample_at: limit - limit / LAST_PART, ..Self::default() }
     }
 
     /// True if the run spends its time asleep rather than on the processor.
@@ -69,72 +69,79 @@ impl Spending {
     }
 }
 
-impl Pulse {
+impl SharedRunState {
     /// Tracks the run's CPU time, samples its stack near the limit, and orders it to fail at the limit. Returns a
     /// failure if the run does not obey and must be abandoned.
-    pub(super) fn spend(&self, usage: Option<&Usage>, passed: Duration, answer: Option<Catch>) -> Option<Failure> {
-        let mut spending = self.spending.lock();
+    pub(super) fn check_cpu_limit(
+        &self,
+        usage: Option<&Usage>,
+        passed: Duration,
+        answer: Option<SignalReport>,
+    ) -> Option<Failure> {
+        let mut budget = self.budget.lock();
         if let Some(usage) = usage.filter(|_| !self.waits_for_another.load(Ordering::Relaxed)) {
-            spending.asleep += usage.slept(passed);
+            budget.asleep += usage.slept(passed);
         }
-        let cpu = usage.map_or(Duration::ZERO, |usage| usage.cpu) + self.others_cpu();
-        let used = if usage.is_some() { cpu + spending.asleep } else { spending.used + passed };
-        let delta = used.saturating_sub(spending.used);
-        spending.used = used;
-        spending.samples.extend(answer);
-        if used < spending.next_ask || is_traced() {
+        let cpu = usage.map_or(Duration::ZERO, |usage| usage.cpu) + self.nested_cpu();
+        let used = if usage.is_some() { cpu + budget.asleep } else { budget.used + passed };
+        let delta = used.saturating_sub(budget.used);
+        budget.used = used;
+        budget.samples.extend(answer);
+        if used < budget.next_sample_at || is_traced() {
             return None;
         }
-        if used < spending.limit || spending.requested_samples < SAMPLES_MIN {
-            spending.requested_samples += 1;
-            spending.next_ask = spending.limit.min(used + spending.limit / (LAST_PART * SAMPLES));
-            drop(spending);
-            self.ask();
+        if used < budget.limit || budget.requested_samples < SAMPLES_MIN {
+            budget.requested_samples += 1;
+            budget.next_sample_at = budget.limit.min(used + budget.limit / (LAST_PART * SAMPLES));
+            drop(budget);
+            self.request_sample();
             return None;
         }
 
-        if spending.sleeps()
-            && spending.samples.iter().filter(|catch| prints(catch)).count() > spending.samples.len() / 2
-        {
+        if budget.sleeps() && budget.samples.iter().filter(|report| prints(report)).count() > budget.samples.len() / 2 {
             // The reader of its output takes time: a pager, for one.
-            *spending = Spending { used: cpu, ..Spending::within(spending.limit.saturating_add(cpu)) };
+            *budget = CpuBudget { used: cpu, ..CpuBudget::within(budget.limit.saturating_add(cpu)) };
             return None;
         }
-        let Some(waited) = &mut spending.disobedient_for else {
-            spending.disobedient_for = Some(Duration::ZERO);
-            let too_slow = self.too_slow(&spending, usage.is_some());
-            drop(spending);
-            self.order(Order::TooSlow(too_slow));
+        let Some(waited) = &mut budget.since_stop_request else {
+            budget.since_stop_request = Some(Duration::ZERO);
+            let too_slow = self.too_slow(&budget, usage.is_some());
+            drop(budget);
+            self.request_stop(StopRequest::TooSlow(too_slow));
             return None;
         };
         *waited += delta;
-        let is_late = *waited >= OBEY_WITHIN;
-        // It has obeyed, but its destructors take as long again.
-        let is_too_late = used >= spending.limit.saturating_mul(2).saturating_add(OBEY_WITHIN);
-        if !is_late || self.take_order().is_none() && !is_too_late {
+        if *waited < STOP_WITHIN {
+            return None;
+        }
+
+        // Abandon the run if it ignored the request, or if it stopped but its destructors used up the limit again.
+        let was_ignored = self.take_stop_request().is_some();
+        let is_too_late = used >= budget.limit.saturating_mul(2).saturating_add(STOP_WITHIN);
+        if !was_ignored && !is_too_late {
             return None;
         }
         let at = Duration::from_nanos(self.nanos.load(Ordering::Relaxed));
-        Some(self.too_slow(&spending, usage.is_some())(at))
+        Some(self.too_slow(&budget, usage.is_some())(at))
     }
 
-    fn too_slow(&self, spending: &Spending, is_cpu_time: bool) -> TooSlow {
-        let profile = Profile::of(&spending.samples);
+    fn too_slow(&self, budget: &CpuBudget, is_cpu_time: bool) -> TooSlow {
+        let profile = Profile::of(&budget.samples);
         let most = profile.most_frequent();
         let most_sampled = most.map_or(String::new(), |sample| format!("{}: ", profile.describe(sample)));
-        let catch = most.map(|sample| &sample.catch);
-        let failure = self.failure(FailureKind::CpuLimit, String::new(), catch, most.map(|sample| &sample.stack));
+        let report = most.map(|sample| &sample.report);
+        let failure = self.failure(FailureKind::CpuLimit, String::new(), report, most.map(|sample| &sample.stack));
 
-        let of = if is_cpu_time && !spending.sleeps() { "CPU time" } else { "wall-clock time" };
-        let asleep = if spending.sleeps() { ", most of it asleep," } else { "" };
-        let used = format!("{:.1} s of {of}{asleep}", spending.used.as_secs_f32());
-        let sleeps = spending.sleeps();
-        let steps_before_writes = Arc::clone(&self.steps_before_writes);
+        let of = if is_cpu_time && !budget.sleeps() { "CPU time" } else { "wall-clock time" };
+        let asleep = if budget.sleeps() { ", most of it asleep," } else { "" };
+        let used = format!("{:.1} s of {of}{asleep}", budget.used.as_secs_f32());
+        let sleeps = budget.sleeps();
+        let operations_before_writes = Arc::clone(&self.operations_before_writes);
         Box::new(move |at| {
             // Only now, at the run's next step, is it known whether a disk write follows the last sample.
             let why = if sleeps {
                 "it keeps blocking in system calls; simulated code must not use blocking I/O"
-            } else if profile.is_mostly_saving(&steps_before_writes.lock()) {
+            } else if profile.is_mostly_saving(&operations_before_writes.lock()) {
                 SLOW_SAVES
             } else {
                 "its steps are too slow"
@@ -146,6 +153,6 @@ impl Pulse {
     }
 }
 
-fn prints(catch: &Catch) -> bool {
-    Stack::from_addresses(&catch.addresses).is_in_printing()
+fn prints(report: &SignalReport) -> bool {
+    Stack::from_addresses(&report.addresses).is_in_printing()
 }

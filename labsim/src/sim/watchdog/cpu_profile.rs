@@ -9,10 +9,10 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 
 use crate::base::stack_traces::Stack;
-use crate::sim::os::signal_mailbox::Catch;
+use crate::sim::os::signal_mailbox::SignalReport;
 
 /// The step counts at which a run was sampled and then wrote to a disk without another operation in between.
-pub(super) type StepsBeforeWrites = Arc<Mutex<Vec<u64>>>;
+pub(super) type OperationsBeforeWrites = Arc<Mutex<Vec<u64>>>;
 
 /// The resolved stack samples of one run.
 pub(super) struct Profile {
@@ -20,7 +20,7 @@ pub(super) struct Profile {
 }
 
 pub(super) struct Sample {
-    pub(super) catch: Catch,
+    pub(super) report: SignalReport,
     pub(super) stack: Stack,
 }
 
@@ -28,17 +28,17 @@ impl Sample {
     /// Returns true if both samples show the same line or, if neither has a line, the same thread.
     fn is_like(&self, other: &Self) -> bool {
         let place = self.stack.place();
-        place == other.stack.place() && (place.is_some() || self.catch.thread == other.catch.thread)
+        place == other.stack.place() && (place.is_some() || self.report.thread == other.report.thread)
     }
 }
 
 impl Profile {
-    pub(super) fn of(catches: &[Catch]) -> Self {
-        let resolve = |catch: &Catch| {
-            let stack = Stack::from_addresses(&catch.addresses).without_provided_code();
-            Sample { catch: catch.clone(), stack }
+    pub(super) fn of(reports: &[SignalReport]) -> Self {
+        let resolve = |report: &SignalReport| {
+            let stack = Stack::from_addresses(&report.addresses).without_provided_code();
+            Sample { report: report.clone(), stack }
         };
-        Self { samples: catches.iter().map(resolve).collect() }
+        Self { samples: reports.iter().map(resolve).collect() }
     }
 
     fn like<'a>(&'a self, sample: &'a Sample) -> impl Iterator<Item = &'a Sample> {
@@ -53,17 +53,18 @@ impl Profile {
     /// Describes where `sample` was taken, and how many samples were taken there.
     pub(super) fn describe(&self, sample: &Sample) -> String {
         let count = self.like(sample).count();
-        let thread = &sample.catch.thread;
-        let has_other_threads = self.like(sample).any(|other| other.catch.thread != *thread);
+        let thread = &sample.report.thread;
+        let has_other_threads = self.like(sample).any(|other| other.report.thread != *thread);
         let others = if has_other_threads { " and others" } else { "" };
         let at = sample.stack.place().map_or(String::new(), |place| format!(" at {place}"));
         format!("{count} of {} samples show thread `{thread}`{others}{at}", self.samples.len())
     }
 
     /// Returns true if more than half of the samples show a disk write, or the preparation of its bytes.
-    pub(super) fn is_mostly_saving(&self, steps_before_writes: &[u64]) -> bool {
-        let is_saving = |Sample { catch, stack }: &&Sample| {
-            stack.is_writing_to_disk() || stack.is_encoding_or_copying() && steps_before_writes.contains(&catch.step)
+    pub(super) fn is_mostly_saving(&self, operations_before_writes: &[u64]) -> bool {
+        let is_saving = |Sample { report, stack }: &&Sample| {
+            stack.is_writing_to_disk()
+                || stack.is_encoding_or_copying() && operations_before_writes.contains(&report.operation)
         };
         2 * self.samples.iter().filter(is_saving).count() > self.samples.len()
     }

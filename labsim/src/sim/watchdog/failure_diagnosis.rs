@@ -6,14 +6,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::process_status::{is_traced, memory_in_use};
-use super::shared_run_state::{ANSWER_WITHIN, Fate, Order, Progress, Pulse, is_fatal, name_of};
+use super::shared_run_state::{ANSWER_WITHIN, Fate, Progress, SharedRunState, StopRequest, is_fatal, name_of};
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::outcome::Outcome;
 use crate::base::stack_traces::Stack;
-use crate::sim::os::signal_mailbox::{Catch, Caught};
+use crate::sim::os::signal_mailbox::{SignalKind, SignalReport};
 
 /// How long a run that is over its memory limit may go without a step before it is abandoned.
-const GROWING_WITHOUT_STEPS: Duration = Duration::from_millis(300);
+const OVER_LIMIT_STALL_MAX: Duration = Duration::from_millis(300);
 
 /// How much the process's memory must grow while a run takes no step, for the watchdog to conclude that the run
 /// allocates without end, so that the process must exit. The run must also have caused `GROWS_PAGE_FAULTS` page faults,
@@ -21,46 +21,46 @@ const GROWING_WITHOUT_STEPS: Duration = Duration::from_millis(300);
 const GROWS_BYTES: u64 = 64 << 20;
 const GROWS_PAGE_FAULTS: u64 = 64;
 
-impl Pulse {
+impl SharedRunState {
     /// Gives up on a run whose OS thread cannot end it, and sends the outcome with `failure` in its place. `is_fatal`
     /// says that the process must exit too, and `threads_cpu` is the CPU time to report for that OS thread.
-    pub(super) fn give_up(&self, failure: Failure, is_fatal: bool, threads_cpu: Duration) {
+    pub(super) fn abandon(&self, failure: Failure, is_fatal: bool, threads_cpu: Duration) {
         let fate = if is_fatal { Fate::Fatal } else { Fate::Abandoned };
         if let Some(outcome) = self.take_outcome(fate, Some(failure)) {
-            self.send(fate, Outcome { cpu: threads_cpu + self.others_cpu(), ..outcome });
+            self.send(fate, Outcome { cpu: threads_cpu + self.nested_cpu(), ..outcome });
         }
     }
 
     /// Fails and abandons a run whose OS thread got a fatal signal, with a message that names the cause.
-    pub(super) fn judge_catch(&self, catch: &Catch) {
-        let stack = Stack::from_addresses(&catch.addresses);
-        let thread = name_of(Some(catch));
-        let (kind, message) = match catch.caught {
-            Caught::StackOverflow => (
+    pub(super) fn handle_fatal_signal(&self, report: &SignalReport) {
+        let stack = Stack::from_addresses(&report.addresses);
+        let thread = name_of(Some(report));
+        let (kind, message) = match report.kind {
+            SignalKind::StackOverflow => (
                 FailureKind::StackOverflow,
                 format!(
                     "thread `{thread}` overflowed its stack; check for infinite recursion (Config::stack_bytes sets \
                      the stack size of simulated threads)"
                 ),
             ),
-            Caught::Abort if stack.mentions("handle_alloc_error") => {
+            SignalKind::Abort if stack.mentions("handle_alloc_error") => {
                 (FailureKind::Memory, format!("thread `{thread}` ran out of memory: an allocation failed"))
             }
-            Caught::Abort => (
+            SignalKind::Abort => (
                 FailureKind::Panic,
                 format!(
                     "thread `{thread}` aborted the program: it called `abort` or panicked where unwinding is not \
                      allowed"
                 ),
             ),
-            Caught::Segv | Caught::Bus | Caught::Ill | Caught::Fpe | Caught::Sampled => {
-                let Some((signal, why)) = catch.caught.fault() else { return };
+            SignalKind::Segv | SignalKind::Bus | SignalKind::Ill | SignalKind::Fpe | SignalKind::Sampled => {
+                let Some((signal, why)) = report.kind.fault() else { return };
                 (FailureKind::Panic, format!("thread `{thread}` was killed by {signal}: {why}"))
             }
         };
         // Unsafe code may have written anywhere else, too.
-        let is_fatal = catch.caught.fault().is_some() || holds_a_lock_of_the_process(&stack);
-        self.give_up(self.failure(kind, message, Some(catch), Some(&stack)), is_fatal, Duration::ZERO);
+        let is_fatal = report.kind.fault().is_some() || holds_global_lock(&stack);
+        self.abandon(self.failure(kind, message, Some(report), Some(&stack)), is_fatal, Duration::ZERO);
     }
 
     /// Fails a run that has stopped taking steps, with a message that says where it hangs. If `answer` has no stack
@@ -68,7 +68,13 @@ impl Pulse {
     /// still recover by taking a step. `used` is the CPU time of the run's OS thread if `is_of_thread`, and else that of
     /// the process.
     #[cold]
-    pub(super) fn judge_stall(&self, answer: Option<Catch>, used: Duration, is_of_thread: bool, passed: Duration) {
+    pub(super) fn handle_stall(
+        &self,
+        answer: Option<SignalReport>,
+        used: Duration,
+        is_of_thread: bool,
+        passed: Duration,
+    ) {
         let limit = self.stall_limit;
         // Where only the process is measured, the limit is on the machine's clock, and a loop on a busy machine gets a
         // small share of that time.
@@ -77,8 +83,9 @@ impl Pulse {
             *self.progress.lock() = Progress::default();
             return;
         }
-        let Some(catch) = answer else {
-            if self.ask_again(passed) {
+        let Some(report) = answer else {
+            let is_retrying = self.retry_sample(passed);
+            if is_retrying {
                 return;
             }
             let cause = if computes {
@@ -90,14 +97,18 @@ impl Pulse {
                 "the run made no progress for {} s, and its thread is not responding: {cause}",
                 limit.as_secs()
             );
-            self.give_up(self.failure(FailureKind::Stuck, message, None, None), false, used);
+            self.abandon(self.failure(FailureKind::Stuck, message, None, None), false, used);
             return;
         };
-        let stack = Stack::from_addresses(&catch.addresses);
+        let stack = Stack::from_addresses(&report.addresses);
         // The CPU time of a process may be that of another run.
         let busy = computes && (is_of_thread || known_wait(|name| stack.mentions(name)).is_none());
-        if busy && stack.place().is_none() && self.ask_again(passed) {
-            return; // Now and then a stack cannot be read at the interrupted instruction.
+        if busy && stack.place().is_none() {
+            // Occasionally, the stack cannot be walked from the interrupted instruction.
+            let is_retrying = self.retry_sample(passed);
+            if is_retrying {
+                return;
+            }
         }
         let prints = stack.is_in_printing();
         if !busy && prints {
@@ -105,42 +116,42 @@ impl Pulse {
             *self.progress.lock() = Progress::default();
             return;
         }
-        let grows = busy && self.grows();
-        let (kind, message) = if grows && !prints {
-            (FailureKind::Memory, takes_memory(Some(&catch), self.grown(memory_in_use())))
+        let keeps_allocating = busy && self.keeps_allocating();
+        let (kind, message) = if keeps_allocating && !prints {
+            (FailureKind::Memory, describe_allocation_loop(Some(&report), self.memory_growth(memory_in_use())))
         } else {
-            describe_stall(&catch.thread, &stack, busy, limit)
+            describe_stall(&report.thread, &stack, busy, limit)
         };
         // A panic hook runs under a lock that test runners want, too.
-        let is_fatal = grows || stack.mentions("panic_with_hook");
-        self.give_up(self.failure(kind, message, Some(&catch), Some(&stack)), is_fatal, used);
+        let is_fatal = keeps_allocating || stack.mentions("panic_with_hook");
+        self.abandon(self.failure(kind, message, Some(&report), Some(&stack)), is_fatal, used);
     }
 
     /// Signals a stalled run for its stack trace once more, and returns true. Returns false, without a signal, if the
     /// watchdog has already been asking for `ANSWER_WITHIN`.
-    fn ask_again(&self, passed: Duration) -> bool {
+    fn retry_sample(&self, passed: Duration) -> bool {
         let mut progress = self.progress.lock();
         progress.unanswered_for += passed;
         let again = progress.unanswered_for < ANSWER_WITHIN;
         drop(progress);
         if again {
-            self.ask();
+            self.request_sample();
         }
         again
     }
 
     /// Returns true if a stalled run keeps allocating, so that it would use up all memory if it were left running. An
     /// example is a loop that prints while the test runner captures the output.
-    pub(super) fn grows(&self) -> bool {
+    pub(super) fn keeps_allocating(&self) -> bool {
         let progress = self.progress.lock();
         // The process's growth may be another run's doing; the faults are not.
-        let grown = memory_in_use().saturating_sub(progress.memory);
-        grown >= GROWS_BYTES && progress.still_page_faults >= GROWS_PAGE_FAULTS
+        let memory_growth = memory_in_use().saturating_sub(progress.memory);
+        memory_growth >= GROWS_BYTES && progress.stalled_page_faults >= GROWS_PAGE_FAULTS
     }
 
     /// Returns by how many bytes the process's memory has grown during this run, given its current size `used`. So
     /// memory that earlier runs have left allocated does not count.
-    pub(super) fn grown(&self, used: u64) -> u64 {
+    pub(super) fn memory_growth(&self, used: u64) -> u64 {
         match self.memory_before.load(Ordering::Relaxed) {
             0 => {
                 self.memory_before.store(used, Ordering::Relaxed);
@@ -152,39 +163,40 @@ impl Pulse {
 
     /// Fails a run that is over its memory limit: first by ordering it to stop, and then by abandoning it.
     #[cold]
-    pub(super) fn judge_memory(&self, grown: u64) {
+    pub(super) fn handle_memory_limit(&self, memory_growth: u64) {
         // A run that takes steps fails at the next one, and its memory is freed.
-        if self.order(Order::OutOfMemory) {
+        let is_first_request = self.request_stop(StopRequest::OutOfMemory);
+        if is_first_request {
             return;
         }
-        let stands_still = self.progress.lock().still_for >= GROWING_WITHOUT_STEPS;
-        if !stands_still && grown < 2 * self.memory_limit {
+        let is_stalled = self.progress.lock().stalled_for >= OVER_LIMIT_STALL_MAX;
+        if !is_stalled && memory_growth < 2 * self.memory_limit {
             return;
         }
-        let catch = self.ask_and_wait();
-        if let Some(catch) = catch.as_ref().filter(|catch| is_fatal(catch)) {
-            self.judge_catch(catch);
+        let report = self.sample_and_wait();
+        if let Some(report) = report.as_ref().filter(|report| is_fatal(report)) {
+            self.handle_fatal_signal(report);
             return;
         }
-        let stack = catch.as_ref().map(|catch| Stack::from_addresses(&catch.addresses));
-        let message = takes_memory(catch.as_ref(), grown);
-        let failure = self.failure(FailureKind::Memory, message, catch.as_ref(), stack.as_ref());
-        self.give_up(failure, true, Duration::ZERO);
+        let stack = report.as_ref().map(|report| Stack::from_addresses(&report.addresses));
+        let message = describe_allocation_loop(report.as_ref(), memory_growth);
+        let failure = self.failure(FailureKind::Memory, message, report.as_ref(), stack.as_ref());
+        self.abandon(failure, true, Duration::ZERO);
     }
 }
 
 /// Returns the failure message for a thread that keeps allocating in a loop that never calls labsim.
-fn takes_memory(catch: Option<&Catch>, grown: u64) -> String {
+fn describe_allocation_loop(report: Option<&SignalReport>, memory_growth: u64) -> String {
     format!(
         "thread `{}` keeps allocating memory ({} MiB so far) in a loop without calling into labsim",
-        name_of(catch),
-        grown >> 20
+        name_of(report),
+        memory_growth >> 20
     )
 }
 
 /// Returns true if `stack` shows that a stopped thread holds the lock of the allocator or of a standard stream. All
 /// threads need these locks, and the thread will never release them.
-fn holds_a_lock_of_the_process(stack: &Stack) -> bool {
+fn holds_global_lock(stack: &Stack) -> bool {
     stack.is_in_allocator() || stack.mentions("std::io::")
 }
 

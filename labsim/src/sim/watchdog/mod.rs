@@ -15,9 +15,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use self::process_status::{cpu_time_of_process, memory_in_use};
-use self::shared_run_state::{Order, Progress, RUN_BEGAN, RUNS};
+use self::shared_run_state::{Progress, RUN_BEGAN, RUNS, StopRequest};
 use super::core::Core;
-use super::os::exit::{self, park_for_ever};
+use super::os::exit::{self, park_forever};
 use crate::base::failure::FailureKind;
 use crate::base::ids::CallSite;
 use crate::base::load::{Load, REFUSED, Usage};
@@ -29,7 +29,7 @@ mod process_status;
 mod shared_run_state;
 
 pub(super) use self::process_status::is_traced;
-pub(super) use self::shared_run_state::{Ended, Fate, Pulse};
+pub(super) use self::shared_run_state::{Fate, OutcomeSender, SharedRunState};
 
 const CHECK_EVERY: Duration = Duration::from_millis(50);
 
@@ -59,25 +59,25 @@ fn watch() {
         drop(runs);
         std::thread::sleep(CHECK_EVERY);
         let passed = load.wait(CHECK_EVERY);
-        exit::pass(passed);
+        exit::advance_countdown(passed);
         let runs = RUNS.lock();
-        for pulse in runs.iter() {
-            pulse.check(&load, passed);
+        for run in runs.iter() {
+            run.check(&load, passed);
         }
         let used = memory_in_use();
         // Of several runs, the one that touches most new memory is at fault.
-        let greedy =
-            runs.iter().filter(|pulse| !pulse.is_over()).max_by_key(|pulse| pulse.progress.lock().new_page_faults);
-        if let Some(pulse) = greedy {
-            let grown = pulse.grown(used);
-            if grown > pulse.memory_limit && !is_traced() {
-                pulse.judge_memory(grown);
+        let top_allocator =
+            runs.iter().filter(|run| !run.is_over()).max_by_key(|run| run.progress.lock().new_page_faults);
+        if let Some(run) = top_allocator {
+            let memory_growth = run.memory_growth(used);
+            if memory_growth > run.memory_limit && !is_traced() {
+                run.handle_memory_limit(memory_growth);
             }
         }
     }
 }
 
-impl Pulse {
+impl SharedRunState {
     /// Does the watchdog's periodic check of one run, for a fatal signal, a stall or too much CPU time. `passed` is the
     /// time since the last check, less any time in which the process waited for a processor. The caller must hold the
     /// lock on the list of runs, which keeps the run's OS thread alive.
@@ -85,9 +85,9 @@ impl Pulse {
         if self.is_over() {
             return;
         }
-        let answer = self.trap.take();
-        if let Some(catch) = answer.as_ref().filter(|catch| shared_run_state::is_fatal(catch)) {
-            self.judge_catch(catch);
+        let answer = self.mailbox.take();
+        if let Some(report) = answer.as_ref().filter(|report| shared_run_state::is_fatal(report)) {
+            self.handle_fatal_signal(report);
             return;
         }
         let Some(id) = self.thread_id() else { return };
@@ -96,9 +96,9 @@ impl Pulse {
             return; // It has begun since the load was sampled.
         }
         if let Some(used) = self.stall(usage, passed) {
-            self.judge_stall(answer, used, usage.is_some(), passed);
-        } else if let Some(failure) = self.spend(usage, passed, answer) {
-            self.give_up(failure, self.grows(), usage.map_or(Duration::ZERO, |usage| usage.cpu));
+            self.handle_stall(answer, used, usage.is_some(), passed);
+        } else if let Some(failure) = self.check_cpu_limit(usage, passed, answer) {
+            self.abandon(failure, self.keeps_allocating(), usage.map_or(Duration::ZERO, |usage| usage.cpu));
         }
     }
 
@@ -111,15 +111,16 @@ impl Pulse {
         if let Some(usage) = usage.filter(|usage| !usage.ran.is_zero()) {
             progress.new_page_faults = usage.page_faults.saturating_sub(progress.page_faults);
             progress.page_faults = usage.page_faults;
-            progress.still_page_faults += progress.new_page_faults;
+            progress.stalled_page_faults += progress.new_page_faults;
         }
         let cpu = usage.map_or_else(cpu_time_of_process, |usage| usage.cpu);
-        let steps = self.steps.load(Ordering::Relaxed);
+        let operations = self.operations.load(Ordering::Relaxed);
         // While it waits for another simulation, that one is checked instead.
-        if Some(steps) != progress.steps || self.waits_for_another.load(Ordering::Relaxed) {
-            let (page_faults, new_page_faults) = (progress.page_faults, progress.new_page_faults);
+        if Some(operations) != progress.operations || self.waits_for_another.load(Ordering::Relaxed) {
+            let page_faults = progress.page_faults;
+            let new_page_faults = progress.new_page_faults;
             *progress = Progress {
-                steps: Some(steps),
+                operations: Some(operations),
                 cpu,
                 memory: memory_in_use(),
                 page_faults,
@@ -131,63 +132,57 @@ impl Pulse {
         let used = cpu.saturating_sub(progress.cpu);
         // Where the system reports nothing about a thread, the machine's clock counts.
         progress.slept += usage.map_or(passed, |usage| usage.slept(passed));
-        progress.still_for = progress.slept + if usage.is_some() { used } else { Duration::ZERO };
-        (progress.still_for >= self.stall_limit).then_some(used)
+        progress.stalled_for = progress.slept + if usage.is_some() { used } else { Duration::ZERO };
+        (progress.stalled_for >= self.stall_limit).then_some(used)
     }
 }
 
 impl Core {
-    /// Publishes the run's step count, so that the watchdog sees progress.
-    #[inline]
-    pub(super) fn beat(&self) {
-        self.pulse.steps.store(self.steps.get(), Ordering::Relaxed);
-    }
-
     /// Tells the watchdog that the next step is a disk write, if it has sampled the run since the previous step.
     pub(crate) fn announce_disk_write(&self) {
-        if self.pulse.trap.step() == self.steps.get() {
-            self.pulse.steps_before_writes.lock().push(self.steps.get());
+        if self.detectors.watchdog.mailbox.operation() == self.clock.operations() {
+            self.detectors.watchdog.operations_before_writes.lock().push(self.clock.operations());
         }
     }
 
     /// Publishes the run's step count, virtual time and hash for the watchdog. May be called in a signal handler.
     pub(super) fn publish_position(&self) {
-        self.beat();
-        self.pulse.nanos.store(self.now.get(), Ordering::Relaxed);
-        self.pulse.hash.store(self.hash.get(), Ordering::Relaxed);
+        self.report_progress();
+        self.detectors.watchdog.nanos.store(self.now(), Ordering::Relaxed);
+        self.detectors.watchdog.hash.store(self.recording.hash(), Ordering::Relaxed);
     }
 
     /// Carries out the watchdog's order to fail the run for its CPU time or memory, and returns true if it did. Parks
     /// for ever if the watchdog has already sent the run's outcome.
     #[inline]
-    pub(super) fn obey_watchdog(&self, place: Option<CallSite>) -> bool {
-        self.pulse.has_orders() && self.obey(place)
+    pub(super) fn poll_watchdog(&self, place: Option<CallSite>) -> bool {
+        if self.detectors.has_stop_request() { self.handle_stop_request(place) } else { false }
     }
 
     #[cold]
-    fn obey(&self, place: Option<CallSite>) -> bool {
-        if self.pulse.is_over() {
-            park_for_ever();
+    fn handle_stop_request(&self, place: Option<CallSite>) -> bool {
+        if self.detectors.watchdog.is_over() {
+            park_forever();
         }
-        if self.stopping.get() {
+        if self.ending.is_over() {
             return false;
         }
-        match self.pulse.take_order() {
+        match self.detectors.watchdog.take_stop_request() {
             None => return false,
-            Some(Order::OutOfMemory) => {
+            Some(StopRequest::OutOfMemory) => {
                 // Between two threads, the place is where the last one stopped.
-                let stopped = || Some(self.schedule.borrow().slots.get(self.current.get() as usize)?.place);
+                let stopped = || Some(self.threads.borrow().slots.get(self.running.slot() as usize)?.place);
                 let message = format!(
                     "the run used {} MiB of memory, which exceeds its limit; thread `{}` was running",
-                    self.pulse.grown(memory_in_use()) >> 20,
+                    self.detectors.watchdog.memory_growth(memory_in_use()) >> 20,
                     self.current_name()
                 );
                 self.fail(FailureKind::Memory, message, place.or_else(stopped));
             }
-            Some(Order::TooSlow(too_slow)) => {
+            Some(StopRequest::TooSlow(too_slow)) => {
                 // The thread that was sampled is to blame, and not the one that takes this step.
-                self.world.fail(too_slow(Duration::from_nanos(self.now.get())));
-                self.stopping.set(true);
+                self.world.fail(too_slow(Duration::from_nanos(self.now())));
+                self.ending.stop();
             }
         }
         true
@@ -205,19 +200,19 @@ mod tests {
     use crate::base::scheduler::Preemption;
     use crate::sim::{NewThread, simulate, with};
 
-    /// The number of rounds in `restless`, which makes the run last about a second.
+    /// The number of rounds in `run_with_many_switches`, which makes the run last about a second.
     const ROUNDS: usize = 1000;
 
-    /// Runs a test simulation that switches threads at every step and keeps spawning new ones. It sends its `Pulse`,
+    /// Runs a test simulation that switches threads at every step and keeps spawning new ones. It sends its `SharedRunState`,
     /// the state that it shares with the watchdog, to `begun`, so that the test can sample its stack.
-    fn restless(begun: mpsc::Sender<Arc<Pulse>>) -> Outcome<u64> {
+    fn run_with_many_switches(begun: mpsc::Sender<Arc<SharedRunState>>) -> Outcome<u64> {
         let config = Config { busy_limit: u64::MAX, ..Config::seed(7) };
         let place = Location::caller();
         let body = move |core: &Core| {
-            begun.send(Arc::clone(&core.pulse)).expect("the test receives it");
+            begun.send(Arc::clone(&core.detectors.watchdog)).expect("the test receives it");
             let add = move || (0..150).for_each(|_| with(|core| core.point(place)));
             for _ in 0..ROUNDS {
-                let adders = [(); 4].map(|()| core.spawn(NewThread::of_the_world("adder"), add).expect("they are few"));
+                let adders = [(); 4].map(|()| core.spawn(NewThread::without_node("adder"), add).expect("they are few"));
                 core.sleep_in_world(Duration::from_micros(3), place);
                 adders.into_iter().for_each(|adder| core.join(adder, place));
             }
@@ -230,21 +225,23 @@ mod tests {
     #[test]
     fn sampling_changes_nothing_in_a_run() {
         let (begun_tx, begun_rx) = mpsc::channel();
-        let quiet = restless(begun_tx);
+        let quiet = run_with_many_switches(begun_tx);
         drop(begun_rx);
 
-        let (begun_tx, begun_rx) = mpsc::channel::<Arc<Pulse>>();
+        let (begun_tx, begun_rx) = mpsc::channel::<Arc<SharedRunState>>();
         let asker = std::thread::spawn(move || {
-            let (mut asked, mut answered, mut named) = (0_u64, 0, 0);
-            let Ok(pulse) = begun_rx.recv() else { return (0, 0, 0) };
-            while pulse.thread_id().is_some() {
-                pulse.ask();
+            let mut asked = 0_u64;
+            let mut answered = 0;
+            let mut named = 0;
+            let Ok(run) = begun_rx.recv() else { return (0, 0, 0) };
+            while run.thread_id().is_some() {
+                run.request_sample();
                 asked += 1;
                 for _ in 0..3000 {
-                    if let Some(catch) = pulse.trap.take() {
-                        assert!(!shared_run_state::is_fatal(&catch));
+                    if let Some(report) = run.mailbox.take() {
+                        assert!(!shared_run_state::is_fatal(&report));
                         answered += 1;
-                        named += u64::from(catch.thread == "adder" && catch.addresses.len() > 5);
+                        named += u64::from(report.thread == "adder" && report.addresses.len() > 5);
                         break;
                     }
                     std::hint::spin_loop();
@@ -252,7 +249,7 @@ mod tests {
             }
             (asked, answered, named)
         });
-        let asked = restless(begun_tx);
+        let asked = run_with_many_switches(begun_tx);
         let (count, answered, named) = asker.join().unwrap();
         println!("asked {count} times, {answered} answers, {named} by an adder");
         assert!(answered > 20 && named > 5, "of {count}, {answered} were answered, {named} by an adder");

@@ -1,4 +1,4 @@
-//! Defines `Pulse`, the state that a running simulation shares with the watchdog's thread.
+//! Defines `SharedRunState`, the state that a running simulation shares with the watchdog's thread.
 //!
 //! The run publishes its progress, and its signal handlers publish stack traces. The watchdog can order it to fail.
 //! Either the run or the watchdog sends the outcome, whichever comes first.
@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
 
-use super::cpu_limit::{Spending, TooSlow};
-use super::cpu_profile::StepsBeforeWrites;
+use super::cpu_limit::{CpuBudget, TooSlow};
+use super::cpu_profile::OperationsBeforeWrites;
 use crate::base::config::Config;
 use crate::base::failure::{Failure, FailureKind};
 use crate::base::ids::NodeId;
@@ -20,7 +20,7 @@ use crate::base::load::Load;
 use crate::base::outcome::Outcome;
 use crate::base::stack_traces::Stack;
 use crate::sim::os::exit;
-use crate::sim::os::signal_mailbox::{Catch, Caught, Trap};
+use crate::sim::os::signal_mailbox::{Mailbox, SignalKind, SignalReport};
 use crate::sim::os::signals::OsThread;
 use crate::sim::statics_lease;
 use crate::world::World;
@@ -28,13 +28,13 @@ use crate::world::World;
 /// How long the watchdog waits for a stack trace after it has sent a run's OS thread the signal that asks for one.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_millis(500);
 
-pub(in crate::sim) struct Pulse {
+pub(in crate::sim) struct SharedRunState {
     id: u32,
     world: Arc<World>,
     pub(super) stall_limit: Duration,
     pub(super) memory_limit: u64,
     /// The number of steps that the run has taken, which it updates at each step.
-    pub(super) steps: AtomicU64,
+    pub(super) operations: AtomicU64,
     // Published by its signal handlers and at its end, when it is known exactly.
     pub(super) nanos: AtomicU64,
     pub(super) hash: AtomicU64,
@@ -44,25 +44,25 @@ pub(in crate::sim) struct Pulse {
     /// Whether the run was abandoned and its outcome sent, so that it must not continue.
     over: AtomicBool,
     /// Whether the watchdog has ordered the run to fail. A run gets at most one such order.
-    has_order: AtomicBool,
+    is_stop_requested: AtomicBool,
     /// The watchdog's pending request that the run fail, for using too much CPU time or memory. The run removes it when
     /// it obeys, and the watchdog does if the run does not react.
-    order: Mutex<Option<Order>>,
-    pub(in crate::sim) trap: Trap,
+    stop_request: Mutex<Option<StopRequest>>,
+    pub(in crate::sim) mailbox: Mailbox,
     /// Whether the outcome has been claimed. Whichever thread sets this flag sends the outcome.
     is_taken: AtomicBool,
-    ended: Ended,
+    outcome_sender: OutcomeSender,
     /// The run's OS thread, which the watchdog may signal for a stack trace. It is `None` once the run has ended.
     thread: Mutex<Option<OsThread>>,
     /// Whether the run is blocked on another simulation: a nested one, or one that is using the statics. Meanwhile the
     /// watchdog does not take it for stalled.
     pub(in crate::sim) waits_for_another: AtomicBool,
     /// The total CPU time of the finished simulations nested in this run, and whether any was abandoned or fatal.
-    others: Mutex<Others>,
-    pub(super) steps_before_writes: StepsBeforeWrites,
+    nested: Mutex<NestedTotals>,
+    pub(super) operations_before_writes: OperationsBeforeWrites,
     // Results of the watchdog's earlier checks.
     pub(super) progress: Mutex<Progress>,
-    pub(super) spending: Mutex<Spending>,
+    pub(super) budget: Mutex<CpuBudget>,
     /// The process's memory use in bytes at the watchdog's first check of this run, or 0 before that check. The run's
     /// memory limit applies to the growth from there.
     pub(super) memory_before: AtomicU64,
@@ -70,7 +70,7 @@ pub(in crate::sim) struct Pulse {
 
 /// The totals over the finished simulations that a run has started inside itself. See `nested_simulations.rs`.
 #[derive(Default)]
-struct Others {
+struct NestedTotals {
     cpu: Duration,
     /// Whether the OS thread of a nested simulation was abandoned.
     abandoned: bool,
@@ -79,7 +79,7 @@ struct Others {
 }
 
 /// The watchdog's order that a run must fail at its next step, with the reason.
-pub(super) enum Order {
+pub(super) enum StopRequest {
     /// The run has used up the process's memory.
     OutOfMemory,
     /// The run must fail because it has used up its limit of CPU time. The closure builds the failure.
@@ -87,7 +87,7 @@ pub(super) enum Order {
 }
 
 /// The channel on which a run's outcome is sent, together with what becomes of its OS thread.
-pub(in crate::sim) type Ended = mpsc::SyncSender<(Fate, Outcome<()>)>;
+pub(in crate::sim) type OutcomeSender = mpsc::SyncSender<(Fate, Outcome<()>)>;
 
 /// What becomes of a run's OS thread after the run's outcome is sent.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -105,14 +105,14 @@ pub(in crate::sim) enum Fate {
 #[derive(Default)]
 pub(super) struct Progress {
     /// The run's step count, or `None` before the watchdog's first check.
-    pub(super) steps: Option<u64>,
+    pub(super) operations: Option<u64>,
     /// The CPU time that the run's OS thread had used when the watchdog last saw a step.
     pub(super) cpu: Duration,
     /// How long the run's OS thread has slept since its last step.
     pub(super) slept: Duration,
     /// How long the run's OS thread has computed or slept since its last step. Time spent waiting for a processor, or
     /// with the process stopped, does not count.
-    pub(super) still_for: Duration,
+    pub(super) stalled_for: Duration,
     /// How long the watchdog has been asking for a stack trace without getting a usable one.
     pub(super) unanswered_for: Duration,
     pub(super) page_faults: u64,
@@ -120,59 +120,59 @@ pub(super) struct Progress {
     pub(super) new_page_faults: u64,
     /// How many page faults the run's OS thread has caused since its last step. Many of them show that a stalled run
     /// keeps allocating.
-    pub(super) still_page_faults: u64,
+    pub(super) stalled_page_faults: u64,
     /// The bytes of memory that the process used when the watchdog last saw the run take a step.
     pub(super) memory: u64,
 }
 
 /// The runs in progress, which the watchdog checks.
-pub(super) static RUNS: Mutex<Vec<Arc<Pulse>>> = Mutex::new(Vec::new());
+pub(super) static RUNS: Mutex<Vec<Arc<SharedRunState>>> = Mutex::new(Vec::new());
 pub(super) static RUN_BEGAN: Condvar = Condvar::new();
 
-impl Pulse {
-    /// Registers a run on the calling OS thread with the watchdog. The run's outcome will be sent to `ended`.
+impl SharedRunState {
+    /// Registers a run on the calling OS thread with the watchdog. The run's outcome will be sent to `outcome_sender`.
     pub(in crate::sim) fn begin(
         id: u32,
         config: &Config,
         world: Arc<World>,
         thread: OsThread,
-        ended: Ended,
+        outcome_sender: OutcomeSender,
     ) -> Arc<Self> {
-        let pulse = Arc::new(Self {
+        let run = Arc::new(Self {
             id,
             world,
             last_position: OnceLock::new(),
             stall_limit: config.stall_limit,
             memory_limit: config.memory_limit,
-            steps: AtomicU64::default(),
+            operations: AtomicU64::default(),
             nanos: AtomicU64::default(),
             hash: AtomicU64::default(),
             over: AtomicBool::default(),
-            has_order: AtomicBool::default(),
-            order: Mutex::default(),
-            trap: Trap::new(),
+            is_stop_requested: AtomicBool::default(),
+            stop_request: Mutex::default(),
+            mailbox: Mailbox::new(),
             is_taken: AtomicBool::default(),
-            ended,
+            outcome_sender,
             thread: Mutex::new(Some(thread)),
             waits_for_another: AtomicBool::default(),
-            others: Mutex::default(),
-            steps_before_writes: Arc::default(),
+            nested: Mutex::default(),
+            operations_before_writes: Arc::default(),
             progress: Mutex::default(),
-            spending: Mutex::new(Spending::within(config.cpu_limit)),
+            budget: Mutex::new(CpuBudget::within(config.cpu_limit)),
             memory_before: AtomicU64::default(),
         });
         let mut runs = RUNS.lock();
-        runs.push(Arc::clone(&pulse));
+        runs.push(Arc::clone(&run));
         if runs.len() == 1 {
             RUN_BEGAN.notify_one();
         }
         drop(runs);
-        pulse
+        run
     }
 
     /// Unregisters the finished run, so that the watchdog no longer checks or signals its OS thread.
     pub(in crate::sim) fn end(&self) {
-        RUNS.lock().retain(|pulse| !std::ptr::eq(&**pulse, self));
+        RUNS.lock().retain(|run| !std::ptr::eq(&**run, self));
         *self.thread.lock() = None;
     }
 
@@ -189,27 +189,33 @@ impl Pulse {
         if let Some(failure) = failure {
             self.world.fail(failure); // A panic in a destructor comes before the abort that it leads to.
         }
-        let others = self.others.lock();
-        let [nanos, steps, hash] = [&self.nanos, &self.steps, &self.hash].map(|number| number.load(Ordering::Relaxed));
-        let (nanos, steps, hash) = self.last_position.get().copied().unwrap_or((nanos, steps, hash));
+        let nested = self.nested.lock();
+        let [nanos, operations, hash] =
+            [&self.nanos, &self.operations, &self.hash].map(|number| number.load(Ordering::Relaxed));
+        let (nanos, operations, hash) = self.last_position.get().copied().unwrap_or((nanos, operations, hash));
         let outcome = Outcome {
             elapsed: Duration::from_nanos(nanos),
-            steps,
+            steps: operations,
             hash,
-            abandoned: fate != Fate::Ends || others.abandoned,
-            fatal: fate == Fate::Fatal || others.fatal,
+            abandoned: fate != Fate::Ends || nested.abandoned,
+            fatal: fate == Fate::Fatal || nested.fatal,
             ..self.world.outcome()
         };
-        drop(others);
+        drop(nested);
         if fate == Fate::Fatal {
-            exit::note_fatal(outcome.result.as_ref().err());
+            exit::start_countdown(outcome.result.as_ref().err());
         }
         Some(outcome)
     }
 
     pub(in crate::sim) fn send(&self, fate: Fate, outcome: Outcome<()>) {
         // There is no receiver only if the caller of `simulate` is gone with its process.
-        let _ = self.ended.send((fate, outcome));
+        let _ = self.outcome_sender.send((fate, outcome));
+    }
+
+    #[inline]
+    pub(in crate::sim) fn set_operations(&self, operations: u64) {
+        self.operations.store(operations, Ordering::Relaxed);
     }
 
     pub(super) fn is_over(&self) -> bool {
@@ -217,38 +223,38 @@ impl Pulse {
     }
 
     #[inline]
-    pub(in crate::sim) fn has_orders(&self) -> bool {
-        self.over.load(Ordering::Relaxed) | self.has_order.load(Ordering::Relaxed)
+    pub(in crate::sim) fn has_stop_request(&self) -> bool {
+        self.over.load(Ordering::Relaxed) | self.is_stop_requested.load(Ordering::Relaxed)
     }
 
     /// Orders the run to fail at its next step. Returns false if it has been given an order before.
-    pub(super) fn order(&self, order: Order) -> bool {
-        let mut slot = self.order.lock();
-        if self.has_order.load(Ordering::Relaxed) {
+    pub(super) fn request_stop(&self, stop_request: StopRequest) -> bool {
+        let mut slot = self.stop_request.lock();
+        if self.is_stop_requested.load(Ordering::Relaxed) {
             return false;
         }
-        *slot = Some(order);
-        self.has_order.store(true, Ordering::Relaxed);
+        *slot = Some(stop_request);
+        self.is_stop_requested.store(true, Ordering::Relaxed);
         true
     }
 
     /// Removes and returns the watchdog's pending request that the run fail. The run calls this to obey the request,
     /// and the watchdog calls it if the run does not react.
-    pub(super) fn take_order(&self) -> Option<Order> {
-        self.order.lock().take()
+    pub(super) fn take_stop_request(&self) -> Option<StopRequest> {
+        self.stop_request.lock().take()
     }
 
     /// Adds a finished nested simulation to this run's totals: its CPU time, and whether it was abandoned or fatal.
-    pub(in crate::sim) fn account(&self, other: &Outcome<()>) {
-        let mut others = self.others.lock();
-        others.cpu += other.cpu;
-        others.abandoned |= other.abandoned;
-        others.fatal |= other.fatal;
+    pub(in crate::sim) fn add_nested_run(&self, other: &Outcome<()>) {
+        let mut nested = self.nested.lock();
+        nested.cpu += other.cpu;
+        nested.abandoned |= other.abandoned;
+        nested.fatal |= other.fatal;
     }
 
     /// Returns the CPU time used by the finished simulations that this run has started.
-    pub(in crate::sim) fn others_cpu(&self) -> Duration {
-        self.others.lock().cpu
+    pub(in crate::sim) fn nested_cpu(&self) -> Duration {
+        self.nested.lock().cpu
     }
 
     pub(super) fn thread_id(&self) -> Option<i32> {
@@ -256,22 +262,23 @@ impl Pulse {
     }
 
     /// Sends a signal to the run's OS thread, whose handler then stores the thread's stack trace in the mailbox
-    /// `self.trap`.
-    pub(super) fn ask(&self) {
+    /// `self.mailbox`.
+    pub(super) fn request_sample(&self) {
         if let Some(thread) = &*self.thread.lock() {
-            thread.ask();
+            thread.request_sample();
         }
     }
 
     /// Asks the run's OS thread for a stack trace and waits for it, or returns an unread one. Returns `None` on a
     /// time-out.
-    pub(super) fn ask_and_wait(&self) -> Option<Catch> {
+    pub(super) fn sample_and_wait(&self) -> Option<SignalReport> {
         const MOMENT: Duration = Duration::from_millis(1);
-        self.ask();
-        let (mut load, mut waited) = (Load::of_this_process(), Duration::ZERO);
+        self.request_sample();
+        let mut load = Load::of_this_process();
+        let mut waited = Duration::ZERO;
         while waited < ANSWER_WITHIN {
-            if let Some(catch) = self.trap.take() {
-                return Some(catch);
+            if let Some(report) = self.mailbox.take() {
+                return Some(report);
             }
             std::thread::sleep(MOMENT);
             waited += load.wait(MOMENT);
@@ -279,32 +286,32 @@ impl Pulse {
         None
     }
 
-    /// Builds the `Failure` for a problem that the watchdog has found. The thread's name and node come from `catch`,
+    /// Builds the `Failure` for a problem that the watchdog has found. The thread's name and node come from `report`,
     /// which a signal handler has recorded, and the source location comes from `stack`.
     pub(super) fn failure(
         &self,
         kind: FailureKind,
         message: String,
-        catch: Option<&Catch>,
+        report: Option<&SignalReport>,
         stack: Option<&Stack>,
     ) -> Failure {
         let at = Duration::from_nanos(self.nanos.load(Ordering::Relaxed));
-        let node = catch.and_then(|catch| catch.node);
+        let node = report.and_then(|report| report.node);
         Failure {
             node: node.map(|node| self.world.name_if_free(NodeId(node))),
             place: stack.and_then(|stack| stack.place().map(str::to_owned)),
             backtrace: stack.map(Stack::render).filter(|text| !text.is_empty()),
-            ..Failure::new(kind, message, at, name_of(catch))
+            ..Failure::new(kind, message, at, name_of(report))
         }
     }
 }
 
-pub(super) fn name_of(catch: Option<&Catch>) -> &str {
-    catch.map(|catch| &*catch.thread).filter(|name| !name.is_empty()).unwrap_or("unknown")
+pub(super) fn name_of(report: Option<&SignalReport>) -> &str {
+    report.map(|report| &*report.thread).filter(|name| !name.is_empty()).unwrap_or("unknown")
 }
 
-/// Returns true if a signal handler recorded `catch` for a fatal signal, from which the thread never returns. Returns
+/// Returns true if a signal handler recorded `report` for a fatal signal, from which the thread never returns. Returns
 /// false if the watchdog had only asked for a stack trace.
-pub(super) fn is_fatal(catch: &Catch) -> bool {
-    catch.caught != Caught::Sampled
+pub(super) fn is_fatal(report: &SignalReport) -> bool {
+    report.kind != SignalKind::Sampled
 }
