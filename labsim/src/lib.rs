@@ -1,10 +1,27 @@
-//! A deterministic simulator that finds races in threaded code. A seed decides how threads, locks, channels and virtual
-//! time behave.
+//! A deterministic simulator that finds races in multithreaded code. A seed determines how threads, locks, channels and
+//! virtual time behave.
+//!
+//! # Reading the source
+//!
+//! **How is the next thread picked?** Read these files in `src/sim`:
+//!
+//! 1. `scheduler_loop.rs`: the main loop, which runs the ready thread with the lowest *rank*.
+//! 2. `ready_queue.rs`: the ready threads, ordered by rank.
+//! 3. `strategies/mod.rs` and `strategies/uniform.rs`: how the seed determines the ranks.
+//! 4. `preemption.rs`: when a running thread has to give way to another.
+//!
+//! **What does a crash do to a thread?** [`node::Node::crash`] marks the node as down and discards its unsynced writes.
+//! The rest happens in `src/sim`:
+//!
+//! 1. `crash.rs`: kills the node's threads and unwinds their stacks.
+//! 2. `thread_switch.rs`: how a thread is suspended and resumed, and how it finds out that it was killed.
+//! 3. `destructors.rs`: what a killed thread's destructors can still do.
 //!
 //! # In the labs
 //!
-//! The labs use [`thread`], [`sync`], [`channel`], [`time`] and [`rand`](mod@rand), and their tests start the simulation.
-//! Unlike in std, a thread has a name, and `lock` returns the guard without a `Result`. There is no `async`.
+//! The labs use [`thread`], [`sync`], [`channel`], [`time`] and [`rand`](mod@rand). The lab tests start the simulation
+//! for you. Unlike in std, every thread has a name, and `lock` returns the guard directly instead of a `Result`. There
+//! is no `async` support.
 //!
 //! ```
 //! use labsim::sync::{Arc, Mutex};
@@ -18,10 +35,10 @@
 //! # }).result.unwrap();
 //! ```
 //!
-//! # A queue, and its race
+//! # Finding a race in a queue
 //!
-//! To test code outside of the labs, you can keep std's signatures.
-//! Write `labsim::std_like::` where you would write `std::`, and give a test's body to [`check()`]:
+//! Code outside the labs can keep using std's API. Replace `std::` with `labsim::std_like::`, and pass the body of your
+//! test to [`check()`]:
 //!
 //! ```should_panic
 //! use labsim::std_like::sync::{Condvar, Mutex};
@@ -61,15 +78,15 @@
 //! });
 //! ```
 //!
-//! It tries 1000 seeds. Under one of them a consumer is woken, and the other consumer takes the item first: the `if`
-//! must be a `while`. The report has the last turns of the threads, and the command that runs that seed again.
+//! `check` tries 1000 seeds. With some seeds, one consumer is woken but the other takes the item first, so the `if`
+//! must be a `while`. The report shows the last few thread switches and the command that reruns the failing seed.
 //!
 //! # Single runs
 //!
-//! [`simulate`] makes one run, in which the seed decides every switch between threads, every random number and every
+//! [`simulate`] performs one run, in which the seed determines every thread switch, every random number and every
 //! delay. [`run_real`] runs the same code on OS threads in real time.
 //!
-//! Two threads add 1 to a counter, and one addition may be lost:
+//! In this example, two threads increment a counter, and one of the updates can be lost:
 //!
 //! ```
 //! use labsim::sync::{Arc, Mutex};
@@ -90,86 +107,87 @@
 //! fn add_carelessly(counter: &Mutex<u32>) {
 //!     let seen = *counter.lock(); // The lock is released at the semicolon,
 //!     note!("seen", "{seen}");
-//!     *counter.lock() = seen + 1; // and somebody else may have come between.
+//!     *counter.lock() = seen + 1; // so another thread can run in between.
 //! }
 //!
-//! // Red. Most seeds miss it, as most test runs on the real machine would.
-//! let red = (0..1000).find(|seed| run(*seed, add_carelessly).result.is_err());
-//! let red = red.expect("some seed shows it");
+//! // Find a failing seed. Most seeds miss the bug, as most runs on OS threads would.
+//! let failing = (0..1000).find(|seed| run(*seed, add_carelessly).result.is_err());
+//! let failing = failing.expect("some seed exposes the bug");
 //!
-//! // Replay. That seed shows it each time, in the same steps, and the notes show
-//! // how. A note is not a step: add as many as you need.
-//! let first = run(red, add_carelessly);
-//! let again = run(red, add_carelessly);
+//! // Replay it. The seed fails in the same way every time, and the notes show how.
+//! // Notes do not affect the run, so you can add as many as you need.
+//! let first = run(failing, add_carelessly);
+//! let again = run(failing, add_carelessly);
 //! assert_eq!((first.hash, first.steps), (again.hash, again.steps));
 //! assert_eq!(again.notes.iter().filter(|note| note.to_string().ends_with("seen: 0")).count(), 2);
 //! let failure = again.result.unwrap_err();
 //! assert!(failure.message.contains("an update is lost"), "{failure}");
 //!
-//! // Fixed: one critical section. The red seed is green, and so are all others. In
-//! // a changed program a seed means another run: sweep many, don't try one.
+//! // Fix the bug by using a single critical section. Changing the program changes
+//! // what each seed does, so test many seeds, not just the one that failed.
 //! fn add_carefully(counter: &Mutex<u32>) {
 //!     *counter.lock() += 1;
 //! }
 //! assert!((0..1000).all(|seed| run(seed, add_carefully).result.is_ok()));
 //! ```
 //!
-//! # What there is
+//! # API overview
 //!
-//! | name | like | beyond it |
+//! | Item | Similar to | What it adds |
 //! |---|---|---|
-//! | [`check()`], [`Check`] | shuttle, loom | a sweep of seeds, each with a [`Scheduler`], under [`Rules`] |
-//! | [`std_like`], [`thread_local!`] | std | nothing: the same signatures |
-//! | [`simulate`], [`run_real`] | | run a body in a world; [`Config`] in, [`Outcome`] out |
+//! | [`check()`], [`Check`] | shuttle, loom | runs many seeds, with varying [`Scheduler`]s and your [`Rules`] |
+//! | [`std_like`], [`thread_local!`] | std | nothing; the signatures are the same |
+//! | [`simulate`], [`run_real`] | | run a closure with a [`Config`] and return an [`Outcome`] |
 //! | [`thread`] | std | every thread has a name and a node |
-//! | [`sync`] | parking_lot, std | [`sync::Mutex::observed`] publishes at each unlock |
+//! | [`sync`] | parking_lot, std | [`sync::Mutex::observed`] publishes the state at each unlock |
 //! | [`channel`], [`select!`] | crossbeam-channel | the seed picks one of the ready operations |
-//! | [`time`] | std | virtual: it moves by steps, and jumps when no thread can run |
-//! | [`rand`](mod@rand) | | streams by name, all from the seed |
-//! | [`decision`], [`shrink`] | proptest | the fewest preemptions and faults that a failure needs |
-//! | [`node`] | | machines that crash, restart and pause, and clocks that go wrong |
+//! | [`time`] | std | virtual time, which advances with each operation and jumps when no thread can run |
+//! | [`rand`](mod@rand) | | named random streams, all derived from the seed |
+//! | [`decision`], [`shrink`] | proptest | find the fewest preemptions and faults that cause a failure |
+//! | [`node`] | | machines that crash, restart and pause, and clocks that drift or jump |
 //! | [`disk`] | | files that survive a crash, if synced |
-//! | [`links`] | | cuts, loss and delay between two nodes, as data |
+//! | [`links`] | | settings for cuts, loss and delay between two nodes |
 //! | [`watch`], [`fail`] | | publish values, subscribe to them, stop the run |
-//! | [`record`] | | events and their causes, from which a page can draw the run |
-//! | [`mod@note`], [`note!`] | eprintln | with virtual time, node and thread |
-//! | [`interpose!`] | | std's clocks, `HashMap` and `rand::rng()` obey the seed too |
-//! | [`Failure`], [`exit`] | | the first thing that went wrong; the end of the process |
+//! | [`record`] | | events and their causes, for visualizing a run |
+//! | [`mod@note`], [`note!`] | eprintln | logs the virtual time, node and thread |
+//! | [`interpose!`] | | makes std's clocks, `HashMap` and `rand::rng()` deterministic |
+//! | [`Failure`], [`exit`] | | describe a run's first failure; exit the process |
 //!
-//! A *world* is the set of threads, nodes and links of one run, simulated or real. An object that is used in another
-//! world than its own panics, and names the reason.
+//! A *world* is the set of threads, nodes and links of one run, simulated or real. Using an object outside the world
+//! that it belongs to causes a panic with an explanatory message.
 //!
-//! # What a seed fixes, and what it does not
+//! # What a seed determines
 //!
-//! A seed fixes everything that goes through this crate: the order of threads, time, random numbers and faults. In a
-//! program that calls [`interpose!`], on Linux with glibc, it also fixes what std takes from the machine: the order of
-//! a `HashMap`, `rand::rng()`, and std's `Instant` and `SystemTime`. There, std's `sleep` and `spawn` fail the run
-//! where they are called.
+//! A seed determines everything that goes through this crate: thread scheduling, time, random numbers and faults. If
+//! the program invokes [`interpose!`] on Linux with glibc, the seed also determines the iteration order of a `HashMap`,
+//! the output of `rand::rng()`, and std's `Instant` and `SystemTime`. In such a program, calling std's `sleep` or
+//! `spawn` fails the run.
 //!
-//! It does not fix anything else that bypasses this crate: a static of other types, an order
-//! by address, the process's id, a file, the network; nor, on other systems, what std takes from
-//! the machine. To check, run a seed twice, best in two processes, and compare [`Outcome::hash`].
-//! With [`Config::trace`] you can find the first step that differs.
+//! A seed does not control anything else that bypasses this crate, such as statics of non-labsim types, the order of
+//! memory addresses, the process ID, files or the network. On other systems, it does not control std's clocks and
+//! randomness either. To check for determinism, run a seed twice, preferably in separate processes, and compare
+//! [`Outcome::hash`]. Use [`Config::trace`] to find the first thread switch that differs.
 //!
-//! A seed belongs to a program. Change a line, and it means another run.
+//! A seed only reproduces a run of the same program. If you change the code, the seed may produce a different run.
 //!
 //! # What is left out
 //!
-//! Weak memory is not modelled: simulated atomics are sequentially consistent. Nor is parallelism: one simulated thread
-//! runs at a time and loses the processor at visible operations only, so a data race in unsafe code shows only as an
-//! order of steps.
+//! labsim does not model weak memory: simulated atomics are sequentially consistent. It does not model parallelism
+//! either. Only one simulated thread runs at a time, and it can only be preempted when it calls into labsim, so a data
+//! race in unsafe code is visible only through the order of those calls.
 //!
-//! labsim does not control blocking on a std lock or a socket, nor a loop that calls nothing. The run is then given up
-//! after some seconds of the machine's time, and the failure names the place ([`Config::stall_limit`]). A run whose
-//! steps are too slow meets a limit of CPU time ([`Config::cpu_limit`]).
+//! labsim cannot interrupt a thread that blocks on a std lock or a socket, or that loops without calling into labsim.
+//! Such a run is abandoned after a few seconds of real time, and the failure reports the source location
+//! ([`Config::stall_limit`]). A run that makes progress too slowly is stopped by [`Config::cpu_limit`].
 //!
-//! All threads of a simulation share one OS thread, and so std's thread-locals: use [`thread_local!`]. A crate that
-//! lends references through std's thread-locals, as scoped-tls does, is unsound if threads switch inside its scopes.
+//! All threads in a simulation share one OS thread and therefore share std's thread-locals. Use labsim's
+//! [`thread_local!`] instead. A crate that stores references in std's thread-locals, such as scoped-tls, is unsound if
+//! a thread switch occurs inside one of its scopes.
 //!
-//! `docs/inside.md` explains how it works, `docs/failures.md` each kind of
-//! failure, and `docs/debugger.md` breakpoints.
+//! See `docs/inside.md` for how labsim works, `docs/failures.md` for the kinds of failure, and `docs/debugger.md` for
+//! how to use a debugger.
 //!
-//! Boundary: threads, time and machines. Knows no messages and no Raft.
+//! Boundary: this crate deals with threads, time and machines. It knows nothing about messages or Raft.
 
 mod base;
 mod check;

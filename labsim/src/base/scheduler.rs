@@ -1,33 +1,33 @@
 //! Lists the schedulers that can choose the next thread, and picks one of them for each seed.
 //!
-//! `sim/ready_queue.rs` implements them.
+//! The schedulers are implemented in `sim/strategies`.
 
 use super::random_stream::scramble;
 use crate::base::shared_sort;
 
 /// How a run chooses the next thread.
 ///
-/// No scheduler fits all bugs. So each run draws one, and a sweep of seeds tries them all. A number in a variant
-/// must be at least 1.
+/// No single scheduler is good at finding every bug, so the seed selects one for each run, and a sweep over many seeds
+/// tries them all. Numeric parameters must be at least 1.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Scheduler {
     /// Picks one of the ready threads uniformly at random, and preempts it at this rate.
     Rate(Preemption),
     /// Runs the thread with the highest random priority (PCT: Burckhardt et al., 2010). With `Priorities(n)`, that
-    /// thread drops to the lowest priority at one scheduling point in n. Priorities are drawn anew within about a
+    /// thread drops to the lowest priority at one scheduling point in n. Priorities are redrawn within about a
     /// millisecond, so no thread starves.
     Priorities(u32),
-    /// Gives each operation its own random priority, and runs the highest (POS: Yuan et al., 2018). So a thread may
-    /// stand still for long at any point, while the others take turns.
+    /// Gives each operation its own random priority, and runs the highest (POS: Yuan et al., 2018). As a result, a
+    /// thread may be held up for a long time at any point while the others take turns.
     Operations,
-    /// Picks the next thread at random, weighted by how many steps each has left, which makes all interleavings about
-    /// equally likely (URW: Zhao et al., 2025). The true numbers of steps are not known in advance, so each thread gets
-    /// a random guess.
+    /// Picks the next thread at random, weighted by how many operations each has left, which makes all interleavings
+    /// about equally likely (URW: Zhao et al., 2025). The true counts are not known in advance, so each thread gets a
+    /// random estimate.
     Walk,
-    /// Like the `Walk` scheduler, makes all interleavings about equally likely, but only those of one kind of operation
-    /// (SURW: Zhao et al., 2025). The kind is drawn at random: locks, atomics, or all others. At such an operation it
-    /// prefers threads that have more steps left.
+    /// Like `Walk`, but only equalizes the interleavings of one kind of operation (SURW: Zhao et al., 2025). The kind
+    /// is chosen at random: locks, atomics, or everything else. At those operations, the scheduler favors threads that
+    /// have more operations left.
     SelectiveWalk,
     /// Delays runnable threads at random, so that timers can fire before they run. `Delays(n)` does so at one
     /// scheduling point in n. Otherwise it schedules like `Operations`, which runs the operation with the highest
@@ -36,7 +36,7 @@ pub enum Scheduler {
 }
 
 impl Scheduler {
-    /// The list from which a run's seed picks its scheduler. An entry that is repeated is picked that much more often.
+    /// The list from which a run's seed picks its scheduler. Repeated entries are picked proportionally more often.
     pub const USUAL: &[Self] = &[
         Self::Rate(Preemption::OneIn(1)),
         Self::Rate(Preemption::OneIn(3)),
@@ -56,8 +56,8 @@ impl Scheduler {
     /// `Config::delay_limit` is not zero.
     pub const DELAYING: &[Self] = &[Self::Delays(2), Self::Delays(4), Self::Delays(16), Self::Delays(500)];
 
-    /// Picks the scheduler for `seed` from `USUAL`, and with `delays` also from `DELAYING`. If there are n entries,
-    /// each block of n consecutive seeds uses each entry once, in shuffled order.
+    /// Picks the scheduler for `seed` from `USUAL`, plus `DELAYING` if `delays` is true. If there are n entries, each
+    /// block of n consecutive seeds uses each entry once, in shuffled order.
     pub(crate) fn of_seed(seed: u64, delays: bool) -> Self {
         let entries = || Self::USUAL.iter().chain(if delays { Self::DELAYING } else { &[] });
         let count = entries().count() as u64;
@@ -73,15 +73,16 @@ impl Scheduler {
 
 /// How often a running thread may be preempted at an operation that labsim sees, such as taking a lock.
 ///
-/// No rate fits all bugs. A torn update of two neighbouring lines needs a switch at
-/// every point; a race between two long sections needs long stretches without one.
-/// So [`Scheduler::USUAL`] has several rates, and a sweep of seeds tries them all.
+/// No single rate is good at finding every bug. A race between two adjacent lines needs frequent switches, whereas a
+/// race between two long sections needs long stretches without one. [`Scheduler::USUAL`] therefore includes several
+/// rates, and a sweep over many seeds tries them all.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Preemption {
-    /// With `OneIn(n)`, the next thread is drawn anew at one operation in n, on average. 1 means at every operation.
+    /// `OneIn(n)` reconsiders which thread should run at one in every n operations, on average. `OneIn(1)` does so at
+    /// every operation.
     OneIn(u32),
-    /// Threads switch only where they must wait. This hides every atomicity bug, so no seed draws it; it exists for
-    /// comparisons.
+    /// Threads are never preempted. This hides all atomicity bugs, so no seed selects it. It is useful as a baseline
+    /// for comparison.
     Never,
 }
 

@@ -1,5 +1,5 @@
-//! Lets a thread from outside a node, such as a test's, call the node's code directly ("visit" it) and survive the
-//! node's crash.
+//! Implements *visits*, in which an outside thread, such as a test's main thread, calls a node's code directly. The
+//! visiting thread survives if the node crashes.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -9,7 +9,8 @@ use crate::base::unwinding::{Crashed, Dying, OnDrop};
 use crate::sim::Core;
 
 /// Runs `call`, which reads or changes a node's state directly from outside the node, as a test does to query a server
-/// without a message. Returns `Err(Crashed)` if `call` reaches state that a crash of the node has left half changed.
+/// without a message. Returns `Err(Crashed)` if `call` reaches state that a crash of the node has left partially
+/// updated.
 ///
 /// ```
 /// use labsim::{Config, node::{self, Node}, simulate, sync::Mutex, thread, time::Duration};
@@ -31,26 +32,26 @@ use crate::sim::Core;
 ///
 /// # Errors
 ///
-/// If `call` takes an [observed](crate::sync::Mutex::observed) lock that a thread held when it was
-/// killed. `call` ends there, and may have done part of its work. Threads that it has spawned do
-/// not end, nor does a wait for something that a dead thread would have done.
+/// Returns `Crashed` if `call` acquires an [observed](crate::sync::Mutex::observed) lock that a thread held when it was
+/// killed. `call` is aborted at that point and may have done part of its work. Any threads that it spawned keep
+/// running. If `call` is waiting for something that a killed thread would have done, the wait is not interrupted.
 pub fn visit<T>(call: impl FnOnce() -> T) -> Result<T, Crashed> {
     let outer = set_visiting(true);
     let _restore = OnDrop(|| {
         set_visiting(outer);
     });
-    // Unwind safety: data of the node that `call` leaves half changed is not used again.
+    // Unwind safety: if `call` leaves the node's data partially updated, that data is never used again.
     catch_unwind(AssertUnwindSafe(call)).map_err(|payload| match payload.downcast::<Crashed>() {
         Ok(crashed) => *crashed,
         Err(payload) => resume_unwind(payload),
     })
 }
 
-/// Runs `call` on the calling thread as if that thread belonged to `host`, one incarnation of a node. So the threads
-/// that it spawns belong to that node. As in [`visit`], it returns an error if the node has crashed in the middle of a
-/// change.
+/// Runs `call` as if the calling thread belonged to the node incarnation `host`, so any threads that it spawns belong
+/// to that node. Like [`visit`], this returns an error if the node crashed in the middle of an update.
 ///
-/// If `ends_with_host` is true, a crash of the node also ends a wait in `call`, and excuses a later panic.
+/// If `ends_with_host` is true, a crash of the node also interrupts a wait in `call`, and a panic after the crash does
+/// not fail the run.
 pub(crate) fn visit_host<T>(host: Incarnation, ends_with_host: bool, call: impl FnOnce() -> T) -> Result<T, Crashed> {
     let outer_host = set_host(Some(host));
     let outer_ends = set_ends_with_host(ends_with_host);
@@ -66,8 +67,8 @@ pub(crate) fn visit_host<T>(host: Incarnation, ends_with_host: bool, call: impl 
     })
 }
 
-/// True if the calling thread is inside `Node::visit_while_up`, and that node has crashed. The code that it runs then
-/// belongs to a dead machine, so a panic in it is no failure.
+/// Returns true if the calling thread is inside `Node::visit_while_up` and the visited node has crashed. The thread is
+/// then running a crashed machine's code, so a panic does not count as a failure.
 pub(crate) fn is_stranded() -> bool {
     super::in_simulation(Core::ends_with_host).unwrap_or_else(|| ENDS_WITH_HOST.get()) && acting_incarnation().is_err()
 }
@@ -76,9 +77,8 @@ fn set_ends_with_host(ends: bool) -> bool {
     super::in_simulation(|core| core.set_ends_with_host(ends)).unwrap_or_else(|| ENDS_WITH_HOST.replace(ends))
 }
 
-/// Returns the node incarnation to which the calling thread counts as belonging. Inside `Node::visit` that is the node
-/// whose code it calls, and the result is `Err(Down)` if that node has crashed since. Otherwise it is the thread's own
-/// node, if any.
+/// Returns the node incarnation that the calling thread is acting for. Inside `Node::visit`, this is the visited node,
+/// or `Err(Down)` if that node has since crashed. Otherwise it is the thread's own node, if any.
 pub(crate) fn acting_incarnation() -> Result<Option<Incarnation>, Down> {
     match host() {
         Some(host) if super::on_world(|world| world.is_current(host)) => Ok(Some(host)),
@@ -87,7 +87,7 @@ pub(crate) fn acting_incarnation() -> Result<Option<Incarnation>, Down> {
     }
 }
 
-/// Returns the node incarnation whose code the calling thread calls, if it is inside `Node::visit`.
+/// Returns the node incarnation that the calling thread is visiting, if it is inside `Node::visit`.
 pub(crate) fn host() -> Option<Incarnation> {
     super::in_simulation(Core::host).unwrap_or_else(|| HOST.get())
 }

@@ -1,6 +1,7 @@
 //! Routes labsim's basic operations to the simulator or to OS threads, depending on where the calling thread runs.
 //!
-//! Boundary: what all worlds have: a step, a node, a thread name, random numbers. Knows no locks and no channels.
+//! Boundary: covers what all worlds share, namely operations, nodes, thread names and random numbers. It knows nothing
+//! about locks or channels.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +35,7 @@ pub(crate) fn check() {
     }
 }
 
-/// Runs `f` on the shared state of the calling thread's run: nodes, links, disks and notes. Returns `None` outside of a
+/// Runs `f` on the shared state of the calling thread's run: nodes, links, disks and notes. Returns `None` outside a
 /// run.
 #[inline]
 pub(crate) fn with_world<R>(f: impl FnOnce(&World) -> R) -> Option<R> {
@@ -51,7 +52,7 @@ fn real_world() -> Option<Arc<World>> {
     real::with(|thread| Arc::clone(&thread.world))
 }
 
-/// Runs `f` on the shared state of the calling thread's run, such as its nodes and links. Panics outside of a run.
+/// Runs `f` on the shared state of the calling thread's run, such as its nodes and links. Panics outside a run.
 #[inline]
 #[track_caller]
 pub(crate) fn on_world<R>(f: impl FnOnce(&World) -> R) -> R {
@@ -74,7 +75,7 @@ pub(crate) fn incarnation() -> Option<Incarnation> {
     }
 }
 
-/// The calling thread's name, as reports print it.
+/// Returns the calling thread's name as it appears in reports.
 pub(crate) fn thread_name() -> String {
     match mode() {
         Mode::Simulated => sim::with(|core| core.current_name().into_owned()),
@@ -82,8 +83,8 @@ pub(crate) fn thread_name() -> String {
     }
 }
 
-/// Returns the time since the calling thread's run began, or zero outside of a run. It is virtual time in a simulation,
-/// and else real time. The call never switches threads.
+/// Returns the time since the calling thread's run began, or zero outside a run. This is virtual time in a simulation
+/// and real time otherwise. The call never switches threads.
 pub fn elapsed() -> Duration {
     match mode() {
         Mode::Simulated => Duration::from_nanos(sim::with(sim::Core::now)),
@@ -107,8 +108,8 @@ pub(crate) fn draw() -> u64 {
     }
 }
 
-/// True if the calling thread is being killed, because its node has crashed or its run is over. What it still does must
-/// have no effect.
+/// Returns true if the calling thread is being killed, because its node has crashed or its run is over. Anything that
+/// the thread does from now on must have no effect.
 pub fn is_dying() -> bool {
     match mode() {
         Mode::Simulated => sim::with(sim::Core::is_dying),
@@ -128,20 +129,20 @@ pub(crate) fn failure(kind: FailureKind, message: impl Into<String>) -> Failure 
     Failure { node: node_name(), ..Failure::new(kind, message, elapsed(), thread_name()) }
 }
 
-/// True on the threads of a simulation.
+/// Returns true if the calling thread is part of a simulation.
 pub fn is_simulated() -> bool {
     mode() == Mode::Simulated
 }
 
-/// Returns the seed of the calling thread's run, or None outside of a run.
+/// Returns the seed of the calling thread's run, or `None` outside a run.
 pub fn seed() -> Option<u64> {
     with_world(|world| world.seed)
 }
 
 /// True if the calling thread is unwinding because of a panic.
 ///
-/// Unlike std's, it is false in a thread that is unwound by a crash or at the end of its run, and while another
-/// simulated thread unwinds.
+/// Unlike `std::thread::panicking`, this returns false if the thread is being unwound by a crash or at the end of the
+/// run, or if a different simulated thread is unwinding.
 pub fn panicking() -> bool {
     in_simulation(Core::is_unwinding).unwrap_or_else(|| std::thread::panicking() && !is_dying())
 }

@@ -1,8 +1,8 @@
 //! The panic hook, which records a panic in a simulation or a real-time run as that run's failure.
 //!
-//! A panic is the run's first failure, or a consequence of it. Everything a report needs is taken at once, since the
-//! process may not survive long enough to do it later. The hook prints nothing: the outcome does. A panic anywhere else
-//! goes to the hook that was there before.
+//! A panic is either the run's first failure or a consequence of that failure. The hook captures everything that a
+//! report needs immediately, because the process may not survive long enough to do so later. It prints nothing, since
+//! the failure is reported through the outcome. Panics outside a run are passed to the previous hook.
 
 use std::panic::PanicHookInfo;
 use std::sync::Once;
@@ -24,9 +24,8 @@ pub(crate) fn install() {
             _ if dispatch::direct_node_calls::is_stranded() => {}
             Mode::Simulated => sim::with(|core| {
                 core.panicked(describe(info));
-                // Rust aborts the process when a panic leaves a destructor that runs
-                // while its thread unwinds. On Unix that is caught as a signal,
-                // when std has let go of this hook; elsewhere the run ends here.
+                // Rust aborts the process if a panic escapes a destructor during unwinding. On Unix, labsim catches the
+                // abort signal after this hook has returned. On other systems, the run must end here.
                 if cfg!(not(unix)) && (core.is_dying() || is_nested() && !core.config.rules.caught_panics) {
                     core.abandon("panicked in a destructor during unwinding", std::panic::Location::caller());
                 }
@@ -38,7 +37,7 @@ pub(crate) fn install() {
 
 fn describe(info: &PanicHookInfo<'_>) -> Failure {
     let message = message(info.payload());
-    // A run is recorded to explain its failure, and a report must not depend on the user's environment.
+    // Recorded runs always capture a backtrace, so that their reports do not depend on the user's environment.
     let is_recorded = dispatch::in_simulation(|core| core.config.record) == Some(true);
     let wanted = is_recorded || std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0");
     Failure {

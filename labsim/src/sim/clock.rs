@@ -87,7 +87,7 @@ impl Clock {
 }
 
 impl Core {
-    /// Virtual nanoseconds since the run began.
+    /// Returns the virtual time in nanoseconds since the start of the run.
     #[inline]
     pub(crate) fn now(&self) -> u64 {
         self.clock.now.get()
@@ -105,7 +105,7 @@ impl Core {
         self.clock.was_used.set(true);
     }
 
-    /// Wakes the threads whose timers are due.
+    /// Wakes the threads whose timers have expired.
     #[inline]
     pub(super) fn expire_due_timers(&self) {
         if self.clock.may_have_expired_timers() {
@@ -128,29 +128,29 @@ impl Core {
         self.clock.timer_events.set(self.clock.timer_events.get() + fired);
     }
 
-    /// Returns the virtual time to a program that reads std's clock. Each call costs one step of virtual time, so that
-    /// a loop which polls the clock ends. It never switches threads, because the caller may be at a point where it
-    /// cannot be unwound.
+    /// Returns the virtual time to a program that reads std's clock. Each call counts as one operation, so a loop that
+    /// polls the clock eventually ends. It never switches threads, because the caller may be at a point where it cannot
+    /// be unwound.
     pub(crate) fn read_clock(&self) -> u64 {
         self.count_operation();
         self.now()
     }
 
-    /// The reading of the running thread's clock, which is its node's clock if the node has one.
+    /// Returns the time as seen by the running thread, which uses its node's clock if the node has one.
     #[inline]
     pub(crate) fn clock_now(&self) -> u64 {
         let now = self.now();
         if self.world.own_clocks.load(Ordering::Relaxed) { self.node_clock().reading(now) } else { now }
     }
 
-    /// Converts `reading`, a time on the clock of the running thread's node, to the simulation's true time. The two
+    /// Converts `reading`, a time on the clock of the running thread's node, to the simulation's global time. The two
     /// differ if the node's clock drifts or has jumped.
     #[inline]
     pub(super) fn to_global_time(&self, reading: u64) -> u64 {
         if self.world.own_clocks.load(Ordering::Relaxed) { self.node_clock().when(reading) } else { reading }
     }
 
-    /// Returns the reading of the running thread's clock `timeout` from now, or None (never) if that overflows.
+    /// Returns the time on the running thread's clock after `timeout` has elapsed, or `None` (no deadline) on overflow.
     pub(crate) fn deadline(&self, timeout: Duration) -> Option<u64> {
         self.mark_time_used();
         self.clock_now().checked_add(u64::try_from(timeout.as_nanos()).ok()?)
@@ -163,7 +163,7 @@ impl Core {
             .unwrap_or_default()
     }
 
-    /// Records a node's new clock and moves its timers, so that each fires when the new clock shows its deadline.
+    /// Records a node's new clock and moves its timers, so that each expires when the new clock reaches its deadline.
     pub(crate) fn clock_changed(&self, node: NodeId, former: NodeClock, clock: NodeClock) {
         self.clock.node_clocks.borrow_mut().insert(node, clock);
         let mut table = self.threads.borrow_mut();
@@ -178,7 +178,7 @@ impl ThreadTable {
         let slots = &self.slots;
         let uses_node_clock = |waiter: Waiter| {
             let thread = &slots[waiter.slot as usize];
-            // A thread that has not begun represents a message on its way.
+            // A thread that has not started yet represents a message in transit, so it uses the global clock.
             Self::is_waiting(slots, waiter)
                 && thread.incarnation.is_some_and(|incarnation| incarnation.node == node)
                 && !matches!(thread.why, WaitKind::Ready | WaitKind::World)

@@ -1,9 +1,10 @@
-//! Defines `Core`, the state of one simulation, with the methods that read its clock and record its first failure.
+//! Defines [`Core`], the state of one simulation, and the methods that fail a run.
 //!
-//! Fields that every step uses are in cells. The others are borrowed for a few lines at a time, and
-//! never while other code runs.
+//! `Core` consists of parts, each of which is defined in the file that works on it. Methods that involve several parts
+//! are implemented on `Core` in those same files.
 //!
-//! The next thread is picked in `scheduler_loop.rs`.
+//! The scheduler and all simulated threads share `&Core`, so the parts use interior mutability. State that every
+//! operation needs is stored in `Cell`s. The rest is in `RefCell`s, which are never borrowed across a thread switch.
 
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -36,7 +37,7 @@ use crate::base::random_stream::scramble;
 use crate::world::World;
 use crate::world::recorder::Recorder;
 
-/// The simulation id that marks a lock, channel or other object as used outside of any simulation.
+/// The simulation ID that marks a lock, channel or other object as used outside any simulation.
 pub(crate) const OUTSIDE: u32 = 1;
 
 /// The entire state of one simulation. Simulated locks, channels and timers all operate on it.
@@ -131,7 +132,7 @@ impl Core {
     }
 
     pub(crate) fn current_name(&self) -> Cow<'static, str> {
-        // The panic hook calls this too, whatever the panic has interrupted.
+        // The panic hook also calls this method, possibly while the thread table is borrowed.
         let table = self.threads.try_borrow();
         table.map_or(Cow::Borrowed("scheduler"), |table| table.name(self.running.slot()))
     }
@@ -155,7 +156,7 @@ impl Core {
         Failure { node, ..Failure::new(kind, message, Duration::from_nanos(self.now()), self.current_name()) }
     }
 
-    /// Fails the run, blames the running thread, and marks the run as over.
+    /// Fails the run and marks it as over. The failure is attributed to the running thread.
     #[track_caller]
     pub(crate) fn fail(&self, kind: FailureKind, message: String, place: Option<CallSite>) {
         let place = place.map(ToString::to_string);
@@ -166,8 +167,7 @@ impl Core {
         self.fail_with_fields(failure, Vec::new);
     }
 
-    /// Fails the run with `failure`. If the run keeps an event log, the `fail` event in it also gets the fields that
-    /// `extra_fields` returns.
+    /// Fails the run with `failure`. If the run is being recorded, adds `extra_fields` to the `fail` event.
     pub(super) fn fail_with_fields(&self, failure: Failure, extra_fields: impl FnOnce() -> Vec<Field>) {
         let failure = self.root_cause(failure);
         self.record_failure(&failure, extra_fields);
@@ -176,7 +176,8 @@ impl Core {
         self.preemption.request_housekeeping();
     }
 
-    /// Returns true if the run has failed or is ending for another reason, so that the calling thread should not go on.
+    /// Returns true if the run has failed or is ending for another reason, in which case the calling thread should
+    /// stop.
     pub(crate) fn has_failed(&self) -> bool {
         self.ending.is_over()
     }

@@ -1,18 +1,19 @@
-//! Kills the threads of a crashed node by unwinding them, and limits what their destructors may still do.
+//! Kills the threads of a crashed node by unwinding their stacks.
 //!
-//! A crash takes effect at once: none of the node's threads takes another step of its own. Then each
-//! stack is unwound, youngest thread first, because a child may borrow from its parent's frame.
-//! Destructors run; that is how a lock of the dead node becomes free. But nothing that they do has an
-//! effect on others: a send fails, a spawn starts nothing, a notify wakes no thread.
+//! A crash has two phases:
 //!
-//! Two things cannot be done from a destructor that runs during unwinding: to wait (the scheduler
-//! never switches while a panic is under way, because Rust counts panics per OS thread), and to
-//! panic (Rust would abort the process). In both cases the run ends right there: that thread sends
-//! the outcome, and its OS thread sleeps for ever.
+//! 1. [`Core::crash`] marks all of the node's threads as dying, whether they are running, ready or waiting. This takes
+//!    effect immediately: none of them continues its normal execution.
+//! 2. Before any other thread runs, the scheduler resumes each dying thread one last time. The call to `suspend` in
+//!    which the thread had stopped (see `thread_switch.rs`) panics with the payload `Dying`, which unwinds the stack
+//!    without failing the run. The newest thread goes first, because a child may borrow from its parent's stack frame.
 //!
-//! Unwinding one stack costs as much as fifty steps. So two kinds of threads, of which there can be hundreds, return
-//! from their bodies instead: those that have not begun, and those in `links::travel_unless_killed`. They do so while
-//! the root is in a panic, so their destructors see `std::thread::panicking()` like those of any other dying thread.
+//! Unwinding runs destructors, which free the thread's memory and release its locks. They cannot send, spawn or notify,
+//! however (see `destructors.rs`). Restarting the node does not bring its threads back.
+//!
+//! Unwinding one stack costs as much as fifty operations. As an optimization, two kinds of threads, of which there can
+//! be hundreds, return normally instead: those that have not started, and those in `links::travel_unless_killed`. The
+//! scheduler resumes them during a panic of its own, so `std::thread::panicking()` is true in their destructors too.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
@@ -42,7 +43,7 @@ impl Kills {
 }
 
 impl Core {
-    /// Kills the threads of the node incarnation `incarnation`. Does not return if the caller is one of them.
+    /// Kills all threads that belong to `incarnation`. Does not return if the caller is one of them.
     pub(crate) fn crash(&self, incarnation: Incarnation) {
         {
             let mut table = self.threads.borrow_mut();
@@ -61,6 +62,8 @@ impl Core {
         }
         self.wake_visitors_of(incarnation);
         self.mix(u64::from(incarnation.number));
+
+        // Let the scheduler unwind the threads now or, if switching is not allowed here, at the next opportunity.
         self.preemption.request_housekeeping();
         if self.kills.are_pending() && !self.must_not_switch() {
             self.suspend();
@@ -87,7 +90,7 @@ impl Core {
         self.kills.is_unwinding.get()
     }
 
-    /// Unwinds every thread that is marked as dying, youngest first.
+    /// Unwinds every thread that is marked as dying, newest first.
     #[inline]
     pub(super) fn unwind_dying_threads(&self) {
         if self.kills.are_pending() {
@@ -105,6 +108,8 @@ impl Core {
             match (is_dying(first), returns_if_killed(first)) {
                 (false, _) => {}
                 (true, false) => self.unwind(first),
+
+                // Consecutive threads that return normally share a single panic.
                 (true, true) => while_panicking(|| {
                     self.unwind(first);
                     while let Some(next) = threads.pop_if(|next| !is_dying(*next) || returns_if_killed(*next)) {
@@ -122,7 +127,7 @@ impl Core {
     pub(super) fn unwind(&self, slot: u32) {
         let fiber = self.threads.borrow_mut().slots[slot as usize].fiber.take();
         let Some(mut fiber) = fiber else {
-            return; // It is being unwound already: this call is nested in that.
+            return; // An outer call is already unwinding this thread.
         };
         self.record_printed();
 
@@ -136,7 +141,7 @@ impl Core {
         self.running.set_slot(slot);
         self.running.set_draws(self.threads.borrow().slots[slot as usize].draws);
         self.kills.is_unwinding.set(true);
-        self.clock.set_next_due(0); // Sends every `point` into its slow path.
+        self.clock.set_next_due(0); // Forces every preemption point to take the slow path.
         self.kills.counters.reset();
         let ended = fiber.resume();
         self.record_printed();
@@ -149,15 +154,15 @@ impl Core {
         self.running.set_draws(outer_draws);
     }
 
-    /// Ends the running thread, which was killed, by unwinding its stack. Does nothing if the OS thread is already
-    /// panicking, because the thread can then simply return from its body.
+    /// Unwinds the running thread after it has been killed. Does nothing if the OS thread is already panicking, in
+    /// which case the thread can return normally instead.
     pub(super) fn unwind_unless_panicking(&self) {
         if !std::thread::panicking() {
             self.start_unwinding();
         }
     }
 
-    /// Ends the running thread, which was killed, by unwinding its stack with the `Dying` payload.
+    /// Unwinds the running thread after it has been killed. This does not invoke the panic hook.
     #[inline(always)]
     pub(super) fn start_unwinding(&self) -> ! {
         resume_unwind(Box::new(Dying))

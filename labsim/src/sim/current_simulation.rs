@@ -12,7 +12,7 @@ thread_local! {
     static CORE: Cell<Option<NonNull<Core>>> = const { Cell::new(None) };
 }
 
-/// Makes `core` the simulation of this OS thread, while `run` runs.
+/// Makes `core` this OS thread's current simulation for the duration of `run`.
 pub(super) fn within<R>(core: &Core, run: impl FnOnce() -> R) -> R {
     CORE.set(Some(NonNull::from(core)));
     set_mode(Mode::Simulated);
@@ -27,8 +27,9 @@ pub(super) fn within<R>(core: &Core, run: impl FnOnce() -> R) -> R {
 #[inline(always)]
 pub(crate) fn with<R>(f: impl FnOnce(&Core) -> R) -> R {
     let core = current();
-    // SAFETY: the pointer is set only while `within` borrows the core, on this OS thread. `f` cannot keep the
-    // reference. If `f` is suspended, only that core can resume it, in `within`: it leaks the fibers that are left.
+    // SAFETY: the pointer is set only while `within` borrows the core on this OS thread, and `f` cannot retain the
+    // reference. If `f` is suspended, only that core can resume it, and only inside `within`. Any fibers that remain
+    // afterwards are leaked.
     f(unsafe { core.as_ref() })
 }
 
@@ -37,7 +38,7 @@ fn current() -> NonNull<Core> {
     CORE.get().expect("this OS thread runs a simulation")
 }
 
-/// Runs `f` on the calling thread's simulation. Panics, naming the call site `place`, if the thread is in none.
+/// Runs `f` on the calling thread's simulation. Outside a simulation, panics with a message that includes `place`.
 #[inline]
 pub(crate) fn inside<R>(place: CallSite, f: impl FnOnce(&Core) -> R) -> R {
     if mode() != Mode::Simulated {

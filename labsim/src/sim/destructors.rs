@@ -38,8 +38,8 @@ impl UnwindingCounters {
 }
 
 impl Core {
-    /// True if the running thread was killed, so the labsim call that one of its destructors makes at `place` must have
-    /// no effect. If the thread has instead caught its unwinding with `catch_unwind`, this unwinds it again.
+    /// Returns true if the running thread has been killed, in which case its call into labsim at `place` must have no
+    /// effect. If the thread has stopped the unwinding with `catch_unwind`, this starts unwinding it again.
     #[inline]
     pub(crate) fn is_muted(&self, place: CallSite) -> bool {
         if self.is_dying() {
@@ -49,8 +49,8 @@ impl Core {
         self.is_dying()
     }
 
-    /// Unwinds a killed thread again if it has caught its unwinding with `catch_unwind` and runs on. Abandons the run
-    /// if the thread keeps doing that.
+    /// Unwinds a killed thread again if it has stopped the unwinding with `catch_unwind`. Abandons the run if the
+    /// thread keeps doing that.
     #[cold]
     pub(super) fn unwind_again_if_caught(&self, place: CallSite) {
         if self.is_dying() && !std::thread::panicking() {
@@ -78,14 +78,13 @@ impl Core {
         }
     }
 
-    /// Handles a thread that needs the lock with the id `serial` but cannot block, as in a destructor during unwinding.
-    /// If killed threads hold the lock, it unwinds them, which frees it. Otherwise it ends the run, and does not
-    /// return.
+    /// Handles a thread that needs the lock `serial` but cannot block, for example in a destructor during unwinding. If
+    /// the lock is held by killed threads, unwinds them to release it. Otherwise, ends the run and does not return.
     #[cold]
     pub(crate) fn lock_while_unwinding(&self, serial: u32, place: CallSite) {
         let holders = self.threads.borrow().holders(serial);
         for (holder, _) in &holders {
-            // If the holder is dead too, unwinding it frees the lock.
+            // If the holder has also been killed, unwinding it releases the lock.
             self.unwind_out_of_turn(*holder);
         }
         if holders.is_empty() || self.holder(serial).is_some() {
@@ -93,8 +92,8 @@ impl Core {
         }
     }
 
-    /// Handles a thread that must wait for the thread with the id `serial` but cannot block, as in a destructor during
-    /// unwinding. The wait is a join, or a wait for a one-time initialiser. If the awaited thread was killed, this
+    /// Handles a thread that must wait for the thread with the ID `serial` but cannot block, as in a destructor during
+    /// unwinding. The wait is a join, or a wait for a one-time initializer. If the awaited thread was killed, this
     /// unwinds it now. Otherwise it does not return, like [`lock_while_unwinding`](Self::lock_while_unwinding).
     #[cold]
     pub(crate) fn await_while_unwinding(&self, serial: u32, why: WaitKind, place: CallSite) {
@@ -112,16 +111,16 @@ impl Core {
         for child in children.iter().rev().filter(|child| !self.is_finished(**child)) {
             self.unwind_out_of_turn(child.slot);
             if !self.is_finished(*child) {
-                // This thread is unwound because the child, itself being unwound, needs a lock of
-                // it. The child may still use what this thread's frame owns.
+                // This thread is being unwound early because the child, which is also unwinding, needs one of its
+                // locks. Continuing would free data on this thread's stack that the child may still be using.
                 let name = self.threads.borrow().name(child.slot);
                 self.abandon(&format!("was unwound while its scoped thread `{name}` was still running"), place);
             }
         }
     }
 
-    /// Unwinds the killed thread with the index `slot` ahead of its turn, because the running thread, itself being
-    /// unwound, needs it to end. Does nothing if that thread was not killed, or is the running thread.
+    /// Unwinds the killed thread in `slot` early, because the running thread is also unwinding and has to wait for it.
+    /// Does nothing if the thread in `slot` has not been killed or is the running thread.
     fn unwind_out_of_turn(&self, slot: u32) {
         let is_dead = self.threads.borrow().slots[slot as usize].status == Status::Dying;
         if self.is_dying() && is_dead && slot != self.running.slot() {
@@ -129,8 +128,8 @@ impl Core {
         }
     }
 
-    /// Ends the run because the running thread tries to block where no other thread can run. In an observer callback it
-    /// panics, and in a destructor during unwinding it abandons the run. `why` says what the thread would wait for.
+    /// Handles an attempt to block at a time when no other thread may run. Panics in an observer callback, and abandons
+    /// the run in a destructor during unwinding. `why` is what the thread would have waited for.
     #[cold]
     pub(super) fn reject_wait(&self, why: WaitKind, place: CallSite) -> ! {
         self.unwind_again_if_caught(place);

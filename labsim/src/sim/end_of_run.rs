@@ -1,6 +1,6 @@
-//! Ends a run: stops or unwinds the remaining threads, and builds the run's outcome.
+//! Decides when a run is over, cleans up the remaining threads, and builds the run's outcome.
 //!
-//! How one thread is unwound is in `crash.rs`.
+//! See `crash.rs` for how a thread is unwound.
 
 use std::cell::Cell;
 use std::ops::ControlFlow;
@@ -119,7 +119,7 @@ impl Core {
     }
 
     /// Reports a deadlock. Called when no thread is ready and no timer is set. Does nothing if all threads have ended,
-    /// or if those that wait have only outlived the main thread.
+    /// or if the main thread has returned and the others are being drained.
     pub(super) fn report_deadlock_if_any(&self) {
         if self.ending.drain_limit.get().is_none() && self.threads.borrow().count() > 0 {
             self.report_deadlock();
@@ -137,13 +137,13 @@ impl Core {
         if self.config.stacks {
             self.collect_stacks();
         }
-        // What follows is not part of the run.
+        // Save the final time, operation count and hash now, because cleanup is not part of the run.
         self.detectors
             .watchdog
             .last_position
             .get_or_init(|| (self.now(), self.clock.operations(), self.recording.hash()));
         self.world.ignores_panics.store(true, Ordering::Relaxed);
-        // A thread that waits in the middle of a panic cannot be unwound a second time.
+        // A thread that blocked in the middle of a panic cannot be unwound a second time.
         if self.config.rules.unwinds_at_end && !std::thread::panicking() {
             self.tear_down();
         } else {
@@ -160,22 +160,22 @@ impl Core {
     fn tear_down(&self) {
         self.kill_all_threads();
 
-        // Observers may own objects of this simulation, so they are dropped before it ends. Not
-        // here at the root, where nothing can wait or be unwound.
+        // Observers may own objects that belong to this simulation, so they must be dropped before it ends.
         let watchers = std::mem::take(&mut *self.world.watchers.lock());
         let values = std::mem::take(&mut *self.world.environment.lock());
         if watchers.is_empty() && values.is_empty() {
             return;
         }
-        // Instead they belong to a thread that is killed before its first step.
+        // They cannot be dropped on the scheduler's stack, where code cannot block or be unwound. Move them into a new
+        // thread instead, and kill that thread before it starts.
         let owner = self.spawn(NewThread::without_node("watchers"), move || drop((watchers, values)));
         if owner.is_some() {
-            self.threads.borrow_mut().threads_spawned -= 1; // No thread of the program: it does not count.
+            self.threads.borrow_mut().threads_spawned -= 1; // This internal thread does not count toward the total.
             self.tear_down();
         }
     }
 
-    /// Fails and ends the run from within the running thread. No thread is unwound, and the OS thread parks for ever.
+    /// Fails and ends the run from within the running thread. No thread is unwound, and the OS thread parks forever.
     #[cold]
     pub(crate) fn abandon(&self, what: &str, place: CallSite) -> ! {
         let message = format!("thread `{}` {what}", self.current_name());
@@ -184,8 +184,8 @@ impl Core {
         park_forever()
     }
 
-    /// Fails and ends the run because the running thread used something outside of the simulator's control. `what`
-    /// describes the act for the failure message. The OS thread then parks for ever.
+    /// Fails and ends the run because the running thread used something outside the simulator's control. `what`
+    /// describes the action for the failure message. The OS thread then parks forever.
     #[cold]
     pub(crate) fn leave_world(&self, what: &str) -> ! {
         self.fail_outside(format!("thread `{}` {what}", self.current_name()));
@@ -194,7 +194,7 @@ impl Core {
     }
 
     /// Handles a simulated thread's call of `process::exit`: fails the run and sends its outcome. Returns a channel on
-    /// which the thread must wait until it may really exit. That channel may also bring another exit code.
+    /// which the thread must wait for permission to exit. The message may carry a replacement exit code.
     #[cold]
     pub(crate) fn leave_program(&self, status: i32) -> Receiver<Option<i32>> {
         self.fail_outside(format!("thread `{}` called process::exit({status})", self.current_name()));
@@ -225,7 +225,7 @@ impl Core {
     /// Takes the run's outcome, with its counts and trace. Returns `None` if the watchdog has taken it already.
     pub(super) fn take_outcome(&self, fate: Fate) -> Option<Outcome<()>> {
         self.publish_position();
-        // To a program without a clock, a delay is a preemption like any other.
+        // A program that never uses the clock cannot tell a delay from an ordinary preemption, so omit those remarks.
         if let Some(mut remarks) = self.world.remarks.try_lock().filter(|_| !self.clock.was_used()) {
             remarks.retain(|remark| !remark.is_about_a_delay);
         }

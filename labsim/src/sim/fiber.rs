@@ -1,8 +1,7 @@
 //! Implements fibers: the stacks that simulated threads run on, and the switches between them.
 //!
-//! A fiber runs until it suspends itself; then the code that resumed it goes on.
-//! Stacks come from a pool, because mapping a new one costs more than a hundred
-//! times what taking a used one does. They end in a guard page.
+//! A fiber runs until it suspends itself, which returns control to the code that resumed it. Stacks are pooled, because
+//! mapping a new stack is more than a hundred times slower than reusing one. Each stack ends in a guard page.
 
 use std::cell::Cell;
 use std::mem::ManuallyDrop;
@@ -14,13 +13,14 @@ use corosensei::{Coroutine, CoroutineResult, Yielder};
 
 use crate::base::unwinding::OnDrop;
 
-/// How many stacks the process keeps for later runs: 256 MiB of address space
-/// at the usual size, of which only touched pages take memory.
+/// The maximum number of stacks kept for later runs. At the default stack size, this is 256 MiB of address space, but
+/// only pages that have been touched use memory.
 const POOL_LIMIT: usize = 1024;
 
 /// The stacks of finished simulations, each with its size, kept for reuse.
 ///
-/// The lock is std's. A contended lock of parking_lot reads the clock, which would cost the run a step by chance.
+/// This uses std's mutex because parking_lot's reads the clock under contention, which would nondeterministically add
+/// an operation to the run.
 static POOL: Mutex<Vec<(usize, DefaultStack)>> = Mutex::new(Vec::new());
 
 thread_local! {
@@ -28,7 +28,7 @@ thread_local! {
     static CURRENT: Cell<Option<NonNull<Yielder<(), ()>>>> = const { Cell::new(None) };
 
     /// The lowest stack address of the fiber that runs on this OS thread, or 0 if none runs. The signal handler uses it
-    /// to recognise a stack overflow.
+    /// to recognize a stack overflow.
     static LIMIT: Cell<usize> = const { Cell::new(0) };
 }
 
@@ -36,8 +36,8 @@ thread_local! {
 /// faults, so a fault within this many bytes of that address is a stack overflow.
 const GUARD_BYTES_MAX: usize = 64 * 1024;
 
-/// True if `address` is in the guard page of the fiber that runs on this OS
-/// thread: it has overflowed its stack. May be called in a signal handler.
+/// Returns true if `address` is in the guard page of the fiber that runs on this OS thread, which means that the fiber
+/// has overflowed its stack. May be called in a signal handler.
 pub(super) fn is_in_guard(address: usize) -> bool {
     let limit = LIMIT.get();
     limit != 0 && (limit..limit + GUARD_BYTES_MAX).contains(&address)
@@ -49,7 +49,7 @@ pub(super) fn is_switching() -> bool {
     LIMIT.get() != 0 && CURRENT.get().is_none()
 }
 
-/// The stack of one simulated thread, and where on it the thread stopped.
+/// A simulated thread's stack and saved execution state.
 pub(super) struct Fiber {
     /// The coroutine that runs the simulated thread. It is leaked if it is unfinished, because dropping it would unwind
     /// its stack, and its code can no longer run at the end of the process or after a failure of the scheduler.
@@ -65,9 +65,8 @@ impl Fiber {
 
     /// Creates a fiber that runs `body` on `stack` when it is first resumed.
     ///
-    /// `body` must not unwind: what it throws would surface in `resume`.
-    /// Nor may it be large: it lies at the top of the stack that it runs on, and
-    /// corosensei refuses more than a kilobyte.
+    /// `body` must not unwind, because the panic would propagate out of `resume`. It must also be small: the closure is
+    /// stored at the top of its own stack, and corosensei rejects closures larger than a kilobyte.
     pub(super) fn new(stack: DefaultStack, body: impl FnOnce() + 'static) -> Self {
         let limit = stack.limit().get();
         let coroutine = Coroutine::with_stack(stack, move |yielder: &Yielder<(), ()>, ()| {
@@ -82,7 +81,7 @@ impl Fiber {
     ///
     /// May be called from within another fiber, which then waits for this one.
     pub(super) fn resume(&mut self) -> bool {
-        // Restored on every way out, also if the fiber's end throws.
+        // The guard restores the caller's values even if a panic propagates out of the fiber.
         let outer = CURRENT.take();
         let limit = LIMIT.replace(self.limit);
         let _restore = OnDrop(|| {
@@ -99,21 +98,16 @@ impl Fiber {
     }
 }
 
-/// Stops the fiber that calls this, until it is resumed.
+/// Suspends the calling fiber until it is resumed.
 #[inline]
 pub(super) fn suspend() {
     let yielder = CURRENT.take().expect("only a simulated thread can be suspended");
-    // SAFETY: `CURRENT` names the yielder of the fiber that is running on this
-    // OS thread, which is the caller:
-    // - A fiber sets it before its body begins and again, below, each time it
-    //   is resumed; `resume` clears it before it enters a fiber, and restores
-    //   the outer fiber's when the inner one stops, by a guard, so also when
-    //   it unwinds. So it never names a fiber
-    //   that is suspended or has ended while other code runs.
-    // - The yielder lies on the fiber's own stack, beneath the frame of `body`,
-    //   until `body` returns. We are called from within `body`.
-    // - The variable is thread-local and a fiber never moves to another OS
-    //   thread: `Coroutine` is not `Send`.
+    // SAFETY: `CURRENT` points to the yielder of the fiber that is running on this OS thread, which is the caller:
+    // - A fiber sets `CURRENT` before its body starts, and again (below) whenever it is resumed. `resume` clears it
+    //   before entering a fiber, and a drop guard restores the outer fiber's value when the inner one stops or unwinds.
+    //   Running code therefore never sees the yielder of a suspended or finished fiber.
+    // - The yielder lives on the fiber's own stack until `body` returns, and this function is called from `body`.
+    // - `CURRENT` is thread-local, and a fiber never moves to another OS thread because `Coroutine` is not `Send`.
     unsafe { yielder.as_ref() }.suspend(());
     CURRENT.set(Some(yielder));
 }
@@ -134,7 +128,7 @@ impl Stacks {
             return Ok(stack);
         }
         let mut pool = POOL.lock().unwrap_or_else(PoisonError::into_inner);
-        // Stacks of another size stay for the runs that want them.
+        // Leave stacks of other sizes in the pool for the runs that need them.
         let known = pool.iter().rposition(|(bytes, _)| *bytes == self.bytes).map(|at| pool.swap_remove(at).1);
         drop(pool);
         known.map_or_else(|| DefaultStack::new(self.bytes), Ok)
@@ -154,6 +148,6 @@ impl Drop for Stacks {
         let mut pool = POOL.lock().unwrap_or_else(PoisonError::into_inner);
         let room = POOL_LIMIT.saturating_sub(pool.len()).min(self.free.len());
         pool.extend(self.free.drain(..room).map(|stack| (self.bytes, stack)));
-        // What does not fit is unmapped with `self.free`.
+        // Stacks that do not fit in the pool are unmapped when `self.free` is dropped.
     }
 }

@@ -1,12 +1,23 @@
 //! The core of the simulator, which runs threads as fibers under a scheduler, with a virtual clock and crashes.
 //!
-//! Begin with `scheduler_loop.rs`. One simulation runs on one OS thread, and its state is that thread's: [`with`] finds it
-//! without an argument, which is how a student's `Mutex::lock` reaches the scheduler. `docs/inside.md` explains the
-//! parts, and names their files.
+//! Start with `scheduler_loop.rs`. Each simulation runs on its own OS thread, and [`with`] finds its state, a [`Core`],
+//! through a thread-local. That is how a call such as `Mutex::lock` reaches the scheduler.
 //!
-//! Boundary: knows threads, time and nodes. Knows no links, disks or messages.
+//! | Topic | Files |
+//! |---|---|
+//! | Picking the next thread | `scheduler_loop.rs`, `ready_queue.rs`, `strategies/`, `preemption.rs` |
+//! | Switching threads | `thread_switch.rs`, `fiber.rs` |
+//! | Threads | `thread_table.rs`, `slot.rs`, `spawn.rs`, `thread_locals.rs`, `panics.rs` |
+//! | Waiting and time | `thread_blocking.rs`, `wait_list.rs`, `clock.rs`, `timers.rs` |
+//! | Crashes and other faults | `crash.rs`, `destructors.rs`, `visits.rs`, `node_pausing.rs`, `stalls.rs` |
+//! | Randomness | `random_streams.rs`, `shrinking_decisions.rs` |
+//! | Starting and ending a run | `core.rs`, `current_simulation.rs`, `os/`, `end_of_run.rs` |
+//! | Isolating runs from each other | `object_binding.rs`, `statics_lease.rs`, `nested_simulations.rs` |
+//! | Finding and explaining bugs | `detectors/`, `watchdog/`, `recording/` |
+//!
+//! Boundary: this module deals with threads, time and nodes. It knows nothing about links, disks or messages.
 
-// What signal handlers and the C library's functions call is not used on every system.
+// Code that is only called by signal handlers or interposed C functions is unused on some systems.
 #![cfg_attr(not(all(target_os = "linux", target_env = "gnu")), allow(dead_code))]
 
 use std::any::Any;
@@ -74,14 +85,14 @@ pub(crate) fn simulate<T: Send + 'static>(
 }
 
 /// Runs `body` in a new simulation and returns the outcome. If the run fails, adds source locations and hints to the
-/// failure. `body` has to catch its own panic and tell the simulation about it.
+/// failure. `body` has to catch its own panic and report it to the simulation.
 fn run(config: Config, body: Box<dyn FnOnce() + Send>, place: CallSite) -> Outcome<()> {
     nested_simulations::run_inside(place, |outer| {
         let is_nested = !outer.is_empty();
         let mut outcome = run_on_new_thread(config, outer, body);
         outcome.result = outcome.result.map_err(|failure| failure.resolved(is_nested));
         if let Err(failure) = &mut outcome.result {
-            // Only now is a place known that had to be read off a stack.
+            // Add the location now, because it may have come from the stack trace that was just resolved.
             if let Some(event) = outcome.record.events.iter_mut().rfind(|event| event.kind == "fail") {
                 event.fields.push(("place", failure.place.clone().into()));
             }

@@ -1,9 +1,8 @@
 //! Runs a simulation that a thread or an observer starts inside another simulation.
 //!
-//! While the outer run waits, its OS thread is an ordinary thread of the program, and the watchdog does
-//! not treat its sleep as a stall: the inner run has limits of its own. But the CPU time of the inner
-//! runs counts as the outer one's, so that an observer that starts one after the other without end is
-//! noticed.
+//! While the outer run waits, its OS thread is treated as an ordinary thread. The watchdog does not count the wait as a
+//! stall, because the inner run has its own limits. The inner run's CPU time does count toward the outer run's limit,
+//! which catches an observer that starts simulations in an endless loop.
 
 use std::sync::Once;
 use std::sync::atomic::Ordering;
@@ -15,18 +14,18 @@ use crate::base::ids::CallSite;
 use crate::base::outcome::Outcome;
 use crate::base::unwinding::OnDrop;
 
-/// The warning for a user who follows a run's output as it is printed.
+/// A warning for users who are watching a run's output live.
 const NESTED_OUTPUT: &str = "note: from here on, printed lines may also come from separate simulations that the test \
                              starts, such as a copy of a server that checks its disk";
 
-/// Starts a simulation by calling `run`, and handles the case that the caller is itself a simulated thread. `run` gets
-/// the ids of the enclosing simulations, if there are any, and these stand still until it returns.
+/// Starts a simulation by calling `run`, even if the caller is itself a simulated thread. `run` receives the IDs of any
+/// enclosing simulations, which are suspended until it returns.
 pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<()>) -> Outcome<()> {
     if mode() != Mode::Simulated {
         return run(Vec::new());
     }
     with(|core| {
-        // An observer that only starts simulations takes no step, so it must obey here.
+        // An observer that only starts simulations never reaches a preemption point, so poll the watchdog here.
         let has_failed = core.poll_watchdog(Some(place));
         if has_failed {
             core.stop_here(place);
@@ -37,7 +36,7 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
             NOTED.call_once(|| println!("{NESTED_OUTPUT}"));
         }
         let inner = core.wait_for_another(|| run([&core.outer[..], &[core.id]].concat()));
-        core.take_printed(); // No thread of the outer run has printed these lines.
+        core.take_printed(); // Discard the lines that the inner run printed.
         core.detectors.watchdog.add_nested_run(&inner);
         inner
     })
@@ -45,7 +44,7 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
 
 impl Core {
     /// Calls `wait`, which blocks this OS thread on another simulation, such as a nested one. Meanwhile the watchdog
-    /// does not take this run for stalled, and labsim treats the OS thread as an ordinary one.
+    /// does not consider this run stalled, and labsim treats the OS thread as an ordinary one.
     pub(super) fn wait_for_another<R>(&self, wait: impl FnOnce() -> R) -> R {
         let set_waiting = |waits| {
             self.detectors.watchdog.waits_for_another.store(waits, Ordering::Relaxed);

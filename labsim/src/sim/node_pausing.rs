@@ -1,8 +1,8 @@
 //! Pauses and resumes nodes. A paused node's threads freeze, and later continue as if nothing had happened.
 //!
-//! A frozen thread is woken like any other, by a notification, a lock, a timer. But it does not
-//! enter the list of ready threads: its status is `Paused` until the node is resumed. So code that
-//! wakes a thread need not know whether it is frozen.
+//! A paused thread can be woken like any other, by a notification, an unlock or a timer. Instead of entering the ready
+//! queue, however, it has the status `Paused` until the node resumes. Code that wakes a thread therefore does not need
+//! to know whether the thread is paused.
 
 use super::core::Core;
 use super::slot::Status;
@@ -15,13 +15,13 @@ const PAUSED: u64 = 1 << 32;
 const RESUMED: u64 = 2 << 32;
 
 impl Core {
-    /// Freezes the threads of `incarnation`, one incarnation of a node. If the caller is one of them, returns once they
+    /// Pauses the threads of `incarnation`, one incarnation of a node. If the caller is one of them, returns once they
     /// resume.
     pub(crate) fn pause(&self, incarnation: Incarnation, place: CallSite) {
         let is_own = self.incarnation() == Some(incarnation);
         self.threads.borrow_mut().pause(incarnation);
         self.mix(PAUSED | u64::from(incarnation.number));
-        // An observer is paused once its lock is released.
+        // If the caller is an observer, its thread pauses later, after releasing the lock.
         if is_own && !self.must_not_switch() {
             self.stay_while_paused(place);
         }
@@ -66,7 +66,7 @@ impl ThreadTable {
         }
     }
 
-    /// True if the thread's node is paused.
+    /// Returns true if the thread's node is paused.
     #[inline]
     pub(super) fn is_paused(&self, slot: u32) -> bool {
         self.slots[slot as usize].incarnation.is_some_and(|incarnation| self.paused.contains(&incarnation))

@@ -1,6 +1,6 @@
-//! Binds each lock, channel or other synchronization object to one simulation, and panics at a use from elsewhere.
+//! Binds each lock, channel or other synchronization object to one simulation, and panics if it is used elsewhere.
 //!
-//! Each type in `sync` resets its own state when a static passes to the next run.
+//! Each type in `sync` resets its own state when a static is reused by the next run.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -14,11 +14,12 @@ use crate::base::static_addresses;
 
 /// Records which simulation a synchronization object belongs to: the one that used it first.
 ///
-/// A lock that simulated threads share with others would block an OS thread, and one that outlives its run carries
-/// state into the next. So a later use from elsewhere panics. Only a static passes from one run to the next.
+/// A lock shared with threads outside the simulation could block the simulation's OS thread, and a lock that outlives
+/// its run would carry state into the next one. Using the object anywhere else therefore panics. Only statics can be
+/// reused across runs.
 #[derive(Debug, Default)]
 pub(crate) struct Owner {
-    /// The simulation's id (high 32 bits) and the object's serial number in it (low 32 bits), or 0 before the first
+    /// The simulation's ID (high 32 bits) and the object's serial number in it (low 32 bits), or 0 before the first
     /// use.
     bound: AtomicU64,
 }
@@ -55,7 +56,7 @@ impl Owner {
         self.bound.load(Ordering::Relaxed) as u32
     }
 
-    /// Binds the object to ordinary OS threads, so that a later use inside a simulation is noticed.
+    /// Binds the object to ordinary OS threads, so that a later use inside a simulation can be detected.
     #[inline]
     #[track_caller]
     pub(crate) fn outside(&self) {
@@ -69,8 +70,8 @@ impl Owner {
         (self.bound.load(Ordering::Relaxed) >> 32) as u32
     }
 
-    /// Assigns a synchronization object to the simulation `core` at its first use there. Returns true if it is a static
-    /// that this run may take over from earlier runs, so that its state has to be reset.
+    /// Binds the object to the simulation `core` on first use. Returns true if the object is a static that this run is
+    /// taking over, in which case its state must be reset.
     #[cold]
     fn bind_to_simulation(&self, core: &Core, place: CallSite) -> bool {
         let is_lent = static_addresses::address_of(self).is_some() && core.lease_statics();
@@ -118,8 +119,8 @@ impl Objects {
 }
 
 impl Core {
-    /// Gets this run the exclusive right to use locks and channels in statics, and waits while a parallel run has it.
-    /// Returns true once it has the right. Returns false at once if this run is nested in the run that has it.
+    /// Acquires exclusive access to the locks and channels in statics, waiting for a parallel run to release it if
+    /// necessary, and returns true. Returns false immediately if an enclosing run holds the lease.
     pub(crate) fn lease_statics(&self) -> bool {
         let is_outer = statics_lease::holder().is_some_and(|run| self.outer.contains(&run));
         if !is_outer {
@@ -130,7 +131,7 @@ impl Core {
 
     /// Records that the static at `address` was reset for this run, so that the report of a later failure can say so.
     pub(crate) fn note_static_reset(&self, address: usize, place: CallSite) {
-        // The failure of a nested run may become a part of the outer run, which must not depend on earlier runs.
+        // Skip nested runs. The outer run can observe their failures, so those must not depend on earlier runs.
         if self.outer.is_empty() && !self.ending.is_over() {
             let mut resets = self.world.static_resets.lock();
             if resets.iter().all(|(known, _)| *known != address) {
@@ -139,7 +140,7 @@ impl Core {
         }
     }
 
-    /// True if the run has used a lock, a channel or an atomic of this crate.
+    /// Returns true if the run has used a lock, a channel or an atomic of this crate.
     pub(crate) fn has_used_objects(&self) -> bool {
         self.objects.next_serial.get() > 1 || self.objects.has_used_atomics.get()
     }

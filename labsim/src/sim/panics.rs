@@ -1,6 +1,6 @@
-//! Decides when a panic fails the run: at once, or only if nothing catches it and no thread joins it.
+//! Decides when a panic fails the run: immediately, or only if nothing catches it and no thread joins it.
 //!
-//! The hook that sees panics is in `dispatch`.
+//! The panic hook itself is in `dispatch/panic_hook.rs`.
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -34,7 +34,7 @@ impl Panics {
 
 impl Core {
     /// Handles a panic of the running thread at the moment it begins. Fails the run, unless `Rules::caught_panics` lets
-    /// programs catch panics: then the panic is only stored for later.
+    /// programs catch panics, in which case the panic is only stored for later.
     pub(crate) fn panicked(&self, failure: Failure) {
         if self.config.rules.caught_panics
             && !self.must_not_switch()
@@ -59,7 +59,8 @@ impl Core {
         let message = unwinding::message(payload);
         let matches_payload = |seen: &Failure| seen.message.ends_with(&message);
         let own = self.threads.borrow_mut().slots[self.running.slot() as usize].panic.take().map(|own| *own);
-        // `join().unwrap()`, a poisoned lock and the end of a scope only say that another thread has panicked.
+        // A panic from `join().unwrap()`, a poisoned lock or the end of a scope merely propagates another thread's
+        // panic. Report the original one instead.
         let is_propagated =
             ["Any { .. }", "PoisonError { .. }", "a scoped thread panicked"].iter().any(|echo| message.ends_with(echo));
         let joined = self
@@ -69,6 +70,8 @@ impl Core {
             .take_if(|joined| is_propagated || own.is_none() && matches_payload(joined));
         let failure_without_hook = || self.failure(FailureKind::Panic, unwinding::silent(payload, spawned));
         let failure = joined.or(own.filter(matches_payload)).unwrap_or_else(failure_without_hook);
+
+        // The main thread has serial number 1, and its panic always fails the run.
         match self.current_serial() {
             2.. if self.config.rules.caught_panics && self.config.rules.unjoined_panics => {}
             serial @ 2.. if self.config.rules.caught_panics => {
@@ -78,9 +81,8 @@ impl Core {
         }
     }
 
-    /// Runs `wait`, in which a thread scope waits for its threads before it rethrows a panic that it has caught.
-    /// Meanwhile that panic is listed as one that no thread has joined, so that it is still reported if the run ends
-    /// during the wait.
+    /// Runs `wait`, in which a thread scope waits for its threads before resuming a panic that it has caught. The panic
+    /// is temporarily listed as unjoined, so that it is still reported if the run ends during the wait.
     pub(crate) fn holding_panic<R>(&self, wait: impl FnOnce() -> R) -> R {
         let slot = self.running.slot() as usize;
         let serial = self.current_serial();
@@ -105,8 +107,8 @@ impl Core {
         }
     }
 
-    /// Notes that the program has joined the thread `key`. If that thread panicked, the program now has the panic, and
-    /// the run no longer fails for a panic that no thread joined.
+    /// Records that the program has joined the thread `key`. If that thread panicked, handling the panic is now up to
+    /// the program, so it no longer fails the run as an unjoined panic.
     pub(crate) fn hand_over_panic(&self, key: ThreadKey) {
         let panic = self.panics.unjoined.borrow_mut().remove(&key.serial);
         if panic.is_some() {

@@ -1,6 +1,7 @@
-//! Implements preemption points, at which a thread may lose the processor, and charges virtual time for each step.
+//! Implements *preemption points*, the only places where the scheduler can interrupt a running thread.
 //!
-//! `ready_queue.rs` decides whether the thread is preempted at a point.
+//! An ordinary point counts as one operation and advances the clock. The run's strategy (see `strategies/mod.rs`) then
+//! decides whether the thread continues or goes back into the ready queue.
 
 use std::cell::Cell;
 use std::ops::ControlFlow;
@@ -14,11 +15,11 @@ use super::thread_table::ThreadTable;
 use crate::base::decision::Kind;
 use crate::base::ids::CallSite;
 
-/// How many preemption points pass between two checks of the run's time and step limits. These checks also sample where
-/// a busy thread is, so the number is prime, which spreads the samples over all lines of a loop.
+/// The number of preemption points between checks of the run's limits. The busy-loop detector takes its samples during
+/// these checks, so the number is prime in order to spread the samples over all lines of a loop.
 const CHECK_EVERY: u32 = 31;
 
-/// The kind of operation at a preemption point. Only `Scheduler::SelectiveWalk` distinguishes between them.
+/// The kind of operation at a preemption point. This only matters to `Scheduler::SelectiveWalk`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Point {
     /// Acquiring a lock.
@@ -64,10 +65,10 @@ impl PreemptionState {
 }
 
 impl Core {
-    /// Marks a preemption point: spends a step of virtual time, fires due timers, and may switch to another thread.
+    /// Marks a preemption point: counts one operation, handles expired timers, and may switch to another thread.
     ///
-    /// Called at the start of what others can notice (a lock, a send), and at
-    /// its end where leaving it is noticeable too (an unlock).
+    /// This is called before each operation that other threads can observe, such as locking or sending. It is also
+    /// called after operations whose completion is observable, such as unlocking.
     #[inline]
     pub(crate) fn point(&self, place: CallSite) {
         self.point_of(Point::Other, place);
@@ -75,7 +76,7 @@ impl Core {
 
     /// Like [`point`](Self::point), but for a specific kind of operation.
     pub(crate) fn point_of(&self, point: Point, place: CallSite) {
-        // One random number serves two purposes: its high bits set the duration, and its low bits select the point.
+        // The high bits determine how long the operation takes, and the low bits whether to consider a preemption.
         let bits = self.running.draw(Draws::next_point);
         self.clock.tick(bits);
         self.report_progress();
@@ -90,7 +91,8 @@ impl Core {
 
     /// Gives the scheduler a chance to preempt the running thread while it holds a lock: just after the lock is taken,
     /// or just before it is released. This costs no virtual time. Only `try_lock` can notice such a preemption, so
-    /// three quarters of the runs turn it on only at their first `try_lock`, and the rest from the start.
+    /// three quarters of the runs enable these points only at their first `try_lock`. The rest enable them from the
+    /// start.
     #[inline]
     pub(crate) fn point_with_lock(&self, place: CallSite) {
         if self.preemption.preempts_holders.get()
@@ -100,8 +102,8 @@ impl Core {
         }
     }
 
-    /// Turns on the preemption of threads that hold a lock, for the rest of the run. It is called when the program
-    /// tests whether a lock is free, as `try_lock` does, since only such a test can notice these preemptions.
+    /// Enables `point_with_lock` for the rest of the run. Called when the program tests whether a lock is free, as
+    /// `try_lock` does, because only such a test can observe those preemptions.
     pub(crate) fn tries_lock(&self) {
         self.preemption.preempts_holders.set(true);
     }
@@ -145,7 +147,7 @@ impl Core {
     }
 
     /// Gives the scheduler the chance to preempt the running thread at this preemption point, or to put it to sleep for
-    /// a while. `with_lock` says that the point is inside a critical section.
+    /// a while. `with_lock` is true for a point from `point_with_lock`.
     #[inline(never)]
     fn consider_preemption(&self, point: Point, with_lock: bool, place: CallSite) {
         if self.must_not_switch() || self.is_unwinding() {
@@ -162,6 +164,8 @@ impl Core {
         let new_rank = self.running.draw(|draws| ready.strategy.at_point(point, lowest_rank, scheduling, draws));
         let Some(rank) = new_rank else { return };
         drop(table);
+
+        // Shrinking may have removed this preemption from the run.
         let text = || format!("is preempted at {place}{}", if with_lock { ", with the lock held" } else { "" });
         let is_kept = self.decide_for_thread(Kind::Preemption, with_lock, text);
         if is_kept {
@@ -178,7 +182,7 @@ impl Core {
         self.suspend();
     }
 
-    /// Gives the processor to another ready thread, or keeps it if there is none.
+    /// Returns control to the scheduler, which may pick another ready thread or this one again.
     pub(crate) fn yield_now(&self, place: CallSite) {
         if self.must_not_switch() {
             self.unwind_again_if_caught(place);
@@ -193,8 +197,7 @@ impl Core {
         self.suspend();
     }
 
-    /// Puts the running thread back into the ready queue when it gives up the processor by itself. Under
-    /// `Scheduler::Priorities` it falls behind all others. The caller then suspends it.
+    /// Puts the running thread back into the ready queue when it yields. The caller must then suspend it.
     pub(super) fn requeue(&self, place: CallSite) {
         let table = &mut *self.threads.borrow_mut();
         let scheduling = &mut table.slots[self.running.slot() as usize].scheduling;

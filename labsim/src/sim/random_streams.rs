@@ -1,17 +1,17 @@
 //! Gives each simulated thread its own stream of random numbers for the scheduler's choices.
 //!
-//! Each choice is drawn by the thread that it concerns. Its name is (the thread, the number of its last point, how
-//! many draws came since), and its value is a hash of the seed and that name. A thread is named by its parent, its
-//! node, its own name, and how many such threads its parent has spawned before. So if something is taken out of a run,
-//! all other threads keep their draws.
+//! Each random choice is drawn from the stream of the thread that it affects. The value is a hash of the seed, the
+//! thread's identity, the index of its latest preemption point, and the number of draws since that point. A thread's
+//! identity consists of its parent, its node, its name and a counter that distinguishes siblings. As a result, removing
+//! something from a run does not change the numbers that other threads draw.
 //!
-//! `ready_queue.rs` and `preemption.rs` base their choices on these numbers.
+//! The strategies and `preemption.rs` base their choices on these numbers.
 
 use crate::base::ids::Incarnation;
 use crate::base::random_stream::{fnv1a, scramble};
 
-/// The most counters that a thread keeps of the threads it has spawned, one for each combination of thread name and
-/// node. Further combinations share the last counter. The counts go into the seeds of the children's random numbers.
+/// The maximum number of child counters per thread. There is one counter for each combination of thread name and node,
+/// and any further combinations share the last counter. The counts are used to seed the children's streams.
 const KINDS_MAX: usize = 64;
 
 /// One thread's own stream of random numbers, from which the scheduler makes its choices about that thread.

@@ -1,5 +1,5 @@
-//! Decides whether a random event (a fault, a preemption) happens, or is left out to shrink a failing run. A run that
-//! starts from a seed alone keeps all such events, and lists none.
+//! Decides whether a random event (a fault, a preemption) happens, or is left out to shrink a failing run. An ordinary
+//! run keeps all of these events and does not track them.
 
 use std::time::Duration;
 
@@ -10,16 +10,15 @@ use crate::base::event::Class;
 use crate::world::Decisions;
 
 impl Core {
-    /// Returns true if the fault or preemption `name` is to happen, and false if the shrinking of a failure left it
-    /// out.
+    /// Returns true if the fault or preemption `name` should happen, or false if shrinking has removed it.
     #[inline]
     pub(crate) fn decide(&self, name: Name, text: impl Fn() -> String) -> bool {
         self.world.decisions.get().is_none_or(|decisions| self.look_up(decisions, name, &text))
     }
 
-    /// Returns true if a random event of the running thread, such as a preemption, is to happen, and false if shrinking
-    /// has left it out. The event is identified by the thread's latest preemption point, and `after` tells apart a
-    /// second event just after that point. `text` describes the event, in words that follow the thread's name.
+    /// Like [`decide`](Self::decide), for an event on the running thread, such as a preemption. The event is identified
+    /// by the thread's latest preemption point, and `after` distinguishes a second event just after that point. `text`
+    /// returns a description, which is appended to the thread's name.
     #[inline]
     pub(super) fn decide_for_thread(&self, kind: Kind, after: bool, text: impl Fn() -> String) -> bool {
         let draws = self.running.draws();

@@ -1,10 +1,10 @@
 //! Defines the state that a simulation keeps for each thread.
 //!
-//! Each thread has a *slot*, which is reused when the thread has ended. Lists and timers remember a
-//! wait as the pair (slot, *epoch*): the epoch counts up whenever a thread is woken, so that an
-//! entry left over from an earlier wait is recognised.
+//! Each thread occupies a *slot*, which is reused after the thread exits. Wait lists and timers identify a wait by the
+//! pair (slot, *epoch*). The epoch is incremented whenever the thread is woken, which makes it possible to recognize
+//! stale entries from earlier waits.
 //!
-//! All slots together are in `thread_table.rs`.
+//! The slots are stored in the thread table (`thread_table.rs`).
 
 use std::any::Any;
 use std::borrow::Cow;
@@ -26,7 +26,7 @@ pub(crate) enum WaitKind {
     Lock(u32),
     /// The thread waits for read access to the `RwLock` with this serial number, behind a waiting writer.
     BehindWriter(u32),
-    /// The thread waits for a one-time initialisation, which the thread with this serial number is running.
+    /// The thread waits for a one-time initialization, which the thread with this serial number is running.
     Once(u32),
     Barrier,
     /// The thread waits for a notification of a `Condvar`.
@@ -41,7 +41,7 @@ pub(crate) enum WaitKind {
     Select,
     Sleep,
     Park,
-    /// The thread waits for the end of the thread with this serial number.
+    /// The thread waits for the thread with this serial number to exit.
     Join(u32),
     /// The thread waits for the simulated environment, such as a network delay or a disk. The wait is timed by the
     /// simulation's global clock, and not by the node's own clock.
@@ -51,8 +51,8 @@ pub(crate) enum WaitKind {
 }
 
 impl WaitKind {
-    /// True for the waits in which a thread may stay, or to which it may return, until a thread of a crashed node acts.
-    /// A crash frees the node's locks and ends its threads, so a wait for a lock or for a thread ends by itself.
+    /// Returns true if a wait of this kind, or a loop around it, could last forever when it depends on a crashed node.
+    /// Waits for locks and threads cannot, because a crash releases the node's locks and terminates its threads.
     pub(super) fn may_outlast_a_crash(self) -> bool {
         use WaitKind::*;
         matches!(self, Barrier | Condvar | Condition | Receive | Send | HandOver | Select | Sleep | Park)
@@ -68,7 +68,7 @@ pub(crate) struct Held {
     pub(crate) is_shared: bool,
 }
 
-/// Identifies one particular wait of a simulated thread. Timers and wait lists store it, so that a wake-up meant for an
+/// Identifies one particular wait of a simulated thread. Timers and wait lists store it, so that a wakeup meant for an
 /// earlier wait of the thread is ignored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Waiter {
@@ -76,15 +76,15 @@ pub(crate) struct Waiter {
     pub(super) epoch: u32,
 }
 
-/// A note that a thread was woken by a notification from a thread that held a lock. It is kept only in recorded runs,
-/// and has the id of the event that caused the wake-up.
+/// Records that a thread was notified by a thread that held a lock. `cause` is the event that caused the wakeup. This
+/// is only used in recorded runs.
 pub(super) struct Notified {
     pub(super) slot: u32,
     pub(super) serial: u32,
     pub(super) cause: u64,
 }
 
-/// A unique id of a simulated thread. It never refers to another thread, even after this one has ended and its entry in
+/// A unique ID of a simulated thread. It never refers to another thread, even after this one has ended and its entry in
 /// the thread table is reused.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct ThreadKey {
@@ -107,6 +107,7 @@ pub(super) enum Status {
     Dying,
 }
 
+/// One entry in the thread table.
 pub(super) struct Slot {
     pub(super) status: Status,
     pub(super) fiber: Option<Fiber>,
@@ -119,20 +120,20 @@ pub(super) struct Slot {
     pub(super) why: WaitKind,
     pub(super) place: CallSite,
     pub(super) since: u64,
-    /// When the thread's node was last resumed after a pause. A value from the slot's former thread is below `since`.
+    /// When the thread's node was last resumed after a pause. A value left by the slot's previous thread is harmless,
+    /// because it is no later than `since`.
     pub(super) resumed_at: u64,
-    /// Whether the thread's current wait has no time-out, so that only another thread can end it.
+    /// Whether the thread's current wait has no timeout, so that only another thread can end it.
     pub(super) waits_forever: bool,
-    /// Whether the detector of missed notifications (`check_for_stuck_threads`) has woken the thread, only so that it evaluates its
-    /// `wait_while` condition and waits again.
+    /// Whether the detector of missed notifications (`check_for_stuck_threads`) has woken the thread, only so that it
+    /// evaluates its `wait_while` condition and waits again.
     pub(super) woken_to_check: bool,
     pub(super) timed_out: bool,
-    /// Whether an `unpark` is pending, so that the thread's next `park` returns at once.
+    /// Whether an `unpark` is pending, so that the thread's next `park` returns immediately.
     pub(super) parking_token: bool,
     /// Whether the thread is inside `node::visit`, where it works with the data of a node that it does not belong to.
     pub(super) visits: bool,
-    /// The node whose data the thread works with while it is inside `Node::visit`, in that node's incarnation (one
-    /// period from a start to a crash).
+    /// The node incarnation that the thread is visiting, if it is inside `Node::visit`.
     pub(super) host: Option<Incarnation>,
     /// Whether the thread's visit ends when `host` crashes, as it does inside `Node::visit_while_up`.
     pub(super) ends_with_host: bool,
@@ -145,7 +146,7 @@ pub(super) struct Slot {
     pub(super) last_section: CallSite,
     pub(super) joiners: Vec<Waiter>,
     /// The thread's own stream of random numbers for scheduling choices. While the thread runs, this field is out of
-    /// date, and `Core` has the live copy.
+    /// date, and `RunningThread` holds the live copy.
     pub(super) draws: Draws,
     pub(super) scheduling: SchedulingState,
     pub(super) children: Children,
@@ -156,13 +157,13 @@ pub(super) struct Slot {
     pub(super) panic: Option<Box<Failure>>,
     /// Whether the thread was unwinding from a panic when it was last suspended.
     pub(super) unwinds: bool,
-    /// Whether the thread is stopped at a place where it can react to being killed by simply returning, as before its
-    /// first step. Then its stack need not be unwound. See `crash.rs`.
+    /// Whether the thread can return normally if it is killed at its current position, for example before it has
+    /// started. This avoids unwinding its stack. See `crash.rs`.
     pub(super) returns_if_killed: bool,
-    /// The thread's stack is larger than usual, and does not go back to the pool.
+    /// Whether the thread's stack is larger than usual, in which case it is not returned to the pool.
     pub(super) has_own_stack: bool,
-    // While the run is recorded; see `event_causes.rs`.
-    /// The id of the thread's latest event in the run's record, or 0 if there is none. The thread's next event names it
+    // The remaining fields are only used in recorded runs. See `event_causes.rs`.
+    /// The ID of the thread's latest event in the run's record, or 0 if there is none. The thread's next event names it
     /// as its cause.
     pub(super) cause: u64,
     /// The number that identifies the thread in the run's recorded events.
@@ -186,7 +187,8 @@ impl Slot {
         (self.waker_event != 0).then(|| ("waker", self.waker_event.into()))
     }
 
-    /// Returns where the thread's current or last critical section began. Only a recorded run knows the latter.
+    /// Returns where the thread's current or last critical section began. The latter is only available in recorded
+    /// runs.
     pub(super) fn section(&self) -> Option<CallSite> {
         self.held.last().map(|held| held.place).or(self.has_locked.then_some(self.last_section))
     }

@@ -1,6 +1,6 @@
 //! Spawns simulated threads, and cleans up after those that have ended.
 //!
-//! Unwinding is in `crash.rs`.
+//! See `crash.rs` for how threads are killed.
 
 use std::borrow::Cow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -29,8 +29,8 @@ pub(crate) struct NewThread {
 }
 
 impl NewThread {
-    /// Returns the spawn arguments for a thread called `name` that belongs to no node and starts at once, such as the
-    /// main thread.
+    /// Returns the spawn arguments for a thread called `name` that belongs to no node and starts immediately, such as
+    /// the main thread.
     #[track_caller]
     pub(super) fn without_node(name: &'static str) -> Self {
         Self {
@@ -43,7 +43,7 @@ impl NewThread {
     }
 }
 
-/// Drops the payload of a panic. If its destructor panics, leaks that payload.
+/// Drops a panic payload. If its destructor also panics, the second payload is leaked.
 fn discard(thrown: std::thread::Result<()>) {
     if let Err(again) = catch_unwind(AssertUnwindSafe(|| drop(thrown))) {
         std::mem::forget(again);
@@ -65,8 +65,8 @@ impl Core {
     /// for a stack, fails the run and returns `None`.
     pub(crate) fn spawn(&self, new: NewThread, body: impl FnOnce() + 'static) -> Option<ThreadKey> {
         let stack = self.allocate_stack(new.stack_bytes, new.place)?;
-        // The panic hook has reported a student's panic already. The payload that arrives here is
-        // not needed any more, but may own something whose destructor panics.
+        // The panic hook has already reported any panic in `body`. The payload is no longer needed, but dropping it
+        // requires care because its destructor may panic.
         let fiber = Fiber::new(stack, move || {
             discard(catch_unwind(AssertUnwindSafe(move || {
                 if with(Core::begin_thread) {
@@ -79,7 +79,7 @@ impl Core {
     }
 
     /// Runs first on a new thread, and logs its start in the run's record. Returns false if the thread was killed
-    /// before it could begin, so that its closure must not run.
+    /// before it could begin, in which case its closure must not run.
     fn begin_thread(&self) -> bool {
         if self.is_dying() {
             self.unwind_unless_panicking();
@@ -97,7 +97,7 @@ impl Core {
         if table.count() >= self.config.thread_limit {
             let limit = self.config.thread_limit;
             let most_common = table.most_common_name();
-            drop(table); // Failing reads names.
+            drop(table); // `fail` borrows the table to look up the thread's name.
             let most_common = most_common.map_or(String::new(), |(count, name, incarnation)| {
                 format!(", {count} of them {}", self.name_with_node(&name, incarnation))
             });
@@ -119,13 +119,15 @@ impl Core {
     fn add_thread(&self, new: NewThread, fiber: Fiber) -> ThreadKey {
         let event = if self.config.record { self.record_spawn(new.incarnation, new.place) } else { 0 };
         let mut table = self.threads.borrow_mut();
+
+        // A thread's random stream is derived from its parent's. Only the main thread has no parent.
         let (cause, draws) = match table.slots.get_mut(self.running.slot() as usize) {
             Some(parent) => (parent.cause, parent.children.add(self.running.draws(), &new.name, new.incarnation)),
             None => (0, Draws::new(self.running.draw(Draws::next))),
         };
         let slot = table.free.pop().unwrap_or_else(|| {
-            // A signal handler reads the table if it is not borrowed, so it must
-            // see the table change only within the borrow.
+            // A signal handler may read the table whenever it is not borrowed. The fences keep the compiler from moving
+            // this change outside the borrow.
             compiler_fence(Ordering::SeqCst);
             table.slots.push(Slot::empty(new.place));
             compiler_fence(Ordering::SeqCst);
@@ -155,6 +157,8 @@ impl Core {
         thread.draws = draws;
         thread.last_section = new.place;
         thread.returns_if_killed = true;
+
+        // A delayed thread starts out waiting for a timer.
         if new.delay_nanos == 0 {
             table.make_ready(slot);
         } else {

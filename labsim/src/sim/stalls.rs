@@ -1,6 +1,6 @@
-//! Asks the run's stall policy at each unlock, and puts the releasing thread to sleep if the policy says so.
+//! Consults the run's stall policy after each unlock, and puts the thread to sleep if the policy returns a duration.
 //!
-//! `crate::stall` has the public functions.
+//! The public API is in `crate::stall`.
 
 use std::cell::{Cell, RefCell};
 use std::panic::Location;
@@ -27,7 +27,7 @@ pub struct Unlock<'a> {
     pub is_visit: bool,
     /// Where the thread took the lock.
     pub section: &'static Location<'static>,
-    /// The stall that begins if the policy returns a duration. Drop the handle otherwise.
+    /// A handle to the stall that begins if the policy returns a duration. If the policy returns `None`, discard it.
     pub stall: Stall,
 }
 
@@ -63,7 +63,7 @@ impl Core {
 
     #[inline(never)]
     fn stall_if_wanted(&self, section: CallSite) {
-        // With a kill pending, the wait would begin only after another switch, and the handle would not name it.
+        // If killed threads are pending, another switch would precede the wait, and the handle would not identify it.
         if self.must_not_switch() || self.kills.are_pending() || self.is_unwinding() || self.last_taken().is_some() {
             return;
         }

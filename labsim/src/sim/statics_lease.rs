@@ -1,14 +1,14 @@
 //! Lets only one run at a time use the locks, condition variables and atomics that are stored in statics.
 //!
-//! Tests run side by side, and such an object exists only once, or guards data that does.
-//! So a run takes the *lease* when it first touches one,
-//! and keeps it to its end. There is one lease for all of them, so that two runs cannot wait for each other.
+//! Tests run in parallel, but a static, and any data that it guards, is shared by the whole process. A run therefore
+//! acquires the *lease* when it first uses such a static, and holds it until the run ends. A single lease covers all
+//! statics, so two runs cannot deadlock.
 //!
 //! `object_binding.rs` decides which objects need the lease.
 
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
-/// The run that has the lease. The lock is std's, for the same reason as the lock of the stacks in `fiber.rs`.
+/// The run that holds the lease. This uses std's mutex for the same reason as `POOL` in `fiber.rs`.
 static HOLDER: Mutex<Option<u32>> = Mutex::new(None);
 static RELEASED: Condvar = Condvar::new();
 
@@ -26,7 +26,7 @@ pub(super) fn acquire(run: u32) {
     *holder.unwrap_or_else(PoisonError::into_inner) = Some(run);
 }
 
-/// Gives up the exclusive right of `run` to use statics. Does nothing if `run` does not have it.
+/// Releases the lease if `run` holds it.
 pub(super) fn release(run: u32) {
     let released = lock().take_if(|holder| *holder == run);
     if released.is_some() {

@@ -1,6 +1,6 @@
 //! Blocks and wakes simulated threads, including for `join` and `park`.
 //!
-//! Which thread is woken first is decided where the list is kept; when it runs is decided in `scheduler_loop.rs`.
+//! `wait_list.rs` decides which waiter is woken, and `scheduler_loop.rs` decides when it runs.
 
 use std::time::Duration;
 
@@ -20,13 +20,13 @@ impl Core {
         Waiter { slot, epoch: self.threads.borrow().slots[slot as usize].epoch }
     }
 
-    /// Returns true if the wait that `waiter` identifies is still going on: its thread has not been woken or killed
+    /// Returns true if the wait that `waiter` identifies is still in progress: its thread has not been woken or killed
     /// since.
     pub(crate) fn is_waiting(&self, waiter: Waiter) -> bool {
         ThreadTable::is_waiting(&self.threads.borrow().slots, waiter)
     }
 
-    /// Wakes the thread that `waiter` names, and returns whether it was still in that wait. The waking thread's last
+    /// Wakes the thread identified by `waiter`, and returns whether it was still in that wait. The waking thread's last
     /// event becomes the cause of the woken thread's next event.
     #[inline]
     pub(crate) fn wake(&self, waiter: Waiter) -> bool {
@@ -38,23 +38,23 @@ impl Core {
         is_woken
     }
 
-    /// Blocks until woken, or until the clock of the thread's node shows `until`. Returns true on a time-out.
+    /// Blocks until woken, or until the clock of the thread's node shows `until`. Returns true on a timeout.
     ///
-    /// The code that will wake the thread must have its `next_wait` by now.
+    /// The caller must already have stored the result of `next_wait` where the waking thread can find it.
     #[inline]
     pub(crate) fn wait(&self, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         self.wait_from(self.now(), why, place, until)
     }
 
-    /// Blocks the running thread until it is woken, or until its node's clock shows `until`. Returns true on a
-    /// time-out. The wait counts as having begun at `since`, so that a thread that resumes an interrupted wait keeps
-    /// its total waiting time.
+    /// Blocks the running thread until it is woken, or until its node's clock shows `until`. Returns true on a timeout.
+    /// The wait counts as having begun at `since`, so that a thread that resumes an interrupted wait keeps its total
+    /// waiting time.
     #[inline]
     pub(crate) fn wait_from(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         self.wait_in_world(since, why, place, until.map(|until| self.to_global_time(until)))
     }
 
-    /// Sleeps for `duration` on the simulation's global clock, whatever the node's own clock shows.
+    /// Sleeps for `duration` on the simulation's global clock, regardless of the node's own clock.
     pub(crate) fn sleep_in_world(&self, duration: Duration, place: CallSite) {
         let now = self.now();
         self.wait_in_world(now, WaitKind::World, place, Some(now.saturating_add(nanos(duration.as_nanos()))));
@@ -77,14 +77,14 @@ impl Core {
         true
     }
 
-    /// Blocks until woken, or until the simulation's global clock shows `until`. Returns true on a time-out.
+    /// Blocks until woken, or until the simulation's global clock shows `until`. Returns true on a timeout.
     fn wait_in_world(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         let event = self.begin_wait(since, why, place, until);
         self.suspend();
         self.end_wait(event, since, why, place)
     }
 
-    /// Marks the running thread as waiting, and sets a timer if there is a deadline `until`. Returns the id of the
+    /// Marks the running thread as waiting, and sets a timer if there is a deadline `until`. Returns the ID of the
     /// event that logs this wait in the run's record, or 0 if none is logged.
     #[inline(always)]
     fn begin_wait(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> u64 {
@@ -92,12 +92,14 @@ impl Core {
             self.reject_wait(why, place);
         }
         if self.kills.are_pending() {
-            self.suspend(); // Perhaps this very thread was killed.
+            self.suspend(); // Let the scheduler unwind the killed threads, which may include this one.
         }
         if why.may_outlast_a_crash() {
             self.end_stranded_visit();
         }
-        self.mix(until.unwrap_or(u64::MAX)); // So two runs differ from the turn on in which they part.
+
+        // Hash the deadline now, so that the hashes of two diverging runs differ before the timer expires.
+        self.mix(until.unwrap_or(u64::MAX));
         let event = self.record_wait(why, place);
         let current = self.running.slot();
         {
@@ -120,7 +122,7 @@ impl Core {
     }
 
     /// Does the bookkeeping after the running thread has woken from a wait, and returns true if the wait timed out.
-    /// `event` is the id that `begin_wait` returned.
+    /// `event` is the ID that `begin_wait` returned.
     #[inline(always)]
     fn end_wait(&self, event: u64, since: u64, why: WaitKind, place: CallSite) -> bool {
         if event != 0 {
@@ -145,7 +147,7 @@ impl Core {
         self.threads.borrow().slots[self.running.slot() as usize].woken_to_check
     }
 
-    /// Decides at random whether the wait that the running thread is about to begin ends with a spurious wake-up.
+    /// Decides at random whether the wait that the running thread is about to begin ends with a spurious wakeup.
     pub(crate) fn wakes_spuriously(&self) -> bool {
         self.config.rules.spurious_wake_ups
             && self.pick(8) == 0
@@ -182,7 +184,8 @@ impl Core {
         ThreadKey { simulation: self.id, slot: self.running.slot(), serial: self.current_serial() }
     }
 
-    /// Blocks the running thread until it is unparked or `until` is reached. Returns at once if an unpark is pending.
+    /// Blocks the running thread until it is unparked or `until` is reached. Returns immediately if an unpark is
+    /// pending.
     pub(crate) fn park(&self, place: CallSite, until: Option<u64>) {
         let current = self.running.slot();
         let take_token = || {
@@ -201,7 +204,7 @@ impl Core {
         take_token();
     }
 
-    /// Wakes the thread `key` if it is parked, or else makes its next `park` return at once.
+    /// Wakes the thread `key` if it is parked, or else makes its next `park` return immediately.
     pub(crate) fn unpark(&self, key: ThreadKey) {
         self.assert_same_simulation(key);
         let mut table = self.threads.borrow_mut();

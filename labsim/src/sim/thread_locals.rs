@@ -20,7 +20,7 @@ impl Core {
         Some(value)
     }
 
-    /// Destroys the thread-locals of the running thread, the youngest first. A destructor may make further ones.
+    /// Destroys the thread-locals of the running thread, newest first, including any that their destructors create.
     pub(super) fn drop_locals(&self) {
         let slot = self.running.slot() as usize;
         let take_newest =
@@ -29,14 +29,14 @@ impl Core {
             let dropped = catch_unwind(AssertUnwindSafe(|| {
                 let _value = value;
                 if self.is_dying() {
-                    self.start_unwinding(); // So it is dropped like all else that a dead thread owns.
+                    self.start_unwinding(); // Drop the value during unwinding, like the thread's other values.
                 }
             }));
             if let Err(payload) = dropped
                 && !self.is_dying()
             {
                 self.body_panicked(payload.as_ref(), Location::caller());
-                self.report_unjoined_panic(); // std would abort.
+                self.report_unjoined_panic(); // Fail immediately, because std would abort the process here.
             }
         }
     }

@@ -28,7 +28,7 @@ impl RunningThread {
         Self { draws: Cell::new(draws), ..Self::default() }
     }
 
-    /// Returns the thread's index in the thread table. Between turns, this identifies the thread that ran last.
+    /// Returns the thread's index in the thread table. Between turns, this is the thread that ran last.
     #[inline]
     pub(super) fn slot(&self) -> u32 {
         self.slot.get()
@@ -73,8 +73,7 @@ impl RunningThread {
 }
 
 impl Core {
-    /// Lets a thread run until it waits, ends or is preempted. Returns whether
-    /// it ended.
+    /// Runs the thread in `slot` until it blocks, exits or is preempted. Returns true if it exited.
     pub(super) fn switch_to(&self, slot: u32) -> bool {
         self.mix((u64::from(slot) << 48) ^ self.now());
         if self.config.trace {
@@ -84,6 +83,7 @@ impl Core {
         self.running.turn_start.set(self.now());
         self.report_progress();
         loop {
+            // Take the fiber out of the table, which must not stay borrowed while the thread runs.
             let fiber = {
                 let mut table = self.threads.borrow_mut();
                 let thread = &mut table.slots[slot as usize];
@@ -106,10 +106,10 @@ impl Core {
                 let thread = &mut self.threads.borrow_mut().slots[slot as usize];
                 thread.fiber = Some(fiber);
                 thread.draws = self.running.draws();
-                thread.draws.next(); // That one is for the step that picks the next thread.
+                thread.draws.next(); // Skip the number that the next scheduling decision will use.
             }
-            // Crashes are carried out here, on the root's stack, which is never unwound. The thread
-            // that asked for a crash goes on at once: it is not preempted.
+            // Killed threads are unwound from here, because the scheduler's own stack is never unwound. Causing a crash
+            // is not a preemption, so a thread that suspended only for that reason is resumed immediately.
             if !self.kills.are_pending() {
                 return false;
             }
@@ -122,7 +122,7 @@ impl Core {
 
     /// Suspends the running thread. Returns when the scheduler picks it again, or unwinds it if it
     /// was killed meanwhile.
-    #[inline(always)] // Each frame makes the unwinding slower.
+    #[inline(always)] // Every extra stack frame slows down unwinding.
     pub(super) fn suspend(&self) {
         if !self.suspend_without_unwinding() {
             self.start_unwinding();
@@ -141,8 +141,8 @@ impl Core {
         !self.is_dying()
     }
 
-    /// Blocks the running thread after a failure, until the scheduler unwinds it. Returns only if the thread must not
-    /// wait.
+    /// Blocks the running thread after a failure, until the scheduler unwinds it. Returns only if the thread is not
+    /// allowed to block.
     pub(crate) fn stop_here(&self, place: CallSite) {
         if self.must_not_switch() {
             return;
@@ -152,29 +152,29 @@ impl Core {
         }
     }
 
-    /// True if the scheduler must not switch threads now, because the running thread is unwinding or runs an observer
-    /// callback.
+    /// Returns true if the scheduler must not switch threads now, because the running thread is unwinding or running an
+    /// observer callback.
     #[inline]
     pub(crate) fn must_not_switch(&self) -> bool {
         self.is_dying() || self.running.is_observing() || std::thread::panicking() && !self.config.rules.caught_panics
     }
 
-    /// True if releasing a lock may now call its observer, the callback that inspects the protected data. That is not
-    /// allowed while the thread unwinds, or inside another observer.
+    /// Returns true if releasing a lock may now call its observer, the callback that inspects the protected data. That
+    /// is not allowed while the thread unwinds, or inside another observer.
     #[inline]
     pub(crate) fn may_observe(&self) -> bool {
         !self.must_not_switch() && !self.is_unwinding()
     }
 
-    /// Runs an observer callback, and lets no other thread run until it has returned.
+    /// Runs an observer callback, preventing thread switches until it returns.
     pub(crate) fn observe<R>(&self, observer: impl FnOnce() -> R) -> R {
         let outer = self.running.is_observing.replace(true);
         let _restore = OnDrop(|| self.running.is_observing.set(outer));
         observer()
     }
 
-    /// Applies what a lock's observer callback has done, once the lock is released. If the callback has failed the run,
-    /// or has crashed or paused a node, the running thread stops or is suspended here.
+    /// Applies the effects of a lock's observer callback after the lock is released. If the callback has failed the
+    /// run, or has crashed or paused a node, the running thread stops or is suspended here.
     pub(crate) fn settle_observed(&self, place: CallSite) {
         if self.must_not_switch() {
             return;

@@ -1,4 +1,4 @@
-//! Holds the scheduler's table of threads: the ready ones, the waiting ones, and the timers that end waits.
+//! Defines the scheduler's table of threads: the ready ones, the waiting ones, and the timers that end waits.
 //!
 //! The next thread is picked in `scheduler_loop.rs`.
 
@@ -14,22 +14,21 @@ use crate::base::config::Config;
 use crate::base::ids::{CallSite, Incarnation};
 use crate::base::shared_sort;
 
-/// Sets when the timer queue is cleared of obsolete timers, whose threads were woken before the time-out. That happens
-/// when its length exceeds this number plus twice its length after the last clearing.
+/// Stale timers, whose threads have already been woken, are purged when the timer queue's length exceeds this number
+/// plus twice its length after the previous purge.
 const TIMERS_BEFORE_CLEARING: usize = 64;
 
 /// The scheduler's table of all threads, with the ready queue and the timers.
 pub(super) struct ThreadTable {
     pub(super) slots: Vec<Slot>,
     pub(super) free: Vec<u32>,
-    /// The slot of the holder of each lock that is held.
+    /// The slots of the threads that hold locks, with one entry per held lock.
     pub(super) lock_holders: Vec<u32>,
     pub(super) ready: ReadyQueue,
     pub(super) timers: Timers,
     /// The node incarnations that are paused now.
     pub(super) paused: Vec<Incarnation>,
-    /// The length of the timer queue after it was last cleared of obsolete timers. It determines when the next clearing
-    /// happens.
+    /// The length of the timer queue after stale timers were last purged. This determines when the next purge happens.
     timers_kept: usize,
     pub(super) threads_spawned: u32,
     pub(super) stacks: Stacks,
@@ -98,7 +97,7 @@ impl ThreadTable {
         at.map(|slot| slot as u32)
     }
 
-    /// How many threads exist.
+    /// Returns the number of live threads.
     pub(super) fn count(&self) -> usize {
         self.slots.len() - self.free.len()
     }
@@ -154,7 +153,7 @@ impl ThreadTable {
         is_woken
     }
 
-    /// Returns true if the wait that `waiter` identifies is still going on: its thread has not been woken or killed
+    /// Returns true if the wait that `waiter` identifies is still in progress: its thread has not been woken or killed
     /// since.
     #[inline]
     pub(super) fn is_waiting(slots: &[Slot], waiter: Waiter) -> bool {
@@ -162,8 +161,8 @@ impl ThreadTable {
         thread.status == Status::Waiting && thread.epoch == waiter.epoch
     }
 
-    /// Removes obsolete timers, whose threads were woken before the time-out, from the front of the timer queue.
-    /// Afterwards the first timer, if any, will really wake a thread.
+    /// Removes stale timers, whose threads were woken before the timeout, from the front of the timer queue. Afterwards
+    /// the first timer, if any, will really wake a thread.
     pub(super) fn drop_stale_timers(&mut self) {
         while let Some(timer) = self.timers.peek()
             && !Self::is_waiting(&self.slots, timer.waiter())
@@ -172,8 +171,7 @@ impl ThreadTable {
         }
     }
 
-    /// Drops all timers that no thread waits for: long time-outs that are never
-    /// reached would pile up.
+    /// Removes all stale timers. Otherwise, long timeouts that are never reached would accumulate.
     #[cold]
     fn drop_all_stale_timers(&mut self) {
         let slots = &self.slots;

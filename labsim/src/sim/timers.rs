@@ -1,4 +1,4 @@
-//! Holds the priority queue of the timers that end sleeps and time-outs.
+//! Defines the priority queue of the timers that end sleeps and timeouts.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -25,12 +25,12 @@ impl Timer {
 
 /// A priority queue of timers.
 ///
-/// Most waits are shorter than all others that are under way, such as a disk's sync among hundreds of lost calls. The
-/// timer of such a wait stays outside of the heap, where it would have to pass every level twice.
+/// A new timer usually expires before all the pending ones, for example when a disk sync starts while hundreds of lost
+/// calls are waiting to time out. Such a timer is kept outside the heap, which avoids sifting through every level on
+/// both insertion and removal.
 #[derive(Default)]
 pub(super) struct Timers {
-    /// The timer that fires first, if it is kept outside of the heap `later`. This spares short waits the cost of the
-    /// heap.
+    /// The earliest timer, unless it is stored in `later`.
     earliest: Option<Timer>,
     later: BinaryHeap<Timer>,
 }
@@ -45,7 +45,7 @@ impl Timers {
         }
     }
 
-    /// The timer that is due next.
+    /// Returns the timer that is due next.
     #[inline]
     pub(super) fn peek(&self) -> Option<Timer> {
         self.earliest.or_else(|| self.later.peek().copied())
@@ -62,7 +62,7 @@ impl Timers {
         self.later.len() + usize::from(self.earliest.is_some())
     }
 
-    /// All timers, in no particular order.
+    /// Iterates over all timers in no particular order.
     pub(super) fn iter(&self) -> impl Iterator<Item = Timer> {
         self.earliest.iter().chain(&self.later).copied()
     }

@@ -1,7 +1,8 @@
-//! Ends a call of `Node::visit_while_up` whose node has crashed, where it would wait for the node's dead threads.
+//! Tracks *visits*, in which a thread calls a node's code directly from outside the node.
 //!
-//! Such a visit is *stranded*. It is ended only at a wait, so a call that needs no other thread takes the same steps with
-//! and without this file.
+//! A call to `Node::visit_while_up` is *stranded* if the node crashes, because it could wait forever for the node's
+//! killed threads. A stranded visit is only aborted when it waits or yields, so a call that does not depend on other
+//! threads is unaffected.
 
 use std::panic::resume_unwind;
 
@@ -19,7 +20,7 @@ impl Core {
     }
 
     /// Returns the node incarnation whose code the running thread is calling directly, inside `Node::visit`. Returns
-    /// None outside of such a call.
+    /// `None` outside such a call.
     pub(crate) fn host(&self) -> Option<Incarnation> {
         self.threads.try_borrow().ok()?.slots.get(self.running.slot() as usize)?.host
     }
@@ -31,8 +32,8 @@ impl Core {
         std::mem::replace(&mut self.threads.borrow_mut().slots[self.running.slot() as usize].host, host)
     }
 
-    /// True if the running thread is in a direct call into a node's code (`node::visit`) that may be aborted now by
-    /// unwinding. It may not while the thread already unwinds, or runs an observer callback.
+    /// Returns true if the running thread is in a direct call into a node's code (`node::visit`) that may be aborted
+    /// now by unwinding. That is not allowed while the thread is already unwinding or is running an observer callback.
     pub(crate) fn may_end_visit(&self) -> bool {
         !self.must_not_switch() && self.threads.borrow().slots[self.running.slot() as usize].visits
     }
@@ -42,14 +43,14 @@ impl Core {
         std::mem::replace(&mut self.threads.borrow_mut().slots[self.running.slot() as usize].ends_with_host, ends)
     }
 
-    /// True if the running thread is inside `Node::visit_while_up`. The panic hook may ask at any moment.
+    /// Returns true if the running thread is inside `Node::visit_while_up`. The panic hook may call this at any time.
     #[inline]
     pub(crate) fn ends_with_host(&self) -> bool {
         let Ok(table) = self.threads.try_borrow() else { return false };
         table.slots.get(self.running.slot() as usize).is_some_and(|thread| thread.ends_with_host)
     }
 
-    /// Unwinds the running thread to its visit, if that visit is stranded.
+    /// Aborts the running thread's visit by unwinding, if the visit is stranded.
     #[inline]
     pub(super) fn end_stranded_visit(&self) {
         let has_crashed = |host: Incarnation| !self.world.is_current(host);

@@ -1,8 +1,9 @@
 //! Defines `WaitList`, the list of the threads that wait for one lock, condition variable or channel.
 //!
-//! An entry whose wait was ended by a time-out or a crash is recognised by its epoch, and skipped.
+//! An entry whose wait was ended by a timeout or a crash is recognized by its epoch, and skipped.
 //!
-//! The things waited for are in `sync` and `channel`; the scheduler picks the next thread.
+//! The locks and channels that use these lists are in `sync` and `channel`. Waking a thread only makes it ready, and
+//! the scheduler decides when it runs.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -29,7 +30,7 @@ impl WaitList {
         self.len.load(Ordering::Relaxed) == 0
     }
 
-    /// Forgets the waiters of an earlier run.
+    /// Removes any waiters left over from an earlier run.
     pub(crate) fn clear(&self) {
         self.entries.lock().clear();
         self.len.store(0, Ordering::Relaxed);
@@ -80,7 +81,7 @@ impl WaitList {
             let at = if entries.len() == 1 { 0 } else { choose(entries.len()) };
             let waiter = entries.remove(at);
             self.len.store(entries.len(), Ordering::Relaxed);
-            drop(entries); // Waking borrows the table of threads.
+            drop(entries); // Release the list before `wake` borrows the thread table.
             let is_woken = core.wake(waiter);
             if is_woken {
                 return Some(waiter);
@@ -89,7 +90,7 @@ impl WaitList {
         None
     }
 
-    /// True if there is a thread to wake, and not only entries of waits that have ended.
+    /// Returns true if a thread is still waiting, ignoring stale entries.
     pub(crate) fn has_waiter(&self, core: &Core) -> bool {
         !self.is_empty() && self.entries.lock().iter().any(|waiter| core.is_waiting(*waiter))
     }

@@ -1,9 +1,9 @@
 //! Detects busy loops, in which threads keep running without making progress.
 //!
-//! A loop that polls keeps the world from ever being idle. But clients that call one after the other
-//! over a network without delay do so as well. Those pass hundreds of source lines, and a loop passes a
-//! few. So after many steps without an idle moment the scheduler samples where threads are. If a handful
-//! of lines account for nearly all samples, it is a loop.
+//! A polling loop keeps the simulation from ever becoming idle, but so do clients that make back-to-back calls over a
+//! network with no delay. The difference is that the clients execute hundreds of source lines, whereas a loop executes
+//! only a few. After many operations without an idle moment, the scheduler therefore samples the threads' source
+//! locations. If a handful of lines account for nearly all the samples, it reports a busy loop.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -16,8 +16,7 @@ use crate::sim::core::Core;
 
 /// How many samples of the threads' source lines are taken to decide whether the run is in a busy loop.
 const SAMPLES: u32 = 4000;
-/// A run counts as a busy loop if it spends nearly all its steps on at most this many source lines. "Nearly all" is
-/// `LOOP_PERCENT_MIN` percent of the samples that the scheduler takes.
+/// A run is in a busy loop if this many source lines account for at least `LOOP_PERCENT_MIN` percent of the samples.
 const LOOP_LINES_MAX: usize = 8;
 /// The percentage of the samples that must fall on the `LOOP_LINES_MAX` most frequent source lines in a busy loop.
 const LOOP_PERCENT_MIN: u32 = 95;
@@ -65,16 +64,15 @@ impl Core {
         }
     }
 
-    /// True if threads have run for more than `Config::busy_limit` steps without a moment in which all were idle. The
-    /// scheduler then starts to sample their source lines, to look for a busy loop.
+    /// Returns true if the simulation has not been idle for more than `Config::busy_limit` operations, in which case
+    /// the scheduler should start sampling.
     #[inline]
     pub(super) fn seems_busy(&self) -> bool {
         self.clock.operations() - self.detectors.busy_loops.busy_since.get() > self.config.busy_limit
     }
 
-    /// Takes one sample for the busy-loop detection: notes the source line of the thread with the index `slot`. The
-    /// line is `place`, or else where the thread last stopped. Returns true if the samples now show a busy loop, in
-    /// which case it has failed the run.
+    /// Samples the source location of the thread in `slot`. If `place` is `None`, uses the location where the thread
+    /// last stopped. If the samples now show a busy loop, fails the run and returns true.
     #[cold]
     pub(super) fn sample_busy(&self, slot: u32, place: Option<CallSite>) -> bool {
         let (serial, last_place) = {
@@ -99,7 +97,7 @@ impl Core {
     fn report_busy(&self, seen: &Samples, operations: u64) {
         let mut lines: Vec<_> = seen.iter().collect();
         shared_sort::by_key(&mut lines, |(thread, (count, _))| (std::cmp::Reverse(*count), **thread));
-        // An iterator over a channel may be called by std.
+        // Prefer a line in the program's own code. A sample can point into std, which may drive a channel's iterator.
         let own = lines.iter().find(|((.., file, _), _)| !file.starts_with("/rustc/"));
         let ((_, slot, ..), (_, place)) = own.or(lines.first()).expect("there were samples");
         let mut message = format!("busy loop: {operations} steps in a row with at least one thread always running");

@@ -1,4 +1,4 @@
-//! Writes deadlock reports, which say what each thread waits for, where, since when, and who holds it.
+//! Builds deadlock reports, which show what each thread is waiting for, where and since when, and who holds each lock.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -13,10 +13,10 @@ use crate::base::thread_hazards::{WaitReason, WaitingThread};
 use crate::sim::core::Core;
 use crate::sim::slot::{Slot, Status, WaitKind};
 
-/// The most threads that a deadlock report lists.
+/// The maximum number of threads that a deadlock report lists.
 const THREADS_SHOWN: usize = 16;
 
-/// The most holders that a report names for one lock, which many readers may hold at once.
+/// The maximum number of holders that a report lists for one lock. A read lock can have many.
 const HOLDERS_SHOWN: usize = 4;
 
 fn is_receiving(thread: &Slot) -> bool {
@@ -35,7 +35,7 @@ impl Core {
             "deadlock: every thread is blocked or paused, and no timer can wake any of them"
         };
         let message = self.describe(headline, &alive);
-        // No thread is at fault alone: the report names the first one.
+        // No single thread is at fault, so attribute the failure to the oldest one.
         self.running.set_slot(alive.first().copied().unwrap_or_default());
         self.fail_among(FailureKind::Deadlock, message, None, &alive);
     }
@@ -51,7 +51,8 @@ impl Core {
             chain.iter().all(is_blocked) && chain.last().is_some_and(|last| self.waits_on(*last).is_some())
         };
         let alive = self.threads.borrow().alive();
-        // Every cycle has such a thread. To begin at each waiter of a crowded lock would take long.
+        // Every cycle includes a thread that holds a lock or waits for a specific thread. Search only from those,
+        // because searching from every waiter of a heavily contended lock would be slow.
         let may_start_cycle = |slot: &u32| {
             let thread = &self.threads.borrow().slots[*slot as usize];
             !thread.held.is_empty() || matches!(thread.why, WaitKind::Join(_) | WaitKind::Once(_))
@@ -83,15 +84,15 @@ impl Core {
         let message = format!(
             "deadlock: thread `{name}` tried to relock a lock it holds (locked at {taken}, and again at {place})"
         );
-        // The second lock may be in a correct method. The mistake is then in its caller, which the
-        // stack shows.
+        // The method that takes the lock again may itself be correct. Capture the stack so that the report also shows
+        // its caller.
         let addresses = stack_traces::addresses();
         let place_text = Some(place.to_string());
         self.fail_with(Failure { addresses, place: place_text, ..self.failure(FailureKind::Deadlock, message) });
         self.stop_here(place);
     }
 
-    /// Fails the run for a deadlock because a one-time initialiser waits for its own result.
+    /// Fails the run for a deadlock because a one-time initializer waits for its own result.
     #[cold]
     pub(crate) fn report_reinit(&self, place: CallSite) {
         let name = self.current_name();
@@ -101,7 +102,7 @@ impl Core {
         self.stop_here(place);
     }
 
-    /// A thread's name and node, as reports print them.
+    /// Returns a thread's name and node as they appear in reports.
     pub(in crate::sim) fn full_name(&self, slot: u32) -> String {
         let (name, incarnation) = self.name_and_incarnation(slot);
         self.name_with_node(&name, incarnation)
@@ -126,13 +127,13 @@ impl Core {
         wait_chain
     }
 
-    /// Returns the index of the thread that the thread with the index `slot` waits for: the holder of its lock, the
-    /// thread that it joins, or the one that runs its initialiser.
+    /// Returns the slot of the thread that the thread in `slot` is waiting for: a lock holder, a thread being joined,
+    /// or a thread running an initializer.
     fn waits_on(&self, slot: u32) -> Option<u32> {
         let why = self.threads.borrow().slots[slot as usize].why;
         match why {
             WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) => {
-                // A reader that upgrades waits for the other holders.
+                // A reader that is upgrading its lock is a holder itself, but is waiting for the other holders.
                 let holders = self.threads.borrow().holders(serial);
                 holders.into_iter().map(|(holder, _)| holder).min_by_key(|holder| *holder == slot)
             }
@@ -141,8 +142,8 @@ impl Core {
         }
     }
 
-    /// Formats a deadlock report: `headline`, and then a line for each of `threads` that says what it waits for. It
-    /// adds a hint if one of them may wait for a reply to a message that nobody can receive any more.
+    /// Formats a deadlock report: `headline`, followed by a line describing each of `threads`. Adds a hint if one of
+    /// them may be waiting for a reply to a message that can no longer be received.
     pub(in crate::sim) fn describe(&self, headline: &str, threads: &[u32]) -> String {
         let mut text = headline.to_owned();
         for slot in threads.iter().take(THREADS_SHOWN) {
@@ -165,8 +166,8 @@ impl Core {
         text
     }
 
-    /// Returns the failure message `headline`, with a hint if the main thread may wait for a reply that cannot come.
-    /// That is so if it waits to receive while a channel without receivers keeps an unread message.
+    /// Appends a hint to `headline` if the main thread may be waiting for a reply that will never come. This applies if
+    /// it is blocked on a receive while a channel with no receivers still contains an unread message.
     pub(in crate::sim) fn with_unread_message_hint(&self, headline: String) -> String {
         let is_blocked = |slot: &u32| {
             let thread = &self.threads.borrow().slots[*slot as usize];
@@ -179,7 +180,7 @@ impl Core {
         }
     }
 
-    /// Returns the threads of `node` that are waiting without a time-out.
+    /// Returns the threads of `node` that are waiting without a timeout.
     pub(crate) fn waiting_threads(&self, node: NodeId) -> Vec<WaitingThread> {
         let waits: Vec<u32> = {
             let table = self.threads.borrow();
@@ -249,7 +250,7 @@ impl Core {
 
     fn describe_lock(&self, serial: u32) -> String {
         let mut holders = self.threads.borrow().holders(serial);
-        holders.reverse(); // Oldest first, as the lines of the report.
+        holders.reverse(); // List the oldest thread first, as the rest of the report does.
         let shown = holders.iter().take(HOLDERS_SHOWN);
         let mut owners: Vec<String> =
             shown.map(|(holder, taken)| format!("{} took at {taken}", self.full_name(*holder))).collect();

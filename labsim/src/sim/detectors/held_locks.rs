@@ -37,7 +37,7 @@ impl Core {
     pub(crate) fn lock_released(&self, serial: u32) -> CallSite {
         let mut table = self.threads.borrow_mut();
         let held = table.held(self.running.slot());
-        // Nearly always the last one taken.
+        // The lock being released is almost always the most recently acquired one.
         let found = held.pop_if(|last| last.serial == serial).or_else(|| {
             let at = held.iter().rposition(|held| held.serial == serial);
             at.map(|at| held.remove(at))
@@ -51,7 +51,7 @@ impl Core {
         if self.config.record {
             table.settle_notified(self.running.slot());
         }
-        drop(table); // The panic hook reads it.
+        drop(table); // If `expect` panics, the panic hook needs to borrow the table.
         found.expect("a guard must be dropped by the thread that took the lock").place
     }
 
@@ -103,14 +103,14 @@ impl Core {
         self.threads.borrow_mut().held(self.running.slot()).iter().map(|held| held.place).collect()
     }
 
-    /// Fails the run if the running thread holds a lock. Called before a wait that may take long.
+    /// Fails the run if the running thread holds a lock. Called before a wait that may take a long time.
     #[inline]
     pub(crate) fn no_lock_held(&self, doing: &str, place: CallSite) {
         self.no_lock_held_at_channel(doing, place, || false);
     }
 
-    /// Like [`no_lock_held`](Self::no_lock_held), for an operation that does not block if `is_ready` returns true. Since
-    /// that depends on the schedule, it is a hazard either way.
+    /// Like [`no_lock_held`](Self::no_lock_held), for an operation that does not block if `is_ready` returns true.
+    /// Readiness depends on the schedule, so holding a lock is a hazard even if the operation is ready.
     #[inline]
     pub(crate) fn no_lock_held_at_channel(&self, doing: &str, place: CallSite, is_ready: impl FnOnce() -> bool) {
         if let Some(taken) = self.last_taken() {
@@ -120,7 +120,7 @@ impl Core {
 
     #[cold]
     fn report_wait_under_lock(&self, doing: &str, taken: CallSite, place: CallSite, is_ready: bool) {
-        // A thread that unwinds drops its guards soon, and will not wait.
+        // An unwinding thread is exempt, because it will not actually wait and is about to drop its guards.
         if !self.config.rules.waits_with_lock && !self.must_not_switch() {
             if self.threads.borrow().slots[self.running.slot() as usize].waits_briefly {
                 return;

@@ -1,6 +1,6 @@
 //! Records which locks were taken while others were held, and finds cycles that could deadlock.
 //!
-//! `lock_order.rs` feeds it, and says which cycles count.
+//! `lock_order.rs` adds the acquisitions and documents which cycles are reported.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
@@ -8,12 +8,11 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::base::ids::Incarnation;
 use crate::sim::slot::Held;
 
-/// The most acquisitions that the lock-order graph stores for one pair of locks (one held, the other taken). A thread's
-/// identical repeats are stored once. The oldest acquisition is dropped to make room, and is stored again when it next
-/// occurs.
+/// The maximum number of acquisitions stored for one pair of locks (one held, the other taken). Identical acquisitions
+/// by the same thread are stored once. The oldest is evicted to make room, and is added again if it recurs.
 const ACQUISITIONS_MAX: usize = 8;
 
-/// How many pairs of locks are remembered. The limit is needed because a program may create locks without end.
+/// The maximum number of lock pairs in the graph. A program may create an unbounded number of locks.
 const PAIRS_MAX: usize = 4096;
 
 /// A record that a thread took a lock while it held another one.
@@ -45,6 +44,8 @@ impl Acquisition {
             && self.all_held.iter().map(lock_and_mode).eq(other.all_held.iter().map(lock_and_mode))
     }
 
+    /// Returns true if the two acquisitions could happen concurrently: they are made by different threads, each thread
+    /// had been spawned by the time of the other's acquisition, and no common lock serializes them.
     fn may_overlap(&self, other: &Self) -> bool {
         let both_exist = self.thread <= other.threads_spawned && other.thread <= self.threads_spawned;
         let is_guard = |lock: &Held| other.all_held.iter().any(|theirs| theirs.excludes(lock));
@@ -89,7 +90,7 @@ impl LockOrder {
         }
         let acquisitions = self.acquisitions.entry(pair).or_default();
         if let Some(known) = acquisitions.iter_mut().find(|known| known.repeats(&acquisition)) {
-            // No thread was started since that could close a cycle with it.
+            // If no thread has been spawned since the identical acquisition, this one cannot close a new cycle.
             if known.threads_spawned == acquisition.threads_spawned {
                 return None;
             }
@@ -106,7 +107,7 @@ impl LockOrder {
     }
 
     /// Searches for a possible deadlock that involves the acquisition `first`, and returns its acquisitions. It finds
-    /// two threads that take two locks in opposite orders, and three threads that take three locks in a circle.
+    /// two threads that take two locks in opposite orders, and three threads that take three locks in a cycle.
     fn find_cycle(&self, first: Acquisition) -> Option<Vec<Acquisition>> {
         let a = first.held.serial;
         let b = first.taken.serial;

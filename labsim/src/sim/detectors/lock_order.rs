@@ -1,23 +1,21 @@
-//! Detects possible deadlocks from locks that threads take in opposite orders.
+//! Detects potential deadlocks caused by threads that acquire locks in opposite orders.
 //!
-//! Whether such threads block each other depends on a few steps: most schedules miss it. But the danger
-//! shows in any schedule in which both take their locks, even one after the other. So
-//! `Config::lock_order` remembers each lock that is taken while others are held, and fails the run at
-//! the second of two opposite orders, or at a cycle of three locks.
+//! Such threads only deadlock if a few operations interleave in a particular way, which most schedules miss. The risk,
+//! however, is visible in any schedule in which both threads take their locks, even one after the other. If
+//! `Config::lock_order` is set, labsim records each lock that is acquired while others are held. It fails the run as
+//! soon as it has seen two opposite orders or a cycle of three locks.
 //!
-//! These cannot lead to a deadlock, and are not reported:
+//! The following cases cannot deadlock and are not reported:
 //!
-//! - one thread that takes both orders;
-//! - two threads that both hold a third lock meanwhile, a *guard lock*;
-//! - readers among themselves. That a waiting writer may come between them is ignored;
-//! - a thread that was started only after the other one had taken its locks;
-//! - a lock taken by `try_lock` or with a time-out. But locks that are taken while it is held
-//!   count.
+//! - A single thread uses both orders.
+//! - Both threads hold a third lock (a *guard lock*) throughout.
+//! - The threads only conflict as readers. The check ignores that a waiting writer could come between them.
+//! - One thread was spawned after the other had taken its locks.
+//! - A lock is acquired with `try_lock` or a timeout. Other locks acquired while it is held still count.
 //!
-//! Threads may also be ordered by a message or a join. That is not known here, so code that relies
-//! on it is reported all the same.
+//! The check does not account for ordering through messages or joins, so code that relies on those is still reported.
 //!
-//! The graph is in `lock_graph.rs`; locks and their waiters are in `sync`.
+//! See `lock_graph.rs` for the graph and `sync` for the locks themselves.
 
 use std::fmt::Write;
 
@@ -41,7 +39,7 @@ impl Core {
     #[cold]
     fn check_order_slow(&self, place: CallSite) {
         if self.must_not_switch() {
-            return; // It is being unwound, or runs an observer.
+            return; // The thread is unwinding or running an observer.
         }
         for acquisition in self.acquisitions() {
             let cycle = self.detectors.lock_order.borrow_mut().add(acquisition);

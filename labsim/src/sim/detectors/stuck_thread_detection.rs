@@ -1,11 +1,12 @@
-//! Detects threads that will wait for ever while others keep running: stuck lock waits and missed notifications.
+//! Detects threads that will wait forever while others keep running: stuck lock waits and missed notifications.
 //!
-//! A thread without work may rightly wait for ever. Two kinds of wait are certainly wrong. One is a wait
-//! of seconds for a lock, since no thread may sleep while it holds one. The other is a `wait_while`
-//! whose condition came true some time ago: it has missed its notification. So the thread is woken just
-//! to check its condition, while no other thread runs, and goes back to sleep: the program does not
-//! notice. If two checks in a row, a second apart, find the condition true, the notification is missing:
-//! the thread that made it true had all that time to notify.
+//! An idle thread may legitimately wait forever, but two kinds of wait indicate a bug. The first is waiting several
+//! seconds for a lock, since threads must not sleep while holding one. The second is a `wait_while` call whose awaited
+//! condition became true some time ago, which means that the thread was never notified.
+//!
+//! To detect the second kind, the scheduler wakes the thread just to evaluate its condition, while no other thread
+//! runs. The thread then waits again, so the program is unaffected. If two consecutive checks, one second apart, find
+//! that the thread could continue, then the notification is missing: there was plenty of time to send it.
 //!
 //! `deadlock_report.rs` describes the stuck threads in the report.
 
@@ -19,7 +20,7 @@ use crate::base::thread_hazards::HazardKind;
 use crate::sim::core::Core;
 use crate::sim::slot::{Status, WaitKind, Waiter};
 
-/// How often the simulator looks for threads that wait for ever while others run, in virtual nanoseconds.
+/// How often the simulator looks for threads that wait forever while others run, in virtual nanoseconds.
 const CHECK_EVERY: u64 = 1_000_000_000;
 
 /// Gives more time to a thread that was allowed to wait while it holds a lock. The threads that need that lock count as
@@ -34,7 +35,8 @@ pub(super) struct StuckThreadDetector {
 }
 
 impl Core {
-    /// Makes no check until some time after `until`. A stalled thread may owe others a notification or a message until then.
+    /// Postpones the next check until after `until`, when a stall ends. The stalled thread may be about to send a
+    /// notification or a message that other threads are waiting for.
     pub(in crate::sim) fn postpone_stuck_check(&self, until: u64) {
         self.detectors
             .stuck_threads
@@ -57,6 +59,8 @@ impl Core {
         self.detectors.stuck_threads.next_check.set(now.saturating_add(CHECK_EVERY));
         let stuck_after = nanos(self.config.stuck_after.as_nanos());
         let wait_limit = self.config.wait_limit.map_or(u64::MAX, |limit| nanos(limit.as_nanos()));
+
+        // Look for a thread that has waited too long, and collect the threads whose conditions need checking.
         let mut to_wake = Vec::new();
         let mut stuck = None;
         let mut slow_locks = BTreeMap::new(); // Caches the result of `has_slow_holder` for each lock.
@@ -68,7 +72,8 @@ impl Core {
                     continue;
                 }
                 let waited = now - thread.since;
-                // During a pause, no other thread of the node could end this wait.
+                // Count only the time since the node last resumed, because its threads could not end this wait while
+                // they were paused.
                 let waited_awake = now - thread.since.max(thread.resumed_at);
                 let too_long = match thread.why {
                     WaitKind::Lock(lock) | WaitKind::BehindWriter(lock) if !self.config.rules.waits_with_lock => {
@@ -90,6 +95,8 @@ impl Core {
                 }
             }
         }
+
+        // Only the first failure is kept, so try the more specific report of a lock cycle first.
         if let Some((slot, waited)) = stuck {
             if self.config.lock_order {
                 self.report_cycle(
@@ -101,8 +108,8 @@ impl Core {
             self.report_stuck(slot, waited);
             return true;
         }
-        // One after the other, and before any other thread: each checks and waits
-        // again before a notification could come.
+        // Run these threads one at a time, ahead of all others, so that each is waiting again before it can be
+        // notified.
         for waiter in to_wake {
             let is_woken = self.threads.borrow_mut().wake_to_check(waiter);
             if is_woken {
@@ -124,8 +131,8 @@ impl Core {
     }
 
     /// Fails the run for a missed notification, unless the run's hazard listener tolerates that. It is called when the
-    /// running thread's `wait_while` condition has allowed it to go on for at least a second, but no notification has
-    /// woken it. `since` is when the wait began.
+    /// running thread's `wait_while` condition has allowed it to continue for at least a second, but no notification
+    /// has woken it. `since` is when the wait began.
     #[cold]
     pub(crate) fn report_lost_wake_up(&self, since: u64, place: CallSite) {
         let waited = seconds(self.now() - since);
@@ -141,7 +148,7 @@ impl Core {
     }
 
     /// Returns true if the thread in `slot` waits for a lock whose holder is only slow, and not stuck. It follows the
-    /// chain of threads that wait for each other. The last one counts as slow if it runs, has a time-out, waits for the
+    /// chain of threads that wait for each other. The last one counts as slow if it runs, has a timeout, waits for the
     /// network or a disk, or has only recently blocked on something other than a lock.
     fn has_slow_holder(&self, slot: u32, stuck_after: u64) -> bool {
         let last = *self.wait_chain(slot).last().expect("the chain begins with `slot`");

@@ -1,8 +1,7 @@
 //! Ends the process after a *fatal* run: one that the process cannot survive, such as one that calls `process::exit`.
 //!
-//! The code that started the run gets some seconds to report the failure, and ends the process with
-//! [`exit`]. If it does not, the watchdog does: that code may itself wait for a lock that the stopped
-//! thread holds.
+//! The code that started the run has a few seconds to report the failure and call [`exit`]. After that, the watchdog
+//! ends the process, because the reporting code may be blocked on a lock that the stopped thread holds.
 
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Duration;
@@ -13,29 +12,27 @@ use super::signals;
 use crate::base::failure::Failure;
 use crate::sim::watchdog::is_traced;
 
-/// How long the process may live on after a run that it cannot survive, such as one that called `process::exit`. Then
-/// the watchdog ends the process. See [`Outcome::fatal`](crate::Outcome::fatal).
+/// How long the process may keep running after a fatal run before the watchdog ends it. See
+/// [`Outcome::fatal`](crate::Outcome::fatal).
 const END_WITHIN: Duration = Duration::from_secs(5);
 
-/// The pending exit after the first run that the process cannot survive: that run's failure message, and the time left
-/// until the watchdog ends the process. The watchdog prints the message if the code that started the run has not ended
-/// the process by then.
+/// The first fatal run's failure message, and the time left until the watchdog prints it and ends the process.
 static FATAL: Mutex<Option<(String, Duration)>> = Mutex::new(None);
 
-/// The channel that lets a simulated thread go on with its call of `process::exit`, where it waits until its run's
-/// failure is reported. Sending `Some(code)` replaces its exit code, and `None` keeps it.
+/// Releases a simulated thread that is waiting inside `process::exit` for its failure to be reported. Sending
+/// `Some(code)` overrides the thread's exit code, and sending `None` keeps it.
 static EXIT_PERMISSION: Mutex<Option<Sender<Option<i32>>>> = Mutex::new(None);
 
 /// Ends the process with the exit code `code`. Unlike `std::process::exit`, it also works after a simulated thread has
 /// called `process::exit`.
 ///
-/// Only one thread can end a process: once a simulated one has called
-/// `process::exit` (see [`Outcome::fatal`](crate::Outcome::fatal)), std blocks all
-/// others that call it. This function lets the simulated one go on, with this code.
+/// Only one thread can exit a process. Once a simulated thread has called `process::exit` (see
+/// [`Outcome::fatal`](crate::Outcome::fatal)), std blocks all other callers. In that case, this function lets the
+/// simulated thread finish exiting with `code`.
 pub fn exit(code: i32) -> ! {
     let permission = EXIT_PERMISSION.lock().clone();
     if let Some(permission) = permission {
-        let _ = permission.send(Some(code)); // If it has gone already, the process ends.
+        let _ = permission.send(Some(code)); // If the receiver is gone, the process is already exiting.
         park_forever();
     }
     std::process::exit(code)
@@ -49,15 +46,14 @@ pub(in crate::sim) fn register_exit_call() -> Receiver<Option<i32>> {
     receiver
 }
 
-/// Starts a countdown at whose end the watchdog ends the process and prints `failure`. It is called after a run that
-/// the process cannot survive. Later calls do not restart the countdown.
+/// Starts the countdown after a fatal run. When it expires, the watchdog prints `failure` and ends the process. Later
+/// calls do not restart the countdown.
 pub(in crate::sim) fn start_countdown(failure: Option<&Failure>) {
     let report = failure.map(ToString::to_string).unwrap_or_default();
     FATAL.lock().get_or_insert((report, END_WITHIN));
 }
 
-/// Advances by `time` the countdown that `start_countdown` starts after a run that the process cannot survive. Ends the
-/// process when no time is left. Does nothing if there was no such run.
+/// Subtracts `time` from the countdown and ends the process if it has expired. Does nothing unless a run was fatal.
 pub(in crate::sim) fn advance_countdown(time: Duration) {
     let mut fatal = FATAL.lock();
     let Some((report, left)) = &mut *fatal else { return };
@@ -72,7 +68,7 @@ pub(in crate::sim) fn advance_countdown(time: Duration) {
     }
 }
 
-/// Parks the calling OS thread for ever, for when it can neither continue nor end.
+/// Parks the calling OS thread forever. This is used when the thread can neither continue nor exit.
 pub(in crate::sim) fn park_forever() -> ! {
     loop {
         std::thread::park();

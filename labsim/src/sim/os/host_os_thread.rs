@@ -4,7 +4,7 @@
 //! an earlier run: std, rand and the program keep state in thread-locals, such as the keys of every `HashMap`, and
 //! that state would make one run depend on another.
 //!
-//! The run itself is in `scheduler_loop.rs`.
+//! See `scheduler_loop.rs` for the code that runs on this thread.
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -26,7 +26,7 @@ thread_local! {
     static DROPPED_LAST: Cell<Option<mpsc::Sender<()>>> = const { Cell::new(None) };
 }
 
-/// Runs one simulation on a new OS thread. `outer` has the ids of the runs that it is nested in.
+/// Runs one simulation on a new OS thread. `outer` contains the IDs of the runs that it is nested in.
 pub(in crate::sim) fn run_on_new_thread(
     config: Config,
     outer: Vec<u32>,
@@ -35,8 +35,8 @@ pub(in crate::sim) fn run_on_new_thread(
     signals::install();
     watchdog::start_watchdog();
     let exit_timeout = config.stall_limit;
-    // This channel is bounded, so that it is allocated here. A run may be lost while its thread holds the lock of
-    // its own allocator.
+    // Use a bounded channel so that its buffer is allocated up front. A run may be abandoned while its OS thread holds
+    // an allocator lock.
     let (outcome_sender, outcomes) = mpsc::sync_channel(1);
     let (alive, gone) = mpsc::channel();
     let work = move || {

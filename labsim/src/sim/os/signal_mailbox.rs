@@ -1,10 +1,10 @@
-//! Holds the mailbox in which a signal handler leaves a stack trace for the watchdog.
+//! Defines the mailbox in which a signal handler leaves a stack trace for the watchdog.
 //!
-//! A handler may interrupt anything, an allocator or a lock included, so it may only store into
-//! memory that was allocated before: a few hundred atomics for each run. The handler fills them in
-//! and sets `state` last; the watchdog, on another OS thread, reads `state` first.
+//! A signal can interrupt any code, including the allocator or a lock holder, so a handler may only write to
+//! preallocated memory. Each run has a few hundred atomics for this purpose. The handler fills them in and sets `state`
+//! last. The watchdog, which runs on another OS thread, reads `state` first.
 //!
-//! Raising and handling signals is in `signals.rs`, turning addresses into text in `stack_traces.rs`.
+//! See `signals.rs` for the handlers and `stack_traces.rs` for how addresses are resolved.
 
 use std::sync::atomic::{AtomicU8, AtomicU32, AtomicU64, AtomicUsize, Ordering, fence};
 
@@ -13,12 +13,12 @@ use crate::base::stack_traces::DEPTH_MAX;
 /// The longest thread name that is kept, in bytes.
 const NAME_BYTES: usize = 64;
 
-/// How many of the [`DEPTH_MAX`] frames of a stored stack trace are reserved for the innermost calls. The other places
-/// form a ring buffer, which ends up with the outermost calls. So a deeper stack loses only its middle.
+/// How many of the [`DEPTH_MAX`] frames of a stored stack trace are reserved for the innermost calls. The remaining
+/// entries form a ring buffer that ends up holding the outermost calls, so a deeper stack loses only its middle frames.
 const INNERMOST: usize = DEPTH_MAX / 2;
 
-/// Returns where in the array `Mailbox::addresses` a stack trace stores the frame that is `depth` calls from the innermost
-/// one. In a very deep stack, outer frames overwrite those of the middle.
+/// Returns the index in `Mailbox::addresses` for the frame at `depth`, where 0 is the innermost frame. In a very deep
+/// stack, the outer frames overwrite the middle ones.
 fn index_of(depth: usize) -> usize {
     if depth < INNERMOST { depth } else { INNERMOST + (depth - INNERMOST) % (DEPTH_MAX - INNERMOST) }
 }
@@ -29,7 +29,7 @@ const EMPTY: u32 = 0;
 const BEING_FILLED: u32 = 1 << 8;
 
 /// Why a signal handler ran on a simulation's OS thread. All reasons but `Sampled` are fatal, and leave the thread
-/// asleep in the handler for ever.
+/// asleep in the handler forever.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(in crate::sim) enum SignalKind {
     /// A simulated thread ran into the guard page of its stack.
@@ -76,9 +76,9 @@ pub(in crate::sim) struct Mailbox {
     addresses: [AtomicUsize; DEPTH_MAX],
     name_bytes: AtomicUsize,
     name: [AtomicU8; NAME_BYTES],
-    /// The id of the interrupted thread's node plus one, or 0 if it has no node.
+    /// The ID of the interrupted thread's node plus one, or 0 if it has no node.
     node: AtomicU32,
-    /// The run's step count at the latest signal. It remains after the watchdog has emptied the mailbox.
+    /// The run's operation count at the latest signal. It remains after the watchdog has emptied the mailbox.
     operation: AtomicU64,
 }
 
@@ -89,11 +89,11 @@ pub(in crate::sim) struct SignalReport {
     /// The name of the interrupted thread, or an empty string if it could not be read.
     pub(in crate::sim) thread: String,
     pub(in crate::sim) node: Option<u32>,
-    /// The run's step count when the signal arrived.
+    /// The run's operation count when the signal arrived.
     pub(in crate::sim) operation: u64,
 }
 
-// Only signal handlers fill it, and not every system has them.
+// The methods that fill the mailbox are only called by signal handlers, which some systems lack.
 impl Mailbox {
     pub(in crate::sim) const fn new() -> Self {
         Self {
@@ -120,7 +120,7 @@ impl Mailbox {
         if self.state.fetch_update(Ordering::AcqRel, Ordering::Acquire, begun).is_err() {
             return false;
         }
-        // A reader that sees anything stored from here on also sees that state.
+        // Ensure that a reader that sees any of the following stores also sees the new state.
         fence(Ordering::SeqCst);
         self.depth.store(0, Ordering::Relaxed);
         self.name_bytes.store(0, Ordering::Relaxed);
@@ -147,12 +147,12 @@ impl Mailbox {
         self.node.store(node.map_or(0, |node| node.saturating_add(1)), Ordering::Relaxed);
     }
 
-    /// Stores the run's step count. Called by a signal handler.
+    /// Stores the run's operation count. Called by a signal handler.
     pub(super) fn set_operation(&self, operation: u64) {
         self.operation.store(operation, Ordering::Relaxed);
     }
 
-    /// Returns the run's step count at the latest signal, or `u64::MAX` if there was none.
+    /// Returns the run's operation count at the latest signal, or `u64::MAX` if there was none.
     pub(in crate::sim) fn operation(&self) -> u64 {
         self.operation.load(Ordering::Relaxed)
     }
@@ -162,14 +162,14 @@ impl Mailbox {
         self.state.fetch_and(!BEING_FILLED, Ordering::Release);
     }
 
-    /// Returns the stack trace that a signal handler has left, or `None` if there is no complete one. A trace that the
-    /// watchdog asked for is removed from the mailbox, and that of a fatal signal stays.
+    /// Returns the stack trace that a signal handler has left, or `None` if there is no complete one. A sample is
+    /// removed from the mailbox, but the report of a fatal signal remains.
     pub(in crate::sim) fn take(&self) -> Option<SignalReport> {
         let state = self.state.load(Ordering::Acquire);
         let kind = SignalKind::from_code(state)?;
         let report = self.copy(kind);
         if kind == SignalKind::Sampled {
-            // If a fatal catch was put in meanwhile, the copy mixes both.
+            // If a fatal signal arrived during the copy, the copy may mix both reports and must be discarded.
             fence(Ordering::SeqCst);
             self.state.compare_exchange(state, EMPTY, Ordering::AcqRel, Ordering::Relaxed).ok()?;
         }
@@ -238,8 +238,8 @@ mod tests {
         }
     }
 
-    /// Shows that a thread that reads the mailbox while it is being written gets the stack trace of a fatal signal
-    /// intact, never mixed with the trace that it overwrites.
+    /// A concurrent reader must see a fatal signal's stack trace intact, never mixed with the sample that it
+    /// overwrites.
     #[test]
     fn a_fatal_report_is_not_lost_while_a_sample_is_read() {
         for round in 0..2000 {

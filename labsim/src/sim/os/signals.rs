@@ -1,15 +1,15 @@
 //! Handles Unix signals, so that the process survives a fault in a simulation and the watchdog can sample stacks.
 //!
-//! | signal | means | here |
+//! | Signal | Cause | Effect on the OS thread |
 //! |---|---|---|
-//! | SIGSEGV, SIGBUS | a simulated thread has overflowed its stack, if the address is in its guard page | noted; the OS thread sleeps for ever |
-//! | the same, SIGILL, SIGFPE | unsafe code went wrong, anywhere else | the same |
-//! | SIGABRT | a destructor panicked during unwinding, or something called `abort` | the same |
-//! | SIGURG | the watchdog asks where the thread is | noted; the thread goes on |
+//! | SIGSEGV or SIGBUS in a guard page | A simulated thread overflowed its stack | Sleeps forever |
+//! | Any other SIGSEGV or SIGBUS, SIGILL, SIGFPE | A bug in unsafe code | Sleeps forever |
+//! | SIGABRT | A destructor panicked during unwinding, or `abort` was called | Sleeps forever |
+//! | SIGURG | The watchdog requested a stack sample | Continues |
 //!
-//! A signal is recorded only on a simulation's OS thread, while it simulates. Otherwise, and for a signal sent to the
-//! whole process, the previous handler decides. A program that installs its own handlers later loses these reports and
-//! nothing else.
+//! A signal is recorded only if it arrives on an OS thread that is running a simulation. Other fatal signals, including
+//! those sent to the whole process, are passed to the previous handler. If a program later installs its own handlers,
+//! it loses these reports but is otherwise unaffected.
 //!
 //! `signal_mailbox.rs` stores what a handler records. The watchdog evaluates it on another thread.
 
@@ -30,8 +30,8 @@ const SAMPLE_SIGNAL: libc::c_int = libc::SIGURG;
 /// The size of the stack that signal handlers run on. The unwinder alone takes several thousand bytes.
 const ALTERNATE_STACK_BYTES: usize = 64 * 1024;
 
-/// The value of `si_code` for a signal that was sent with `kill`. Signals sent in other ways have lower codes on Linux
-/// and this code on macOS. Processor faults have higher codes, so comparing with it tells the two apart.
+/// The value of `si_code` for a signal sent with `kill`. Signals sent in other ways have a lower code on Linux and the
+/// same code on macOS. A higher code indicates a processor fault.
 const SENT_BY_KILL: libc::c_int = 0;
 
 /// The handlers that were installed before, for signals that a simulation does not handle.
@@ -42,7 +42,7 @@ pub(super) fn install() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
         for (previous, signal) in PREVIOUS.iter().zip(FATAL) {
-            // Not blocked meanwhile: a fault in a handler calls the handler again.
+            // `SA_NODEFER` leaves the signal unblocked, so a fault inside the handler invokes the handler again.
             let flags = libc::SA_SIGINFO | libc::SA_ONSTACK | libc::SA_NODEFER;
             if let Some(action) = set_handler(signal, on_fatal, flags) {
                 previous.store(Box::leak(Box::new(action)), Ordering::Release);
@@ -55,10 +55,9 @@ pub(super) fn install() {
 type Handler = extern "C" fn(libc::c_int, *mut libc::siginfo_t, *mut libc::c_void);
 
 fn set_handler(signal: libc::c_int, handler: Handler, flags: libc::c_int) -> Option<libc::sigaction> {
-    // SAFETY: all of `sigaction` is integers, for which zero is a value; `sa_mask`
-    // is then made empty by the function for it. The handler has the signature
-    // that SA_SIGINFO asks for and is never unloaded. `previous` is written in
-    // full if the call succeeds, and not read otherwise.
+    // SAFETY: all zeros is a valid `sigaction`, and `sigemptyset` then initializes `sa_mask`. The handler has the
+    // signature that `SA_SIGINFO` requires and is never unloaded. `previous` is fully initialized if the call succeeds,
+    // and is not read otherwise.
     unsafe {
         let mut action: libc::sigaction = MaybeUninit::zeroed().assume_init();
         action.sa_sigaction = handler as *const () as usize;
@@ -70,12 +69,13 @@ fn set_handler(signal: libc::c_int, handler: Handler, flags: libc::c_int) -> Opt
     }
 }
 
-/// Handles a fatal signal. Records it and sleeps for ever if a simulated thread caused it, and else passes it on.
+/// Handles a fatal signal. If a simulated thread caused it, records it and sleeps forever. Otherwise, forwards it to
+/// the previous handler.
 extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
     if mode() == Mode::Simulated {
-        // SAFETY: the kernel passes a valid `siginfo_t` to a handler installed with
-        // SA_SIGINFO. Its address is meaningful for faults, and its sender for signals
-        // that were sent. Otherwise each is merely a number.
+        // SAFETY: the kernel passes a valid `siginfo_t` to a handler installed with SA_SIGINFO. Its address is
+        // meaningful for faults, and its sender for signals that were sent. In other cases, these fields are
+        // meaningless but still safe to read.
         let (address, code, sender) = unsafe { ((*info).si_addr() as usize, (*info).si_code, (*info).si_pid()) };
         if let Some(kind) = classify(signal, code, address, sender) {
             store_report(kind, None);
@@ -84,14 +84,14 @@ extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context
     }
     let at = FATAL.iter().position(|fatal| *fatal == signal);
     let previous = at.map_or(ptr::null_mut(), |at| PREVIOUS[at].load(Ordering::Acquire));
-    // SAFETY: `previous` is null or a leaked box, filled before it was stored.
-    // When the previous handler is back and this one returns, a fault happens
-    // again, and that handler gets it. A signal that was sent would be lost, so it
-    // is raised once more. This handler does not block it, so it has been handled
-    // when `raise` returns. std's handler then puts the default back and relies on
-    // the fault to happen again as well, so the signal is raised once more for
-    // that. All these functions may be called in a handler, `info` is valid, as
-    // above, and `now` is written if `sigaction` succeeds, and not read otherwise.
+    // Reinstall the previous handler. A fault recurs when this handler returns, and then reaches that handler. A signal
+    // that was sent explicitly does not recur, so it is raised again. It is not blocked, so it has been handled by the
+    // time `raise` returns. std's handler only restores the default action and expects the fault to recur, so in that
+    // case the signal is raised a second time.
+    //
+    // SAFETY: `previous` is either null or a leaked box that was initialized before it was stored. All of these
+    // functions are async-signal-safe, and `info` is valid as explained above. `now` is initialized if `sigaction`
+    // succeeds, and is not read otherwise.
     unsafe {
         if previous.is_null() {
             libc::signal(signal, libc::SIG_DFL);
@@ -109,12 +109,12 @@ extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context
     }
 }
 
-/// Tells what a signal on a simulation's OS thread means: a stack overflow, an abort or another fault. Returns `None`
-/// if no simulated thread caused it, as when another process sent it.
+/// Classifies a signal on a simulation's OS thread as a stack overflow, an abort or another fault. Returns `None` if no
+/// simulated thread caused it, as when another process sent it.
 fn classify(signal: libc::c_int, code: libc::c_int, address: usize, sender: libc::pid_t) -> Option<SignalKind> {
     match signal {
-        // A signal from another process is meant for the process, and not for a thread. Only the sender tells, since
-        // macOS gives `abort` and `kill` the same code (`psignal_internal` in XNU).
+        // A signal from another process targets this whole process, not one thread. Only the sender identifies that
+        // case, because macOS gives `abort` and `kill` the same code (`psignal_internal` in XNU).
         libc::SIGABRT => (u32::try_from(sender) == Ok(std::process::id())).then_some(SignalKind::Abort),
         _ if code <= SENT_BY_KILL => None,
         libc::SIGSEGV | libc::SIGBUS if fiber::is_in_guard(address) => Some(SignalKind::StackOverflow),
@@ -127,7 +127,7 @@ fn classify(signal: libc::c_int, code: libc::c_int, address: usize, sender: libc
 }
 
 extern "C" fn on_sample_request(_signal: libc::c_int, _info: *mut libc::siginfo_t, context: *mut libc::c_void) {
-    // Between two stacks there is no stack to walk.
+    // The stack cannot be walked in the middle of a fiber switch.
     if mode() == Mode::Simulated && !fiber::is_switching() {
         store_report(SignalKind::Sampled, interrupted_at(context));
     }
@@ -147,16 +147,16 @@ fn interrupted_at(_context: *mut libc::c_void) -> Option<usize> {
 }
 
 /// Stores the stack trace and the name of the running simulated thread where the watchdog can read them. It runs in a
-/// signal handler, and `kind` says why the signal came.
+/// signal handler, and `kind` is the reason for the signal.
 ///
 /// Allocates nothing, takes no lock and makes no system call, so `errno` does not change. It only reads thread-locals
-/// that need no initialisation, and writes atomics.
+/// that need no initialization, and writes atomics.
 fn store_report(kind: SignalKind, interrupted_at: Option<usize>) {
     with(|core| {
         let mailbox = &core.detectors.watchdog.mailbox;
         if !mailbox.begin(kind) {
-            // A fatal signal comes twice if noting it has caused a fault: then the
-            // notes so far must do. No sample interrupts a fatal signal.
+            // A second fatal signal means that recording the first one caused a fault, so publish the partial report. A
+            // sample request must leave the existing report alone.
             if kind != SignalKind::Sampled {
                 mailbox.finish();
             }
@@ -164,19 +164,16 @@ fn store_report(kind: SignalKind, interrupted_at: Option<usize>) {
         }
         core.publish_position();
         mailbox.set_operation(core.clock.operations());
-        // Unless it was interrupted while it changed the table of threads.
+        // The thread's name is unavailable if the signal interrupted a change to the thread table.
         if let Ok(table) = core.threads.try_borrow()
             && let Some(thread) = table.slots.get(core.running.slot() as usize)
         {
             mailbox.set_thread(&thread.name, thread.incarnation.map(|incarnation| incarnation.node.0));
         }
-        // SAFETY: the crate allows no other use at the same time, because on some
-        // systems its unwinder is not safe for threads. On Unix it is
-        // `_Unwind_Backtrace`, which is safe: it reads the stack of the calling
-        // thread and the tables of the loaded objects. In a handler its own thread
-        // may already hold the lock of those tables (inside `dlopen`), and that
-        // lock is recursive. The closure stores into atomics, and does not resolve,
-        // print or allocate.
+        // SAFETY: the backtrace crate forbids concurrent calls because its unwinder is not thread-safe on some systems.
+        // On Unix it uses `_Unwind_Backtrace`, which is thread-safe: it reads the calling thread's stack and the tables
+        // of loaded objects. The interrupted code may already hold the lock on those tables (inside `dlopen`), but that
+        // lock is recursive. The closure only writes to atomics. It does not resolve symbols, print or allocate.
         unsafe {
             backtrace::trace_unsynchronized(|frame| {
                 let address = frame.ip() as usize;
@@ -190,16 +187,15 @@ fn store_report(kind: SignalKind, interrupted_at: Option<usize>) {
 
 fn sleep_forever() -> ! {
     loop {
-        // SAFETY: waits for a signal; allowed in a handler.
+        // SAFETY: `pause` only waits for a signal and is async-signal-safe.
         unsafe { libc::pause() };
     }
 }
 
-/// Writes `text` to standard error and ends the process at once, without taking any lock.
+/// Writes `text` to standard error and ends the process immediately, without taking any lock.
 pub(super) fn exit_immediately(text: &str, code: i32) -> ! {
-    // SAFETY: the text is valid for reads of its length; a standard error that is
-    // closed makes `write` fail, which changes nothing. `_exit` runs no handler
-    // and takes no lock.
+    // SAFETY: `text` is valid for reads of its length. If standard error is closed, `write` fails harmlessly. `_exit`
+    // runs no exit handlers and takes no locks.
     unsafe {
         libc::write(libc::STDERR_FILENO, text.as_ptr().cast(), text.len());
         libc::_exit(code)
@@ -212,17 +208,17 @@ pub(in crate::sim) struct OsThread {
     /// The thread's `pthread_t`. Some systems make that a pointer, so it is kept as a number to be sent to the
     /// watchdog.
     thread: usize,
-    /// The kernel's id of the thread on Linux, and 0 on other systems.
+    /// The kernel's ID of the thread on Linux, and 0 on other systems.
     pub(in crate::sim) id: i32,
 }
 
 impl OsThread {
     pub(in crate::sim) fn current() -> Self {
-        // SAFETY: has no preconditions.
+        // SAFETY: `pthread_self` has no preconditions.
         let thread = unsafe { libc::pthread_self() } as usize;
         #[cfg(target_os = "linux")]
-        // By its number, for glibc has a function for it only since 2.30.
-        // SAFETY: it takes no arguments, and always succeeds.
+        // Use a raw system call, because glibc has only provided a `gettid` wrapper since version 2.30.
+        // SAFETY: `gettid` takes no arguments and always succeeds.
         let id = unsafe { libc::syscall(libc::SYS_gettid) } as i32;
         #[cfg(not(target_os = "linux"))]
         let id = 0;
@@ -232,8 +228,8 @@ impl OsThread {
     /// Signals the thread to record its stack trace. The thread must still exist, so the caller holds the lock under
     /// which a thread unregisters itself.
     pub(in crate::sim) fn request_sample(&self) {
-        // SAFETY: the thread exists, as said above, so its handle is valid. The
-        // handler was installed before any simulation began.
+        // SAFETY: the caller guarantees that the thread exists, so its handle is valid. The handler was installed
+        // before any simulation began.
         unsafe { libc::pthread_kill(self.thread as libc::pthread_t, SAMPLE_SIGNAL) };
     }
 }
@@ -250,10 +246,9 @@ impl AlternateStack {
         let mut bytes = Box::new_uninit_slice(ALTERNATE_STACK_BYTES);
         let new = libc::stack_t { ss_sp: bytes.as_mut_ptr().cast(), ss_flags: 0, ss_size: ALTERNATE_STACK_BYTES };
         let mut previous = MaybeUninit::uninit();
-        // SAFETY: the memory is ours alone and outlives its use: it is owned by the
-        // value that puts the previous stack back when it is dropped. That value is
-        // not `Send`, so this happens on the thread that it was installed on.
-        // `previous` is written if the call succeeds, and not read otherwise.
+        // SAFETY: the returned value owns the memory exclusively and restores the previous stack before freeing it. The
+        // value is not `Send`, so it is dropped on the thread that installed it. `previous` is initialized if the call
+        // succeeds, and is not read otherwise.
         unsafe {
             let done = libc::sigaltstack(&raw const new, previous.as_mut_ptr());
             (done == 0).then(|| Self { _bytes: bytes, previous: previous.assume_init() })
@@ -263,9 +258,8 @@ impl AlternateStack {
 
 impl Drop for AlternateStack {
     fn drop(&mut self) {
-        // SAFETY: the previous stack is std's, which its thread removes after this
-        // value is gone, or there was none. No handler runs on our stack now: while
-        // one does, this thread does not get here.
+        // SAFETY: the previous stack, if any, belongs to std, which removes it only after this value is dropped. No
+        // handler is using our stack, because this thread cannot reach this code while it is running a handler.
         unsafe {
             libc::sigaltstack(&raw const self.previous, ptr::null_mut());
         }

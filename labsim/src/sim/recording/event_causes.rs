@@ -1,9 +1,9 @@
 //! Links each recorded event to its cause. The cause is the thread's previous event, or the last event of the thread
 //! that woke it.
 //!
-//! This is done only while the run is recorded, and is never a step.
+//! Causes are tracked only in recorded runs, and tracking them never counts as an operation.
 //!
-//! The events themselves are in [`record`](crate::record).
+//! See [`record`](crate::record) for the kinds of events.
 
 use std::time::Duration;
 
@@ -27,8 +27,8 @@ pub(crate) enum Causes<'a> {
 }
 
 impl Core {
-    /// Adds an event of the running thread to the run's event log, and returns its number. Records nothing and returns
-    /// 0 if the scheduler's state is borrowed, as it may be during a panic.
+    /// Adds an event of the running thread to the run's record, and returns its number. Records nothing and returns 0
+    /// if the scheduler's state is borrowed, as it may be during a panic.
     pub(crate) fn emit(&self, class: Class, kind: &'static str, causes: Causes<'_>, fields: Vec<Field>) -> u64 {
         self.record_printed();
         let number = self.add_event(class, kind, causes, fields);
@@ -77,13 +77,13 @@ impl Core {
         places.chain(thread.waker_field()).collect()
     }
 
-    /// Sets whether the running thread's waits are left out of the event log. Returns the previous setting.
+    /// Sets whether the running thread's waits are left out of the record. Returns the previous setting.
     pub(crate) fn set_quiet(&self, quiet: bool) -> bool {
         let mut table = self.threads.borrow_mut();
         std::mem::replace(&mut table.slots[self.running.slot() as usize].quiet, quiet)
     }
 
-    // Events of threads.
+    // Thread events.
 
     #[inline]
     pub(in crate::sim) fn record_begin(&self) {
@@ -130,8 +130,8 @@ impl Core {
         self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now() as f64 / 1000.0))]);
     }
 
-    /// Adds a `timer` event to the run's event log, because the running thread's wait has timed out. The wait began at
-    /// the virtual time `since`, at the source location `place`.
+    /// Adds a `timer` event to the run's record, because the running thread's wait has timed out. The wait began at the
+    /// virtual time `since`, at the source location `place`.
     #[cold]
     pub(in crate::sim) fn record_timer(&self, why: WaitKind, since: u64, place: CallSite) {
         if why != WaitKind::World && self.incarnation().is_some() && !self.is_quiet() {
@@ -188,8 +188,8 @@ impl ThreadTable {
         }
     }
 
-    /// Corrects the event log's causes when the thread with the index `from` releases a lock. The threads that it has
-    /// notified under the lock see its changes only now, so its latest event becomes the cause of their next events.
+    /// Updates the recorded causes when the thread in slot `from` releases a lock. Threads that it notified while
+    /// holding the lock can only see its changes now, so its latest event becomes the cause of their next events.
     #[cold]
     pub(in crate::sim) fn settle_notified(&mut self, from: u32) {
         let Some(waker) = self.slots.get_mut(from as usize) else { return };
@@ -198,7 +198,7 @@ impl ThreadTable {
         let is_last = waker.held.is_empty();
         let mut notified = std::mem::take(&mut waker.notified);
         for Notified { slot, serial, cause: former } in &mut notified {
-            // The woken thread may have gone on already, by another lock than this one.
+            // The woken thread may already have continued, if it was waiting with a different lock.
             let woken = &mut self.slots[*slot as usize];
             if woken.serial == *serial && woken.cause == *former {
                 woken.cause = cause;
@@ -210,8 +210,8 @@ impl ThreadTable {
         }
     }
 
-    /// Makes a node's crash the recorded cause of what its killed threads still do in their destructors. `incarnation` is the
-    /// crashed incarnation. `from` is the index of the thread that has crashed it, whose latest event is that crash.
+    /// Records the crash of `incarnation` as the cause of any events in its threads' destructors. `from` is the slot of
+    /// the thread that triggered the crash, so that thread's latest event is the crash itself.
     pub(in crate::sim) fn pass_cause_to_dying(&mut self, from: u32, incarnation: Incarnation) {
         let cause = self.slots.get(from as usize).map_or(0, |from| from.cause);
         self.slots.iter_mut().filter(|slot| slot.incarnation == Some(incarnation)).for_each(|slot| slot.cause = cause);

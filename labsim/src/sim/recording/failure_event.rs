@@ -9,12 +9,12 @@ use crate::sim::core::Core;
 use crate::sim::slot::{Held, Slot, Status, WaitKind};
 use crate::world::recorder::fields_of;
 
-/// The most threads that the `fail` event lists.
+/// The maximum number of threads that the `fail` event lists.
 const THREADS_MAX: usize = 100;
 
 impl Core {
-    /// Logs the run's failure as a `fail` event, with the extra fields from `extra_fields`. Does nothing if the run has
-    /// failed before.
+    /// Records the run's failure as a `fail` event that includes `extra_fields`. Does nothing if the run has already
+    /// failed.
     pub(in crate::sim) fn record_failure(&self, failure: &Failure, extra_fields: impl FnOnce() -> Vec<Field>) {
         if self.config.record && !self.world.has_failed() && !self.world.ignores(failure) {
             let fields = [fields_of(failure), vec![("threads", self.recorded_threads())], extra_fields()].concat();
@@ -43,7 +43,7 @@ impl Core {
     /// Lists the threads for the `fail` event: the failing one, then lock holders, then those that wait without a
     /// timeout, longest first.
     fn recorded_threads(&self) -> Value {
-        // A panic may come while the table is in use.
+        // A panic can occur while the thread table is borrowed.
         let Ok(table) = self.threads.try_borrow() else { return Value::List(Vec::new()) };
         let current = self.running.slot();
         let is_relevant = |(slot, thread): &(u32, &Slot)| {

@@ -18,10 +18,11 @@ pub enum Moment {
     Event(u64),
 }
 
-/// A function that gets each moment, and a number that identifies the running thread.
+/// A callback that receives each moment along with the running thread's serial number.
 pub(super) type Observer = fn(Moment, u32);
 
-/// Calls `observer` at each further moment of the current run. It must not use the run's locks, channels or threads.
+/// Calls `observer` at each subsequent moment of the current run. The observer must not use the run's locks, channels
+/// or threads.
 pub fn observe(observer: Observer) {
     in_simulation(|core| core.recording.moment_observer.set(Some(observer)));
 }
@@ -31,7 +32,7 @@ pub fn position() -> Option<String> {
     in_simulation(|core| format!("{}, thread {}", Seconds(core.now()), core.full_name(core.running.slot())))
 }
 
-/// Returns one line for each thread. Returns `None` outside a simulation, and while labsim is changing its threads.
+/// Returns one line for each thread. Returns `None` outside a simulation or while the thread table is being modified.
 pub fn threads() -> Option<Vec<String>> {
     in_simulation(|core| {
         let table = core.threads.try_borrow().ok()?;
@@ -43,8 +44,8 @@ pub fn threads() -> Option<Vec<String>> {
     })?
 }
 
-/// Returns the [`position`] and the [`threads`] as a C string, for a debugger that calls this function by name. The text
-/// is leaked, because the debugger reads it after the call.
+/// Returns the [`position`] and the [`threads`] as a C string, for a debugger that calls this function by name. The
+/// text is leaked, because the debugger reads it after the call.
 // SAFETY: no other symbol has this name.
 #[unsafe(no_mangle)]
 extern "C" fn labsim_threads() -> *const c_char {

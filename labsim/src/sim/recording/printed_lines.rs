@@ -1,14 +1,15 @@
-//! Records the lines that a run prints, each as a note of the thread that has printed it.
+//! Records each line that a run prints as a note from the thread that printed it.
 //!
-//! labsim does not see a `println!`. It asks a source for new lines before each event, and whenever another thread or
-//! another node's code is about to run. So a line has its thread and its place among the events, and its time is that
-//! of the thread's next event or wait. Asking is no step.
+//! labsim cannot intercept `println!`. Instead, it polls a callback for new lines before each event, and before
+//! switching to another thread or to another node's code. Each line is therefore attributed to the right thread and
+//! ordered correctly among the events, but carries the timestamp of the thread's next event or wait. Polling does not
+//! count as an operation.
 
 use super::event_causes::Causes;
 use crate::base::event::Class;
 use crate::sim::core::Core;
 
-/// The topic of the notes that are printed lines.
+/// The topic of notes that contain printed lines.
 pub const PRINTED: &str = "printed";
 
 /// A function that returns the lines that were printed since its last call.

@@ -1,11 +1,11 @@
 //! Records how values move through the program's own code, so that a report can follow a wrong value to its origin.
 //!
-//! Each step is an event of the kind `flow`, with a `place` and an `action`:
+//! Each movement is recorded as an event of kind `flow`, with a `place` and an `action`:
 //!
 //! | `action` | further fields | when |
 //! |---|---|---|
 //! | `lock` | | a critical section begins, or resumes after a wait |
-//! | `put`, `take` | `channel`, `type`, `variant` | a thread begins to send a message on a channel, or has received one |
+//! | `put`, `take` | `channel`, `type`, `variant` | a thread starts sending on a channel, or has received a message |
 //! | `encode`, `decode` | `digest` | labrpc converts a value to bytes, or back |
 //! | `load` | `digest` | a thread reads a file from its disk |
 //! | `call` | `digest`, `stack` | a thread sends a request |
@@ -15,10 +15,11 @@
 //! number of the event that spawned this thread, or the last `lock` event of the thread that last woke it. `is_locked`
 //! is present while the thread holds a lock, and `server` during a direct call into a node.
 //!
-//! `stack` lists the program's source lines, outermost first. Reading debug information is slow, so only the record of a
-//! failed run has this field.
+//! `stack` lists the program's source lines, outermost first. Reading debug information is slow, so only the record of
+//! a failed run has this field.
 //!
-//! These events are off until [`start`] is called. They are never a cause, and never an operation of the simulator.
+//! These events are disabled until [`start`] is called. They are never the cause of another event and do not count as
+//! operations.
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
@@ -35,7 +36,8 @@ use crate::world::recorder::ADDRESSES;
 /// The kind of the events that this module records.
 pub const KIND: &str = "flow";
 
-/// The most stacks that a run captures. This keeps an endless loop of calls from spending its time in the unwinder.
+/// The maximum number of stack traces that a run captures. This keeps an endless loop of calls from spending its time
+/// in the unwinder.
 const STACKS_MAX: usize = 20_000;
 
 /// The state of a run that records `flow` events.
@@ -43,7 +45,8 @@ pub(super) struct ValueFlow {
     digest: fn(&[u8]) -> u64,
     needs_stack: fn(&str) -> bool,
     stacks: usize,
-    /// Whether each location, by its address, is in provided code. The map is never iterated.
+    /// Caches whether each source location is in provided code. The keys are addresses, but the map is never iterated,
+    /// so their order cannot affect the run.
     is_provided: BTreeMap<usize, bool>,
 }
 
@@ -91,7 +94,8 @@ impl ValueFlow {
 }
 
 impl Core {
-    /// Records that the running thread spawns a thread in `incarnation`. Returns the event's number, or 0 if there is none.
+    /// Records that the running thread spawns a thread in `incarnation`. Returns the event's number, or 0 if there is
+    /// none.
     #[cold]
     pub(in crate::sim) fn record_spawn(&self, incarnation: Option<Incarnation>, place: CallSite) -> u64 {
         let is_on_own_node =
@@ -162,7 +166,7 @@ impl Core {
     }
 }
 
-/// Reads the number in a `Discriminant`, which reveals it only to a hasher.
+/// Extracts the value of a `Discriminant`, which is only accessible through its `Hash` implementation.
 struct VariantPosition(u64);
 
 impl Hasher for VariantPosition {

@@ -25,8 +25,8 @@ impl DelayBudget {
 }
 
 impl Core {
-    /// Decides whether `Scheduler::Delays` puts the running thread to sleep. A delay is of use only if a timer or
-    /// another thread can act meanwhile.
+    /// Decides whether `Scheduler::Delays` puts the running thread to sleep. A delay is only useful if a timer can
+    /// expire or another thread can run in the meantime.
     #[inline(always)]
     pub(in crate::sim) fn delays_at_point(&self) -> bool {
         let Scheduler::Delays(one_in) = self.preemption.delays.scheduler else { return false };
@@ -35,9 +35,8 @@ impl Core {
             && self.running.draw(|draws| draws.below(one_in.into())) == 0
     }
 
-    /// Puts the running thread to sleep for some virtual time, to imitate a long preemption. It sleeps until the next
-    /// timer fires (to race with the thread that the timer wakes), or for all that is left of the run's
-    /// `Config::delay_limit`, or for a random part of that.
+    /// Puts the running thread to sleep to simulate a long preemption. The sleep lasts until the next timer expires (to
+    /// race with the thread that it wakes), for the entire remaining budget, or for a random part of the budget.
     #[cold]
     pub(in crate::sim) fn delay(&self, with_lock: bool, place: CallSite) {
         let left = self.preemption.delays.nanos_left.get();
@@ -47,7 +46,7 @@ impl Core {
             2 => left,
             _ => 1 + draws.below(left),
         });
-        // A delay that shrinking removes is used up as well, so that the later delays stay as they were.
+        // Charge the budget even if shrinking removes this delay, so that later delays do not change.
         self.preemption.delays.nanos_left.set(left - nanos);
         let delay = Duration::from_nanos(nanos);
         let describe = || format!("is preempted at {place}, for {}", millis(delay));

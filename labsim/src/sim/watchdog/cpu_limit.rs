@@ -1,11 +1,12 @@
 //! Enforces the limit on a run's CPU time, and reports where a slow run spends it.
 //!
-//! A run that computes for a while before each step, or waits for the machine, is no loop and no stall,
-//! and yet makes too little progress. So the total time that a run may compute or sleep is limited. When
-//! that is nearly used up, the watchdog samples where its OS thread is, and `cpu_profile.rs`
-//! summarizes the samples. The run continues during sampling, and its hash does not change.
+//! A run that computes or blocks for a while before each operation is neither in a busy loop nor stalled, but it still
+//! makes too little progress. The total time that a run may spend computing or sleeping is therefore limited. As the
+//! run approaches the limit, the watchdog samples its stack, and `cpu_profile.rs` summarizes the samples. The run
+//! continues during sampling, and its hash does not change.
 //!
-//! The run fails itself at its next step. If it takes none, `failure_diagnosis.rs` abandons it.
+//! At the limit, the watchdog asks the run to fail at its next operation. If the run never reaches one, it is
+//! abandoned.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -26,10 +27,11 @@ const LAST_PART: u32 = 4;
 /// About how many stack samples are taken of a run that nears its CPU time limit.
 const SAMPLES: u32 = 20;
 
-/// The number of samples that are requested even after the limit. The watchdog may have been busy with another run.
+/// The minimum number of samples to request, even if the limit has already passed. That can happen if the watchdog was
+/// busy with another run.
 const SAMPLES_MIN: u32 = 3;
 
-/// How long a run may take to fail after the watchdog has ordered it to, before it is abandoned.
+/// How long a run has to respond to a stop request before it is abandoned.
 const STOP_WITHIN: Duration = Duration::from_secs(1);
 
 /// The end of the message for a run that spends most of its time saving. Its second line is the advice.
@@ -50,7 +52,7 @@ pub(super) struct CpuBudget {
     next_sample_at: Duration,
     requested_samples: u32,
     samples: Vec<SignalReport>,
-    /// The time that the run has computed or slept since it was ordered to fail, or `None` before the order.
+    /// The time that the run has computed or slept since it was asked to stop, or `None` if it has not been asked.
     since_stop_request: Option<Duration>,
 }
 
@@ -63,15 +65,15 @@ impl CpuBudget {
         Self { limit, next_sample_at: limit - limit / LAST_PART, ..Self::default() }
     }
 
-    /// True if the run spends its time asleep rather than on the processor.
+    /// Returns true if the run spends its time asleep rather than on the processor.
     fn sleeps(&self) -> bool {
         2 * self.asleep > self.used
     }
 }
 
 impl SharedRunState {
-    /// Tracks the run's CPU time, samples its stack near the limit, and orders it to fail at the limit. Returns a
-    /// failure if the run does not obey and must be abandoned.
+    /// Tracks the run's CPU time, samples its stack near the limit, and asks it to stop at the limit. Returns a failure
+    /// if the run does not respond and must be abandoned.
     pub(super) fn check_cpu_limit(
         &self,
         usage: Option<&Usage>,
@@ -87,6 +89,8 @@ impl SharedRunState {
         let delta = used.saturating_sub(budget.used);
         budget.used = used;
         budget.samples.extend(answer);
+
+        // Near the limit, collect samples so that the report can show where the time goes.
         if used < budget.next_sample_at || is_traced() {
             return None;
         }
@@ -99,7 +103,7 @@ impl SharedRunState {
         }
 
         if budget.sleeps() && budget.samples.iter().filter(|report| prints(report)).count() > budget.samples.len() / 2 {
-            // The reader of its output takes time: a pager, for one.
+            // The run is blocked on a slow reader of its output, such as a pager, so give it a fresh budget.
             *budget = CpuBudget { used: cpu, ..CpuBudget::within(budget.limit.saturating_add(cpu)) };
             return None;
         }
@@ -138,7 +142,8 @@ impl SharedRunState {
         let sleeps = budget.sleeps();
         let operations_before_writes = Arc::clone(&self.operations_before_writes);
         Box::new(move |at| {
-            // Only now, at the run's next step, is it known whether a disk write follows the last sample.
+            // This is decided here because whether a disk write follows the last sample is not known until the run's
+            // next operation.
             let why = if sleeps {
                 "it keeps blocking in system calls; simulated code must not use blocking I/O"
             } else if profile.is_mostly_saving(&operations_before_writes.lock()) {

@@ -1,8 +1,8 @@
 //! Summarizes the stack samples of a run that is out of CPU time: the most frequent line, and the share spent saving.
 //!
 //! A program usually encodes its state and then passes the bytes to its disk, so most of the cost of a save has no disk
-//! method on the stack. A sample of encoding or copying therefore counts as saving if the run's next operation is a disk
-//! write. That distinguishes it from encoding a message.
+//! method on the stack. A sample of encoding or copying therefore counts as saving if the run's next operation is a
+//! disk write. That distinguishes it from encoding a message.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use crate::base::stack_traces::Stack;
 use crate::sim::os::signal_mailbox::SignalReport;
 
-/// The step counts at which a run was sampled and then wrote to a disk without another operation in between.
+/// The operation counts at which a run was sampled and then wrote to a disk without another operation in between.
 pub(super) type OperationsBeforeWrites = Arc<Mutex<Vec<u64>>>;
 
 /// The resolved stack samples of one run.
@@ -45,7 +45,8 @@ impl Profile {
         self.samples.iter().filter(|other| other.is_like(sample))
     }
 
-    /// Returns the first sample of the program's most frequent line, or of the most frequent thread if no line is known.
+    /// Returns the first sample of the program's most frequent line, or of the most frequent thread if no line is
+    /// known.
     pub(super) fn most_frequent(&self) -> Option<&Sample> {
         self.samples.iter().rev().max_by_key(|sample| (sample.stack.place().is_some(), self.like(sample).count()))
     }

@@ -1,6 +1,7 @@
-//! Ends the runs in which the watchdog found a fatal signal, a stall or too much memory, and words their failures.
+//! Ends the runs in which the watchdog found a fatal signal, a stall or too much memory, and builds their failure
+//! messages.
 //!
-//! `mod.rs` decides when a run is checked, and `cpu_limit.rs` handles runs whose steps are too slow.
+//! `mod.rs` decides when a run is checked, and `cpu_limit.rs` handles runs that are too slow.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -12,18 +13,18 @@ use crate::base::outcome::Outcome;
 use crate::base::stack_traces::Stack;
 use crate::sim::os::signal_mailbox::{SignalKind, SignalReport};
 
-/// How long a run that is over its memory limit may go without a step before it is abandoned.
+/// How long a run that is over its memory limit may go without an operation before it is abandoned.
 const OVER_LIMIT_STALL_MAX: Duration = Duration::from_millis(300);
 
-/// How much the process's memory must grow while a run takes no step, for the watchdog to conclude that the run
-/// allocates without end, so that the process must exit. The run must also have caused `GROWS_PAGE_FAULTS` page faults,
-/// a low number because pages may be large.
+/// A stalled run is considered to be allocating without bound if the process grows by this many bytes during the stall.
+/// The process must then exit. The run must also have caused `GROWS_PAGE_FAULTS` page faults, a threshold that is low
+/// because pages may be large.
 const GROWS_BYTES: u64 = 64 << 20;
 const GROWS_PAGE_FAULTS: u64 = 64;
 
 impl SharedRunState {
-    /// Gives up on a run whose OS thread cannot end it, and sends the outcome with `failure` in its place. `is_fatal`
-    /// says that the process must exit too, and `threads_cpu` is the CPU time to report for that OS thread.
+    /// Abandons a run that cannot end by itself, and sends an outcome with `failure` on its behalf. If `is_fatal` is
+    /// true, the process must also exit. `threads_cpu` is the CPU time to report for the run's OS thread.
     pub(super) fn abandon(&self, failure: Failure, is_fatal: bool, threads_cpu: Duration) {
         let fate = if is_fatal { Fate::Fatal } else { Fate::Abandoned };
         if let Some(outcome) = self.take_outcome(fate, Some(failure)) {
@@ -58,15 +59,16 @@ impl SharedRunState {
                 (FailureKind::Panic, format!("thread `{thread}` was killed by {signal}: {why}"))
             }
         };
-        // Unsafe code may have written anywhere else, too.
+        // A processor fault is fatal, because the unsafe code may have corrupted other memory too.
         let is_fatal = report.kind.fault().is_some() || holds_global_lock(&stack);
         self.abandon(self.failure(kind, message, Some(report), Some(&stack)), is_fatal, Duration::ZERO);
     }
 
-    /// Fails a run that has stopped taking steps, with a message that says where it hangs. If `answer` has no stack
-    /// trace yet, it asks the run's OS thread for one and leaves the failure to a later call. Until then the run may
-    /// still recover by taking a step. `used` is the CPU time of the run's OS thread if `is_of_thread`, and else that of
-    /// the process.
+    /// Fails a stalled run with a message that shows where it is hanging.
+    ///
+    /// If `answer` is `None`, this requests a stack sample and defers the failure to a later call, so the run may still
+    /// recover by performing an operation. `used` is the CPU time of the run's OS thread if `is_of_thread` is true, and
+    /// of the whole process otherwise.
     #[cold]
     pub(super) fn handle_stall(
         &self,
@@ -76,8 +78,8 @@ impl SharedRunState {
         passed: Duration,
     ) {
         let limit = self.stall_limit;
-        // Where only the process is measured, the limit is on the machine's clock, and a loop on a busy machine gets a
-        // small share of that time.
+        // Without per-thread measurements, the limit applies to wall-clock time. A loop on a busy machine gets only a
+        // small share of that time, so the threshold is lower.
         let computes = used >= if is_of_thread { limit / 2 } else { limit / 20 };
         if is_traced() {
             *self.progress.lock() = Progress::default();
@@ -101,7 +103,7 @@ impl SharedRunState {
             return;
         };
         let stack = Stack::from_addresses(&report.addresses);
-        // The CPU time of a process may be that of another run.
+        // Process-wide CPU time may have been used by another run, so also check the stack for a blocking call.
         let busy = computes && (is_of_thread || known_wait(|name| stack.mentions(name)).is_none());
         if busy && stack.place().is_none() {
             // Occasionally, the stack cannot be walked from the interrupted instruction.
@@ -112,7 +114,7 @@ impl SharedRunState {
         }
         let prints = stack.is_in_printing();
         if !busy && prints {
-            // The reader of its output takes time: a pager, for one.
+            // The run is only blocked on a slow reader of its output, such as a pager.
             *self.progress.lock() = Progress::default();
             return;
         }
@@ -122,7 +124,7 @@ impl SharedRunState {
         } else {
             describe_stall(&report.thread, &stack, busy, limit)
         };
-        // A panic hook runs under a lock that test runners want, too.
+        // A thread that is stuck in a panic hook holds a lock that test runners also need.
         let is_fatal = keeps_allocating || stack.mentions("panic_with_hook");
         self.abandon(self.failure(kind, message, Some(&report), Some(&stack)), is_fatal, used);
     }
@@ -144,13 +146,13 @@ impl SharedRunState {
     /// example is a loop that prints while the test runner captures the output.
     pub(super) fn keeps_allocating(&self) -> bool {
         let progress = self.progress.lock();
-        // The process's growth may be another run's doing; the faults are not.
+        // Another run may have caused the process to grow, but page faults are counted per thread.
         let memory_growth = memory_in_use().saturating_sub(progress.memory);
         memory_growth >= GROWS_BYTES && progress.stalled_page_faults >= GROWS_PAGE_FAULTS
     }
 
-    /// Returns by how many bytes the process's memory has grown during this run, given its current size `used`. So
-    /// memory that earlier runs have left allocated does not count.
+    /// Returns the number of bytes by which the process has grown during this run, given its current size `used`.
+    /// Memory left allocated by earlier runs does not count.
     pub(super) fn memory_growth(&self, used: u64) -> u64 {
         match self.memory_before.load(Ordering::Relaxed) {
             0 => {
@@ -161,10 +163,10 @@ impl SharedRunState {
         }
     }
 
-    /// Fails a run that is over its memory limit: first by ordering it to stop, and then by abandoning it.
+    /// Fails a run that is over its memory limit: first by asking it to stop, and then by abandoning it.
     #[cold]
     pub(super) fn handle_memory_limit(&self, memory_growth: u64) {
-        // A run that takes steps fails at the next one, and its memory is freed.
+        // A run that is still making progress will fail at its next operation and free its memory.
         let is_first_request = self.request_stop(StopRequest::OutOfMemory);
         if is_first_request {
             return;
@@ -204,7 +206,7 @@ fn holds_global_lock(stack: &Stack) -> bool {
 const ASYNC_RUNTIMES: [&str; 6] =
     ["tokio::", "async_std::", "async_io::", "futures_executor::", "futures_lite::", "pollster::"];
 
-/// Returns the failure kind and message for a stalled thread, by reading from its stack what it is doing.
+/// Returns the failure kind and message for a stalled thread, based on its stack trace.
 fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (FailureKind, String) {
     let at = stack.place().map_or(String::new(), |place| format!(" (at {place})"));
     let seconds = limit.as_secs_f32();
@@ -216,7 +218,7 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
         return (FailureKind::BusyLoop, message);
     }
     let what = match (known_wait(|name| stack.mentions(name)), stack.callee()) {
-        // An async runtime waits with std's means, which the program's author has not written.
+        // An async runtime blocks on std primitives internally. Report the runtime, which is what the program uses.
         _ if ASYNC_RUNTIMES.iter().any(|name| stack.mentions(name)) => {
             "an async runtime; its timers and threads are not simulated, so use \
              labsim::thread::spawn(\"name\", move || work()), labsim::thread::sleep and labsim::channel \
@@ -230,17 +232,17 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
     (FailureKind::OutsideWorld, format!("thread `{thread}` is blocked on {what}{at}"))
 }
 
-/// Returns what of std a stalled thread waits for, and what to use instead. `mentions` searches the function names
-/// in its stack.
+/// Returns the std primitive that a stalled thread is blocked on, and the recommended replacement. `mentions` searches
+/// the function names in the thread's stack trace.
 fn known_wait(mentions: impl Fn(&str) -> bool) -> Option<(&'static str, &'static str)> {
     const MUTEX: &str = "labsim::sync::Mutex, as in `let guard = mutex.lock();`";
     const CHANNEL: &str = "labsim::channel, as in `let (tx, rx) = labsim::channel::unbounded();`";
-    // Names of std's own functions. If they change, only a general message is left.
+    // These are the names of std's internal functions. If they change, the report falls back to a generic message.
     let known: [(&[&str], &str, &str); 11] = [
-        // First, because it may wait for the lock that std has around standard input.
+        // This entry comes first, because reading standard input may block on a mutex inside std.
         (&["Stdin"], "standard input", "a constant"),
         (&["Mutex", "lock_contended"], "a std::sync::Mutex", MUTEX),
-        // On macOS, std's Mutex wraps that of pthreads. A stack may contain only one of these two frames.
+        // On macOS, std's Mutex wraps a pthread mutex. A stack may contain only one of these two frames.
         (&["Mutex", "pthread_mutex"], "a std::sync::Mutex", MUTEX),
         (&["psynch_mutexwait"], "a std::sync::Mutex", MUTEX),
         (&["RwLock", "contended"], "a std::sync::RwLock", "labsim::sync::RwLock, as in `let guard = lock.read();`"),

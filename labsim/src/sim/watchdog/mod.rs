@@ -1,15 +1,16 @@
-//! The watchdog: another OS thread, which notices when a simulation makes no progress.
+//! The watchdog, a separate OS thread that detects simulations that have stopped making progress.
 //!
-//! The scheduler does not see a loop that calls nothing, a std lock that will never be released, a
-//! stack overflow, or unlimited memory use. One thread of the process therefore checks all running
-//! simulations a few times a second. A run that takes no step is asked where it is, and its outcome is
-//! sent from here. Its own OS thread cannot be ended. It is *abandoned*: it sleeps, or spins on, until
-//! the process ends, or until its next call into labsim. A run that takes steps, but has used up its CPU
-//! time or the memory of the process, is ordered to fail at the next one.
+//! The scheduler cannot detect a loop that never calls into labsim, a std lock that is never released, a stack overflow
+//! or unbounded memory use. A single watchdog thread therefore checks all running simulations several times a second.
 //!
-//! Two times count: the CPU time of the thread, and time in which it sleeps while no thread of the
-//! process waits for a processor ([`Load`]). So a busy machine raises no alarm. Under a debugger
-//! nothing counts, since a thread at a breakpoint takes no steps either.
+//! If a run stops performing operations, the watchdog samples its stack and sends the outcome on its behalf. The run's
+//! OS thread cannot be killed, so it is *abandoned*: it keeps sleeping or spinning until the process exits, or is
+//! parked at its next call into labsim. If a run is still making progress but exceeds its CPU or memory limit, the
+//! watchdog asks it to fail at its next operation.
+//!
+//! The watchdog counts the thread's CPU time, plus any time that it sleeps while no thread in the process is waiting
+//! for a processor (see [`Load`]). A busy machine therefore does not cause false alarms. The limits are disabled under
+//! a debugger, because a thread at a breakpoint also appears stalled.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -33,12 +34,11 @@ pub(super) use self::shared_run_state::{Fate, OutcomeSender, SharedRunState};
 
 const CHECK_EVERY: Duration = Duration::from_millis(50);
 
-/// Starts the watchdog's thread if there is none.
+/// Starts the watchdog thread unless it is already running.
 ///
-/// Never on the OS thread of a run. A new thread frees the memory that it was
-/// started with. glibc gives such memory out again to the same thread, but grows
-/// and frees it under a lock of the thread that had allocated it: a run that is
-/// caught in the allocator holds that lock for ever.
+/// This must not be called on a run's OS thread. A new thread frees some memory that its parent allocated. glibc lets
+/// the new thread reuse that memory, but takes the parent's allocator lock to grow or free it. If the parent were a run
+/// that got stuck inside the allocator, the watchdog would block on that lock forever.
 pub(super) fn start_watchdog() {
     static STARTED: AtomicBool = AtomicBool::new(false);
     if STARTED.swap(true, Ordering::Relaxed) {
@@ -52,7 +52,8 @@ fn watch() {
     let mut load = Load::of_this_process();
     loop {
         let mut runs = RUNS.lock();
-        // A short run is over before this thread is awake. It goes on all the same: else each of them would wake it.
+        // A short run may finish before this thread wakes up. Continue anyway instead of waiting again, so that a
+        // series of short runs does not wake the watchdog once per run.
         if runs.is_empty() {
             RUN_BEGAN.wait(&mut runs);
         }
@@ -65,7 +66,7 @@ fn watch() {
             run.check(&load, passed);
         }
         let used = memory_in_use();
-        // Of several runs, the one that touches most new memory is at fault.
+        // If several runs are active, blame the one that has touched the most new memory.
         let top_allocator =
             runs.iter().filter(|run| !run.is_over()).max_by_key(|run| run.progress.lock().new_page_faults);
         if let Some(run) = top_allocator {
@@ -93,7 +94,7 @@ impl SharedRunState {
         let Some(id) = self.thread_id() else { return };
         let usage = load.thread(id);
         if usage.is_none() && load.is_known() {
-            return; // It has begun since the load was sampled.
+            return; // The run started after the load was sampled.
         }
         if let Some(used) = self.stall(usage, passed) {
             self.handle_stall(answer, used, usage.is_some(), passed);
@@ -102,12 +103,12 @@ impl SharedRunState {
         }
     }
 
-    /// Checks whether the run has stalled, which means that it has taken no step for longer than `Config::stall_limit`.
-    /// If so, returns the CPU time that it has used since its last step. Without a `usage`, that is the CPU time of the
-    /// whole process.
+    /// Checks whether the run has stalled, which means that it has performed no operation for longer than
+    /// `Config::stall_limit`. If so, returns the CPU time that it has used since its last operation. Without a `usage`,
+    /// that is the CPU time of the whole process.
     fn stall(&self, usage: Option<&Usage>, passed: Duration) -> Option<Duration> {
         let mut progress = self.progress.lock();
-        // A run that had no processor since the last check keeps its last count.
+        // If the OS has not scheduled the run since the last check, keep the previous page fault counts.
         if let Some(usage) = usage.filter(|usage| !usage.ran.is_zero()) {
             progress.new_page_faults = usage.page_faults.saturating_sub(progress.page_faults);
             progress.page_faults = usage.page_faults;
@@ -115,7 +116,7 @@ impl SharedRunState {
         }
         let cpu = usage.map_or_else(cpu_time_of_process, |usage| usage.cpu);
         let operations = self.operations.load(Ordering::Relaxed);
-        // While it waits for another simulation, that one is checked instead.
+        // A run that is waiting for another simulation is not stalled. The other simulation is checked separately.
         if Some(operations) != progress.operations || self.waits_for_another.load(Ordering::Relaxed) {
             let page_faults = progress.page_faults;
             let new_page_faults = progress.new_page_faults;
@@ -130,7 +131,7 @@ impl SharedRunState {
             return None;
         }
         let used = cpu.saturating_sub(progress.cpu);
-        // Where the system reports nothing about a thread, the machine's clock counts.
+        // Fall back to wall-clock time if the system provides no per-thread statistics.
         progress.slept += usage.map_or(passed, |usage| usage.slept(passed));
         progress.stalled_for = progress.slept + if usage.is_some() { used } else { Duration::ZERO };
         (progress.stalled_for >= self.stall_limit).then_some(used)
@@ -138,22 +139,23 @@ impl SharedRunState {
 }
 
 impl Core {
-    /// Tells the watchdog that the next step is a disk write, if it has sampled the run since the previous step.
+    /// Tells the watchdog that the next operation is a disk write, if it has sampled the run since the previous
+    /// operation.
     pub(crate) fn announce_disk_write(&self) {
         if self.detectors.watchdog.mailbox.operation() == self.clock.operations() {
             self.detectors.watchdog.operations_before_writes.lock().push(self.clock.operations());
         }
     }
 
-    /// Publishes the run's step count, virtual time and hash for the watchdog. May be called in a signal handler.
+    /// Publishes the run's operation count, virtual time and hash for the watchdog. May be called in a signal handler.
     pub(super) fn publish_position(&self) {
         self.report_progress();
         self.detectors.watchdog.nanos.store(self.now(), Ordering::Relaxed);
         self.detectors.watchdog.hash.store(self.recording.hash(), Ordering::Relaxed);
     }
 
-    /// Carries out the watchdog's order to fail the run for its CPU time or memory, and returns true if it did. Parks
-    /// for ever if the watchdog has already sent the run's outcome.
+    /// Fails the run and returns true if the watchdog has asked it to stop for exceeding its CPU or memory limit. Parks
+    /// forever if the watchdog has already sent the run's outcome.
     #[inline]
     pub(super) fn poll_watchdog(&self, place: Option<CallSite>) -> bool {
         if self.detectors.has_stop_request() { self.handle_stop_request(place) } else { false }
@@ -170,7 +172,7 @@ impl Core {
         match self.detectors.watchdog.take_stop_request() {
             None => return false,
             Some(StopRequest::OutOfMemory) => {
-                // Between two threads, the place is where the last one stopped.
+                // If no thread is running, report the location where the last one stopped.
                 let stopped = || Some(self.threads.borrow().slots.get(self.running.slot() as usize)?.place);
                 let message = format!(
                     "the run used {} MiB of memory, which exceeds its limit; thread `{}` was running",
@@ -180,7 +182,7 @@ impl Core {
                 self.fail(FailureKind::Memory, message, place.or_else(stopped));
             }
             Some(StopRequest::TooSlow(too_slow)) => {
-                // The thread that was sampled is to blame, and not the one that takes this step.
+                // Attribute the failure to the sampled thread, not to the one that happens to be running.
                 self.world.fail(too_slow(Duration::from_nanos(self.now())));
                 self.ending.stop();
             }
@@ -203,8 +205,8 @@ mod tests {
     /// The number of rounds in `run_with_many_switches`, which makes the run last about a second.
     const ROUNDS: usize = 1000;
 
-    /// Runs a test simulation that switches threads at every step and keeps spawning new ones. It sends its `SharedRunState`,
-    /// the state that it shares with the watchdog, to `begun`, so that the test can sample its stack.
+    /// Runs a simulation that may switch threads at every operation and keeps spawning new ones. Sends the run's shared
+    /// state to `begun` so that the test can sample its stack.
     fn run_with_many_switches(begun: mpsc::Sender<Arc<SharedRunState>>) -> Outcome<u64> {
         let config = Config { busy_limit: u64::MAX, ..Config::seed(7) };
         let place = Location::caller();

@@ -1,9 +1,9 @@
 //! Defines `SharedRunState`, the state that a running simulation shares with the watchdog's thread.
 //!
-//! The run publishes its progress, and its signal handlers publish stack traces. The watchdog can order it to fail.
+//! The run publishes its progress, and its signal handlers publish stack traces. The watchdog can ask the run to stop.
 //! Either the run or the watchdog sends the outcome, whichever comes first.
 //!
-//! The verdicts are in `failure_diagnosis.rs` and `cpu_limit.rs`.
+//! `failure_diagnosis.rs` and `cpu_limit.rs` decide whether a run has failed.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock, mpsc};
@@ -33,20 +33,19 @@ pub(in crate::sim) struct SharedRunState {
     world: Arc<World>,
     pub(super) stall_limit: Duration,
     pub(super) memory_limit: u64,
-    /// The number of steps that the run has taken, which it updates at each step.
+    /// The run's operation count, which the run updates as it makes progress.
     pub(super) operations: AtomicU64,
-    // Published by its signal handlers and at its end, when it is known exactly.
+    // The virtual time and the hash are only published by signal handlers and at the end of the run.
     pub(super) nanos: AtomicU64,
     pub(super) hash: AtomicU64,
-    /// The run's virtual time, step count and hash, saved at its end for the outcome. They are saved before the
+    /// The run's virtual time, operation count and hash, saved at its end for the outcome. They are saved before the
     /// remaining threads are unwound, since that is not part of the run.
     pub(in crate::sim) last_position: OnceLock<(u64, u64, u64)>,
     /// Whether the run was abandoned and its outcome sent, so that it must not continue.
     over: AtomicBool,
-    /// Whether the watchdog has ordered the run to fail. A run gets at most one such order.
+    /// Whether the watchdog has asked the run to stop. A run receives at most one such request.
     is_stop_requested: AtomicBool,
-    /// The watchdog's pending request that the run fail, for using too much CPU time or memory. The run removes it when
-    /// it obeys, and the watchdog does if the run does not react.
+    /// The pending stop request. The run removes it when handling it, or the watchdog does if the run fails to respond.
     stop_request: Mutex<Option<StopRequest>>,
     pub(in crate::sim) mailbox: Mailbox,
     /// Whether the outcome has been claimed. Whichever thread sets this flag sends the outcome.
@@ -55,7 +54,7 @@ pub(in crate::sim) struct SharedRunState {
     /// The run's OS thread, which the watchdog may signal for a stack trace. It is `None` once the run has ended.
     thread: Mutex<Option<OsThread>>,
     /// Whether the run is blocked on another simulation: a nested one, or one that is using the statics. Meanwhile the
-    /// watchdog does not take it for stalled.
+    /// watchdog does not consider it stalled.
     pub(in crate::sim) waits_for_another: AtomicBool,
     /// The total CPU time of the finished simulations nested in this run, and whether any was abandoned or fatal.
     nested: Mutex<NestedTotals>,
@@ -78,9 +77,9 @@ struct NestedTotals {
     fatal: bool,
 }
 
-/// The watchdog's order that a run must fail at its next step, with the reason.
+/// The reason why the watchdog is asking a run to fail at its next operation.
 pub(super) enum StopRequest {
-    /// The run has used up the process's memory.
+    /// The run has exceeded its memory limit.
     OutOfMemory,
     /// The run must fail because it has used up its limit of CPU time. The closure builds the failure.
     TooSlow(TooSlow),
@@ -96,32 +95,32 @@ pub(in crate::sim) enum Fate {
     Ends,
     /// The run's OS thread cannot be stopped, and is left to sleep or spin for as long as the process lives.
     Abandoned,
-    /// The run's OS thread cannot be stopped, and the process cannot safely go on either, so it must exit soon.
+    /// The run's OS thread cannot be stopped, and the process cannot safely continue either, so it must exit soon.
     Fatal,
 }
 
-/// The watchdog's measurements for detecting that a run has stalled: the run's step count, CPU time and memory when it
-/// was last seen to advance, and the time and page faults since.
+/// The watchdog's measurements for detecting that a run has stalled: the run's operation count, CPU time and memory
+/// when it was last seen to advance, and the time and page faults since.
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The run's step count, or `None` before the watchdog's first check.
+    /// The run's operation count, or `None` before the watchdog's first check.
     pub(super) operations: Option<u64>,
-    /// The CPU time that the run's OS thread had used when the watchdog last saw a step.
+    /// The CPU time that the run's OS thread had used when the watchdog last saw progress.
     pub(super) cpu: Duration,
-    /// How long the run's OS thread has slept since its last step.
+    /// How long the run's OS thread has slept since its last operation.
     pub(super) slept: Duration,
-    /// How long the run's OS thread has computed or slept since its last step. Time spent waiting for a processor, or
-    /// with the process stopped, does not count.
+    /// How long the run's OS thread has computed or slept since its last operation. Time spent waiting for a processor,
+    /// or with the process stopped, does not count.
     pub(super) stalled_for: Duration,
     /// How long the watchdog has been asking for a stack trace without getting a usable one.
     pub(super) unanswered_for: Duration,
     pub(super) page_faults: u64,
     /// The page faults of the run's OS thread since the watchdog's last check.
     pub(super) new_page_faults: u64,
-    /// How many page faults the run's OS thread has caused since its last step. Many of them show that a stalled run
-    /// keeps allocating.
+    /// How many page faults the run's OS thread has caused since its last operation. Many of them show that a stalled
+    /// run keeps allocating.
     pub(super) stalled_page_faults: u64,
-    /// The bytes of memory that the process used when the watchdog last saw the run take a step.
+    /// The bytes of memory that the process used when the watchdog last saw the run make progress.
     pub(super) memory: u64,
 }
 
@@ -177,8 +176,8 @@ impl SharedRunState {
     }
 
     /// Builds the run's final outcome. Both the run and the watchdog may call this, and the second caller gets `None`.
-    /// `fate` says what becomes of the run's OS thread: unless it is `Ends`, the run must not continue. `failure` is
-    /// reported only if the run has not failed before.
+    /// `fate` specifies what happens to the run's OS thread: unless it is `Ends`, the run must not continue. `failure`
+    /// is reported only if the run has not failed before.
     pub(in crate::sim) fn take_outcome(&self, fate: Fate, failure: Option<Failure>) -> Option<Outcome<()>> {
         if self.is_taken.swap(true, Ordering::SeqCst) {
             return None;
@@ -187,7 +186,7 @@ impl SharedRunState {
         self.world.ignores_panics.fetch_and(fate != Fate::Fatal, Ordering::Relaxed);
         self.over.store(fate != Fate::Ends, Ordering::Relaxed);
         if let Some(failure) = failure {
-            self.world.fail(failure); // A panic in a destructor comes before the abort that it leads to.
+            self.world.fail(failure); // An earlier failure, such as the panic behind an abort, takes precedence.
         }
         let nested = self.nested.lock();
         let [nanos, operations, hash] =
@@ -209,7 +208,7 @@ impl SharedRunState {
     }
 
     pub(in crate::sim) fn send(&self, fate: Fate, outcome: Outcome<()>) {
-        // There is no receiver only if the caller of `simulate` is gone with its process.
+        // Sending only fails if the caller of `simulate` is gone, which means that the process is exiting.
         let _ = self.outcome_sender.send((fate, outcome));
     }
 
@@ -227,7 +226,7 @@ impl SharedRunState {
         self.over.load(Ordering::Relaxed) | self.is_stop_requested.load(Ordering::Relaxed)
     }
 
-    /// Orders the run to fail at its next step. Returns false if it has been given an order before.
+    /// Asks the run to fail at its next operation. Returns false if it has already been asked.
     pub(super) fn request_stop(&self, stop_request: StopRequest) -> bool {
         let mut slot = self.stop_request.lock();
         if self.is_stop_requested.load(Ordering::Relaxed) {
@@ -238,8 +237,8 @@ impl SharedRunState {
         true
     }
 
-    /// Removes and returns the watchdog's pending request that the run fail. The run calls this to obey the request,
-    /// and the watchdog calls it if the run does not react.
+    /// Removes and returns the pending stop request. The run calls this to handle the request, and the watchdog calls
+    /// it if the run does not respond.
     pub(super) fn take_stop_request(&self) -> Option<StopRequest> {
         self.stop_request.lock().take()
     }
@@ -270,7 +269,7 @@ impl SharedRunState {
     }
 
     /// Asks the run's OS thread for a stack trace and waits for it, or returns an unread one. Returns `None` on a
-    /// time-out.
+    /// timeout.
     pub(super) fn sample_and_wait(&self) -> Option<SignalReport> {
         const MOMENT: Duration = Duration::from_millis(1);
         self.request_sample();
