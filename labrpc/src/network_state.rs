@@ -48,7 +48,7 @@ impl NetworkState {
     /// `None` if a fault drops the message.
     pub(crate) fn apply_arrival_faults(&self, call: CallId, leg: Leg, bytes: Vec<u8>) -> Option<Arrived> {
         // Shrinking replays a failed run with some faults removed. Only then do we need a copy of the original bytes.
-        let original = decision::may_calm().then(|| bytes.clone());
+        let original = decision::may_omit().then(|| bytes.clone());
         let arrived = Arrival::new(call, leg, bytes).apply_faults(self.faults.iter());
         let Some(original) = original else { return arrived };
 

@@ -128,7 +128,7 @@ fn act(shared: &Arc<Shared>, depth: u32) {
             node.resume();
         }
         14 if node.is_up() => node.set_clock_rate(below(400_000) as i32 - 200_000),
-        15 if node.is_up() => node.put_clock_forward(some_time()),
+        15 if node.is_up() => node.advance_clock(some_time()),
         16 => {
             if let Some(node) = here {
                 let disk = node.disk();

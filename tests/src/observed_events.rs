@@ -100,7 +100,7 @@ impl<'a> MessageEvent<'a> {
         let topology = Topology::current();
         let server = |node: Node| ServerId(topology.locate(node.id()).map_or(node.id().0, |(_, server)| server));
         let (from, to) = (server(message.from()), server(message.to()));
-        Some(Self { at, call: message.call, from, to, leaves: message.leaves(), said })
+        Some(Self { at, call: message.call, from, to, leaves: message.is_leaving(), said })
     }
 
     /// Returns the term in the message, which is the sender's term at the time when it built the message.

@@ -212,7 +212,7 @@ impl Client {
 
     /// Returns a server's reason for rejecting this client, if any server did.
     fn refusal(&self) -> Option<String> {
-        self.shared.known.lock().ends.iter().find_map(|end| match end.trouble()? {
+        self.shared.known.lock().ends.iter().find_map(|end| match end.last_error()? {
             Trouble::Refused(why) => {
                 Some(format!("; {} rejected the call: {why}", labrpc::tcp::split(&end.address()).1))
             }

@@ -64,7 +64,7 @@ type Reply = Result<Status, Option<String>>;
 fn ask(end: ClientEnd, replies: &mpsc::Sender<(String, Reply)>) {
     let replies = replies.clone();
     end.clone().call_then("status", "cluster.Status", (), move |(), text: Result<String, _>| {
-        let reply = match (text, end.trouble()) {
+        let reply = match (text, end.last_error()) {
             (Ok(text), _) => {
                 serde_json::from_str(&text).map_err(|_| Some("its status reply could not be parsed".to_owned()))
             }

@@ -68,9 +68,12 @@ fn an_error_names_its_line() {
 fn a_story_that_is_no_longer_true_is_noticed() {
     let file: RunFile = VERSION_1.parse().unwrap();
     let later = Decision { at: Duration::from_secs(1), ..file.story[0].clone() };
-    assert_says(file.misfit(&[]).unwrap(), "no longer happens");
-    assert_says(file.misfit(&[Decision { text: "S2 crashes".into(), ..later.clone() }]).unwrap(), "has become \"S2");
-    assert_eq!(file.misfit(&[later]), None);
+    assert_says(file.first_mismatch(&[]).unwrap(), "no longer happens");
+    assert_says(
+        file.first_mismatch(&[Decision { text: "S2 crashes".into(), ..later.clone() }]).unwrap(),
+        "has become \"S2",
+    );
+    assert_eq!(file.first_mismatch(&[later]), None);
 }
 
 proptest! {

@@ -115,7 +115,7 @@ fn a_change_of_the_rate_moves_every_wait_that_is_under_way() {
 fn a_clock_that_is_put_forward_ends_every_wait_earlier() {
     for (name, wait) in WAITS {
         for (ahead, expected) in [(300 * MS, 700 * MS), (3000 * MS, 400 * MS)] {
-            assert_takes(name, wait, move |node| node.put_clock_forward(ahead), expected);
+            assert_takes(name, wait, move |node| node.advance_clock(ahead), expected);
         }
     }
 }
@@ -138,7 +138,7 @@ fn a_clock_never_goes_back_and_no_wait_ends_early() {
             });
             while !reader.is_finished() {
                 match rand::below(10) {
-                    0 => node.put_clock_forward(Duration::from_nanos(rand::below(3_000_000))),
+                    0 => node.advance_clock(Duration::from_nanos(rand::below(3_000_000))),
                     _ => node.set_clock_rate(rand::below(1_800_001) as i32 - 900_000),
                 }
                 thread::sleep(Duration::from_nanos(rand::below(1_000_000)));
@@ -193,7 +193,7 @@ fn links_disks_and_delayed_starts_follow_the_clock_of_the_world() {
         let travels = node.spawn("travels", || links::travel(900 * MS));
         thread::sleep(100 * MS);
         let begun = Instant::now();
-        node.put_clock_forward(10 * SECOND);
+        node.advance_clock(10 * SECOND);
         late.join().unwrap();
         assert_took("a start that is under way", begun.elapsed() + MS / 2, 800 * MS);
         travels.join().unwrap();
@@ -204,7 +204,7 @@ fn links_disks_and_delayed_starts_follow_the_clock_of_the_world() {
 fn notes_and_outcomes_show_the_time_of_the_world() {
     let outcome = simulate(Config::seed(1), || {
         let node = Node::new("S0");
-        node.put_clock_forward(1000 * SECOND);
+        node.advance_clock(1000 * SECOND);
         node.set_clock_rate(-500_000);
         node.spawn("sleeper", || {
             thread::sleep(SECOND);
@@ -224,7 +224,7 @@ fn a_clock_runs_on_through_pauses_crashes_and_restarts() {
         let node = Node::new("S0");
         let read = move || node.spawn("reader", Instant::now).join().unwrap();
         node.set_clock_rate(500_000);
-        node.put_clock_forward(SECOND);
+        node.advance_clock(SECOND);
         let before = read();
         node.pause();
         thread::sleep(SECOND);
@@ -240,7 +240,7 @@ fn a_clock_runs_on_through_pauses_crashes_and_restarts() {
 fn a_deadline_counts_on_the_clock_of_the_waiting_node() {
     run_seeds(|| {
         let (slow, fast) = (Node::new("slow"), Node::new("fast"));
-        fast.put_clock_forward(600 * MS);
+        fast.advance_clock(600 * MS);
         let deadline = slow.spawn("asks", || Instant::now() + SECOND).join().unwrap();
         let begun = Instant::now();
         fast.spawn("waits", move || thread::sleep_until(deadline)).join().unwrap();
@@ -308,7 +308,7 @@ fn a_dying_thread_changes_no_clock() {
     run_seeds(|| {
         let (doomed, other) = (Node::new("doomed"), Node::new("other"));
         doomed.spawn("doomed", move || {
-            let _last = OnDrop(|| other.put_clock_forward(1000 * SECOND));
+            let _last = OnDrop(|| other.advance_clock(1000 * SECOND));
             thread::park();
         });
         thread::sleep(MS);

@@ -641,7 +641,7 @@ fn threads_read_the_clock_of_their_node() {
             assert!(begun.elapsed() >= passed * 19 / 10);
 
             let before = Instant::now();
-            node.put_clock_forward(FOREVER);
+            node.advance_clock(FOREVER);
             assert!(before.elapsed() >= FOREVER);
             node.set_clock_rate(-900_000);
             assert!(before.elapsed() >= FOREVER, "it went back");

@@ -348,7 +348,7 @@ fn a_run_with_pauses_and_wrong_clocks_is_the_same_twice() {
             let node = nodes[rand::below(3) as usize];
             match rand::below(4) {
                 0 => node.pause(),
-                1 => node.put_clock_forward(MS),
+                1 => node.advance_clock(MS),
                 2 => node.set_clock_rate(rand::below(1000) as i32 * 100),
                 _ => node.resume(),
             }

@@ -48,6 +48,6 @@ fn a_server_raises_its_soft_limit_and_rejects_an_oversized_request() {
 
     let (end, large) = (tcp::end(&address), "x".repeat(5 << 20));
     eventually("a refusal", || (end.call::<_, ()>("Get", &large) == Err(CallError::Refused)).then_some(()));
-    has(&end.trouble().unwrap().to_string(), "but the server accepts at most");
+    has(&end.last_error().unwrap().to_string(), "but the server accepts at most");
     server.wait_for("refused a client's request of more than");
 }

@@ -81,7 +81,7 @@ impl Caller {
             self.losses_in_a_row = 0;
         }
         let now = labsim::elapsed();
-        if !message.leaves() || now >= LOSSES_END {
+        if !message.is_leaving() || now >= LOSSES_END {
             return None;
         }
         self.messages += 1;

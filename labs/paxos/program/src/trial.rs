@@ -114,7 +114,7 @@ fn run_writer(writer: &mut Writer, id: u64, key: &str, sample: &Mutex<Sample>) {
 /// Counts all messages and syncs from now on.
 fn count_costs(network: &Network, sample: &Arc<Mutex<Sample>>) {
     let for_messages = Arc::clone(sample);
-    network.observe(move |message| for_messages.lock().messages += u64::from(message.leaves()));
+    network.observe(move |message| for_messages.lock().messages += u64::from(message.is_leaving()));
     let for_syncs = Arc::clone(sample);
     disk::observe(move |written| for_syncs.lock().syncs += u64::from(written.change == disk::Change::Synced));
 }

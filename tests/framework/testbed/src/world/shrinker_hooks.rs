@@ -62,7 +62,7 @@ impl Testbed {
     /// `text` describes. It is false if shrinking has left that action out of a failing run. Each thread of the test
     /// passes its own `lane` number, and the main thread passes 0.
     pub fn keeps(&self, kind: Kind, lane: u64, text: impl Fn() -> String) -> bool {
-        !decision::may_calm() || self.keeps_next(kind, lane, &text)
+        !decision::may_omit() || self.keeps_next(kind, lane, &text)
     }
 
     fn keeps_next(&self, kind: Kind, lane: u64, text: &dyn Fn() -> String) -> bool {

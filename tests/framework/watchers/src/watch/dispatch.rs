@@ -516,7 +516,7 @@ pub fn install(
             if observed.moment == CallPhase::RequestArrives && observed.method == "TimeoutNow" {
                 for_each_watcher!(watchers, |watcher| watcher.timeout_now(to));
             }
-            watchers.note_other_call(if observed.leaves() { from } else { to });
+            watchers.note_other_call(if observed.is_leaving() { from } else { to });
         }
     });
 }

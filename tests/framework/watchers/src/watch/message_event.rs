@@ -64,7 +64,7 @@ impl<'a> MessageEvent<'a> {
             _ => return None,
         };
         let at = labsim::elapsed();
-        Some(Self { at, call: observed.call, from, to, leaves: observed.leaves(), payload, own: observed.value })
+        Some(Self { at, call: observed.call, from, to, leaves: observed.is_leaving(), payload, own: observed.value })
     }
 
     /// The term in the message, which is its sender's when it was made.

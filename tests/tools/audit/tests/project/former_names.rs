@@ -25,3 +25,17 @@ fn the_variants_of_a_renamed_enum_are_imported_under_its_former_name() {
     use tests::harness::Happening::Takes;
     assert!(matches!(Takes { server: 1 }, tests::harness::ServerEvent::Takes { server: 1 }));
 }
+
+#[test]
+fn renamed_methods_keep_their_former_names() {
+    use labsim::node::Node;
+    let _ = (Node::put_clock_forward, labsim::shrink::RunFile::misfit);
+    let _ = (labrpc::Arrival::draws, labrpc::ClientEnd::trouble, labrpc::ObservedMessage::leaves);
+    let outcome = labsim::simulate(labsim::Config::seed(1), || {
+        let node = Node::new("server");
+        node.crash();
+        node.restart();
+        (node.life(), node.is_in_life(0), node.is_in_life(1))
+    });
+    assert_eq!(outcome.result.unwrap(), (1, false, true));
+}

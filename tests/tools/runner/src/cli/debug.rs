@@ -97,7 +97,7 @@ fn replay(run: &SelectedRun, stop: usize) -> ExitCode {
 fn misfit(report: &Report) -> Option<String> {
     let file = &report.saved.as_ref()?.file;
     let has_changed = file.hash != report.run.stats.hash && file.removed == 0;
-    file.misfit(&report.run.decisions.story)
+    file.first_mismatch(&report.run.decisions.story)
         .or_else(|| has_changed.then(|| "the replay diverges from the saved run".to_owned()))
 }
 

@@ -130,7 +130,7 @@ pub(crate) fn file_verdict_in(report: &Report, style: Style) -> String {
              report: {command}\n"
         );
     }
-    match saved.file.misfit(&report.run.decisions.story) {
+    match saved.file.first_mismatch(&report.run.decisions.story) {
         None if saved.file.removed > 0 => {
             format!("passed {}, with {} of its original decisions removed\n", saved.path, saved.file.removed)
         }
