@@ -529,7 +529,7 @@ mod faults {
             assert!(outcome.fatal, "unsafe code may have written anywhere");
             let failure = failure(outcome);
             assert_names(&failure, FailureKind::Panic, says);
-            assert!(failure.backtrace.as_deref().is_some_and(|stack| stack.contains("_is_named")), "{failure}");
+            assert!(failure.backtrace.as_deref().is_some_and(|stack| stack.contains("_is_reported")), "{failure}");
         });
     }
 
