@@ -10,6 +10,8 @@
 //! 3. `packet.rs` defines `Packet::lose`, which records the loss and discards the reply.
 //! 4. `route.rs` turns the loss into [`CallError::Lost`], the same error as for a lost request. It does not retry.
 //!
+//! The server never learns that its reply was lost. Its side of the call is in `delivery.rs`.
+//!
 //! # Making a call
 //!
 //! A [`Network`] connects nodes. A node provides a [`Service`] and holds a [`ClientEnd`] for each node that it calls.

@@ -182,7 +182,7 @@ impl LocalCluster {
             let stored = StoredIdentity::open(&self.path(id, "")).inspect_err(complain).ok().flatten();
             ports.extend(stored.and_then(|stored| Some((id, stored.get().address.rsplit(':').next()?.parse().ok()?))));
         }
-        // Start servers without data last, so that the others can detect whether their folders were wiped.
+        // Start the servers that have data first, so that they can detect whether another server's folder was wiped.
         let (old, new): (Vec<_>, Vec<_>) = ports.into_iter().partition(|(id, _)| self.path(*id, "").exists());
         for mut group in [old, new] {
             if !self.servers.is_empty()

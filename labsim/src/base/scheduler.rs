@@ -12,7 +12,7 @@ use crate::base::shared_sort;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Scheduler {
-    /// Picks one of the ready threads uniformly at random, and preempts it at this rate.
+    /// Picks one of the ready threads uniformly at random, and picks again at this rate.
     Rate(Preemption),
     /// Runs the thread with the highest random priority (PCT: Burckhardt et al., 2010). With `Priorities(n)`, that
     /// thread drops to the lowest priority at one scheduling point in n. Priorities are redrawn within about a

@@ -80,7 +80,7 @@ impl Writer {
     }
 }
 
-/// Syncs a folder, so that the files created or renamed in it are durable. Does nothing except on Unix.
+/// Syncs a folder, so that the files created or renamed in it are durable. This is a no-op on non-Unix platforms.
 pub(super) fn sync_folder(folder: &Path) -> io::Result<()> {
     if cfg!(unix) { File::open(folder)?.sync_all() } else { Ok(()) }
 }

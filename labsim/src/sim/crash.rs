@@ -43,7 +43,8 @@ impl Kills {
 }
 
 impl Core {
-    /// Kills all threads that belong to `incarnation`. Does not return if the caller is one of them.
+    /// Kills all threads that belong to `incarnation`. If the caller is one of them, this does not return, unless
+    /// the caller is unwinding or running an observer. An observer finishes before its thread is unwound.
     pub(crate) fn crash(&self, incarnation: Incarnation) {
         {
             let mut table = self.threads.borrow_mut();
@@ -60,8 +61,9 @@ impl Core {
                 table.pass_cause_to_dying(self.running.slot(), incarnation);
             }
         }
+        // Threads from outside the node may be waiting in a direct call to it (`Node::visit`).
         self.wake_visitors_of(incarnation);
-        self.mix(u64::from(incarnation.number));
+        self.mix(u64::from(incarnation.number)); // The crash is part of the run's hash.
 
         // Let the scheduler unwind the threads now or, if switching is not allowed here, at the next opportunity.
         self.preemption.request_housekeeping();

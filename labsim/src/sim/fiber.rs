@@ -51,8 +51,8 @@ pub(super) fn is_switching() -> bool {
 
 /// A simulated thread's stack and saved execution state.
 pub(super) struct Fiber {
-    /// The coroutine that runs the simulated thread. It is leaked if it is unfinished, because dropping it would unwind
-    /// its stack, and its code can no longer run at the end of the process or after a failure of the scheduler.
+    /// The coroutine that runs the simulated thread. If it is unfinished when the process exits or the scheduler fails,
+    /// it is leaked. Dropping it would unwind its stack and run destructors when simulated code can no longer run.
     coroutine: ManuallyDrop<Coroutine<(), (), (), DefaultStack>>,
     limit: usize,
 }

@@ -91,8 +91,8 @@ impl Core {
 
     /// Gives the scheduler a chance to preempt the running thread while it holds a lock: just after the lock is taken,
     /// or just before it is released. This costs no virtual time. Only `try_lock` can notice such a preemption, so
-    /// three quarters of the runs enable these points only at their first `try_lock`. The rest enable them from the
-    /// start.
+    /// three quarters of the runs enable these points only once the program has called `try_lock`. The rest enable
+    /// them from the start.
     #[inline]
     pub(crate) fn point_with_lock(&self, place: CallSite) {
         if self.preemption.preempts_holders.get()

@@ -30,7 +30,7 @@ impl Timer {
 /// both insertion and removal.
 #[derive(Default)]
 pub(super) struct Timers {
-    /// The earliest timer, unless it is stored in `later`.
+    /// If set, a timer that expires before every timer in `later`.
     earliest: Option<Timer>,
     later: BinaryHeap<Timer>,
 }

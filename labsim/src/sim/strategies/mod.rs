@@ -2,7 +2,8 @@
 //!
 //! A strategy gives each thread a *rank* when it becomes ready, and the thread with the lowest rank runs next. At a
 //! preemption point, the running thread may get a new rank, and it is preempted if a ready thread has a lower one.
-//! Each thread draws its ranks from its own random stream, which is derived from the seed.
+//! Each thread draws its ranks from its own random stream, which is derived from the seed. A high priority
+//! corresponds to a low rank.
 //!
 //! Read `uniform.rs` first. The other strategies can be read in any order.
 //!

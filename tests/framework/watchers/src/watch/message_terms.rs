@@ -4,10 +4,10 @@
 //! after a restart. The check allows a grace period, because a thread may be delayed between building a message and
 //! sending it. After a `wait-under-lock` warning, there is no deadline for adopting a received term.
 //!
-//! A server may ignore a candidate while it is the leader or is hearing from one (§6, "disruptive servers"). In that
-//! case, the candidate's term does not count as received. The paper allows this for the minimum election timeout, but
-//! this check allows it until the server's own timeout expires. The server may also have become the leader between a
-//! request's arrival and the time it is handled.
+//! A leader, or a server that has recently heard from a leader, may ignore a candidate (§6, "disruptive servers"). The
+//! candidate's term then does not count as received. The paper allows this for the minimum election timeout, but this
+//! check allows it until the server's own timeout expires. The exemption also applies to a server that becomes the
+//! leader after a request arrives but before handling it.
 //!
 //! If a program sends pre-votes as RequestVote calls, no RequestVote term counts as received. Servers do not adopt the
 //! term of a pre-vote, and the watcher cannot always tell on arrival whether a request is one.

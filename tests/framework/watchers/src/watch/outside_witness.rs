@@ -1,8 +1,8 @@
 //! Checks a run that continues after a violation, using only its messages.
 //!
 //! The regular watchers combine views with messages, and most of them stop after a violation. The watchers in this
-//! module use a separate model that never receives views. A bug in a view therefore cannot cause any of their findings,
-//! and the only findings that it can hide are those about votes.
+//! module use a separate model that never receives views. A bug in a view therefore cannot cause any of their findings.
+//! Such a bug can still hide a finding about votes, because the caller uses views to tell votes from pre-votes.
 
 use std::time::Duration;
 

@@ -222,7 +222,7 @@ impl Raft {
     }
 
     /// Passes an incoming RPC to the actor thread, and returns the actor's reply. If the server was killed, it blocks
-    /// for ever, so that the caller gets no reply.
+    /// forever, so that the caller gets no reply.
     fn answer<R>(&self, event: impl FnOnce(Sender<R>) -> Event) -> R {
         self.ask(event).unwrap_or_else(|| {
             let _ = channel::never::<Instant>().recv();

@@ -4,9 +4,9 @@
 //! # 02: an entry of an older term is committed by counting replicas
 //! #
 //! # Part:     2c
-//! # Breaks:   Leaders.4, its last condition (§5.4.2).
-//! # Leads to: Figure 8 (d): an entry that was counted onto a majority is committed,
-//! #           and then overwritten.
+//! # Breaks:   The last condition of Leaders.4 (§5.4.2).
+//! # Leads to: Figure 8 (d): an entry is committed because a majority stores it,
+//! #           and is later overwritten.
 //! # Named by: Leaders.4, Figure3.LeaderCompleteness
 //! in raft/src/replication.rs
 //! replace  ..

@@ -1,4 +1,4 @@
-//! Test programs that misuse locks by acquiring them in the wrong order or twice, or holding them too long or forever.
+//! Test programs that misuse locks: they lock in the wrong order, lock twice, hold a lock too long, or never unlock.
 //!
 //! Like any Raft, each program keeps a timer running, so the simulator cannot detect the problem by noticing that no
 //! thread can run. The exception is `opposite_order`, which runs both with and without a timer.
