@@ -1,7 +1,7 @@
 //! Removes unassigned labs from a starter, so that students do not have to build those labs' tests.
 //!
-//! Only the manifest of a removed lab is kept, under `tests/suites`. This allows `course.toml` to keep referring to the
-//! lab's parts, and lets `lab` explain how to add them.
+//! The manifest of a removed lab is kept under `tests/suites`. This allows `course.toml` to keep referring to the lab's
+//! parts, and lets `lab` explain how to add them. Crates that the starter provides already solved are also kept.
 
 use std::path::{Path, PathBuf};
 

@@ -9,9 +9,9 @@
 //! also-solves = ["2d"]
 //! ```
 //!
-//! This marker is not stored in `tests/course.toml`, because an instructor's copy of that file may predate the crate,
-//! which would then be handed out to students. `also-solves` is a separate key because older versions of `lab` may read
-//! this clone, and they recognize `solution-of` only if it is a string.
+//! This marker is not stored in `tests/course.toml`, because an instructor's copy of that file may predate the crate.
+//! The crate would then have no marker, and would be handed out to students. `also-solves` is a separate key because
+//! older versions of `lab` may read this clone, and they recognize `solution-of` only if it is a string.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -1,8 +1,8 @@
 //! Packages the `lab` command as a folder that can be installed with `cargo install --locked --path`.
 //!
-//! The contents of `tests/starter` are placed at the package root. Its dependencies keep the paths that they have in
-//! the repository, so their manifests need no changes. `course.tar.gz` contains the [`Sources`] to embed in the
-//! executable.
+//! The contents of `tests/starter` are placed at the package root. The crates that `tests/starter` depends on keep the
+//! paths that they have in the repository, so their manifests need no changes. `course.tar.gz` contains the [`Sources`]
+//! to embed in the executable.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

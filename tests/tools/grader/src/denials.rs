@@ -48,7 +48,7 @@ const READING: &[&str] = &[
 /// A sandbox denial that may have affected a submission's grade.
 pub(crate) struct Denial {
     /// True if runs aborted after the denial, or if none of a part's runs passed. False if the program tolerates the
-    /// denied call, in which case it may have failed because of its own bug.
+    /// denied call, in which case the runs may have failed because of a bug in the program.
     pub(crate) has_stopped: bool,
     /// One sentence, which the student reads too.
     pub(crate) note: String,

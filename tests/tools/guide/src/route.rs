@@ -5,8 +5,7 @@
 //!
 //! 1. It runs the steps of the finished parts with a small sample of seeds.
 //! 2. It runs the current part's steps, followed by its tests, and reports the first failure.
-//! 3. It runs the tests of the finished parts with a small sample of seeds. If one fails, that failure is shown
-//!    instead.
+//! 3. It runs the tests of the finished parts with one seed each. If a test fails, that failure is shown instead.
 //!
 //! Earlier parts are fully regraded whenever the student finishes a part, and before the course is reported as
 //! complete. A finished part is rerun only if one of the crates that it uses has changed.

@@ -2,8 +2,8 @@
 //!
 //! The layout of a profile's output folder varies between cargo releases, so no code should rely on it. A tool that
 //! starts a build should read the paths from cargo's [`Artifact`] messages, and a running program should call
-//! [`profile_folder`]. labsim is published without this crate, so it duplicates that function's logic in
-//! `failure_report.rs`.
+//! [`profile_folder`]. labsim is published without this crate, so labsim's `failure_report.rs` duplicates that
+//! function's logic.
 
 use std::path::{Path, PathBuf};
 

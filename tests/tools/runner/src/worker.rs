@@ -1,10 +1,10 @@
 //! Implements the worker side of a pool, which receives requests, runs the tests and sends back the results.
 //!
-//! A worker shares its process with the code under test, which may misbehave in any way, so it relies on as little
-//! shared state as possible. It sends replies through a duplicate of standard output, because the code under test may
-//! close the original or hold its lock. It also keeps standard input locked, so that code that tries to read from it
-//! blocks and is reported instead of consuming requests. If a run leaves the process unusable, the worker notifies the
-//! pool and exits.
+//! A worker shares its process with the code under test, which may misbehave in any way, so the worker relies on as
+//! little shared state as possible. It sends replies through a duplicate of standard output, because the code under
+//! test may close the original or hold its lock. It also keeps standard input locked, so that code that tries to read
+//! input blocks and is reported instead of consuming requests. If a run leaves the process unusable, the worker
+//! notifies the pool and exits.
 //!
 //! Boundary: This module connects `run`, which executes a test, with `report`, which writes the run's HTML page while
 //! the recorded events are still in memory.

@@ -1,4 +1,5 @@
-//! Explains failures in which a server ignores a message that has a higher term or comes from the current leader.
+//! Explains failures in which a server ignores a message that has a higher term or comes from the leader of the
+//! server's own term.
 
 use super::sentences::heard;
 use super::{FailedRun, Story, step};

@@ -2,8 +2,8 @@
 //!
 //! Each explainer focuses on one rule and ignores the rest of the run. However, shrinking removes the faults that are
 //! not needed to reproduce the failure, so every fault that remains in a shrunk run is relevant. Shrinking cannot
-//! remove snapshots, so a snapshot is included only if a server restored its state from it, or if it is the most recent
-//! snapshot of the server at fault.
+//! remove snapshots, so a snapshot is included only if a server restored its state from that snapshot, or if it is the
+//! most recent snapshot of the server at fault.
 //!
 //! Raft retries its requests, so lost requests are included only for findings from labs that do not use Raft.
 //!

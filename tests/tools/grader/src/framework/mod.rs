@@ -2,8 +2,8 @@
 //! reused for every submission, and by later invocations of the grader.
 //!
 //! Cargo runs in the cache's `build` folder, which only one grader can use at a time, and recompiles only what has
-//! changed since the previous build. The output is then hard-linked into an immutable folder named after the
-//! workspace's digest. This allows graders on several machines to share one cache.
+//! changed since the previous build. The output is then hard-linked or copied into a folder that is named after the
+//! workspace's digest and is never modified again. This allows graders on several machines to share one cache.
 
 mod unit;
 

@@ -1,7 +1,7 @@
 //! Generates `grades.json`.
 //!
-//! Other programs rely on the keys in this file, so they are written out explicitly instead of being derived from the
-//! Rust types. They are documented in `tests/docs/grading-results.md`.
+//! Other programs rely on the JSON keys, so the keys are written out explicitly instead of being derived from the Rust
+//! types. They are documented in `tests/docs/grading-results.md`.
 
 use std::fs;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! Runs a program with resource limits, an empty environment, no network access, and access only to specified files.
+//! Runs a program with resource limits, an empty environment, no network access, and restricted file access.
 //!
 //! A sandboxed program is launched through a copy of this executable, which restricts itself and then executes the
 //! program in its place. Landlock limits which files the program can read. If the kernel lacks Landlock and the grader

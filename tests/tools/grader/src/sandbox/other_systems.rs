@@ -1,4 +1,4 @@
-//! A stub sandbox for systems other than Linux, on which the grader refuses to run submissions.
+//! A stub sandbox for systems other than Linux. On those systems, the grader refuses to run submissions.
 
 use std::io;
 use std::path::Path;

@@ -1,5 +1,5 @@
-//! Derives a submission's key from the student's name. Keys are lowercase ASCII, and are safe to use as file names and
-//! as unquoted shell arguments.
+//! Derives a submission's key from the name of its author, folder or archive. Keys are lowercase ASCII, and are safe to
+//! use as file names and as unquoted shell arguments.
 
 use sha2::{Digest, Sha256};
 

@@ -34,8 +34,8 @@ impl Submission {
         Self::new(platform::plain(upload.stem()), vec![upload])
     }
 
-    /// Reads the sources of `crates`. If only one crate is being graded, `lone_crate` is its name, and the submission
-    /// may contain a bare `src` folder instead of that crate.
+    /// Reads the sources of `crates`. If only one crate is being graded, `lone_crate` is its name, and a submission
+    /// that contains none of the crates may provide a bare `src` folder instead.
     pub(crate) fn read(&self, crates: &[String], lone_crate: Option<&String>) -> Result<Contents, Defect> {
         let mut read = self.read_uploads(crates, lone_crate);
         let mut advice = self.notes.clone();

@@ -2,7 +2,7 @@
 //!
 //! A killed process cannot print anything, so a child shell does it instead. Before each run, the test sends the
 //! commands that reproduce the run to the shell through a pipe. If the pipe closes, the shell prints the last commands
-//! that it received. A test that finishes normally kills the shell first, so nothing is printed.
+//! that it received. A test that finishes, whether it passes or fails, kills the shell first, so nothing is printed.
 //!
 //! If no shell is available, each run is announced as it starts.
 

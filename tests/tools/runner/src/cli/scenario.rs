@@ -1,4 +1,5 @@
-//! Implements `lab scenario`, which prints a saved run or a generated swarm run as a scenario file.
+//! Implements `lab scenario`, which prints the scenario that a run follows. The run must come from a scenario file or a
+//! swarm test.
 
 use std::process::ExitCode;
 

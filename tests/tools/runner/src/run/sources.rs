@@ -1,10 +1,10 @@
 //! Checks that this executable was built from the source files in the current workspace.
 //!
-//! The executable tests whichever Raft implementation was compiled into it. If it was installed, or built for another
-//! workspace that shares the target folder, that implementation may not be the user's, and an empty skeleton could
-//! receive a full score. To prevent this, the build scripts in `tests/build` embed a list of the source files and their
-//! digests. This module compares that list with the files in the current workspace. Files that are not on the list were
-//! not compiled, so they are not checked.
+//! The executable tests whichever Raft implementation was compiled into it. If the executable was installed, or built
+//! for another workspace that shares the target folder, that implementation may not be the user's, and an empty
+//! skeleton could receive a full score. To prevent this, the build scripts in `tests/build` embed a list of the source
+//! files and their digests. This module compares that list with the files in the current workspace. Files that are not
+//! on the list were not compiled, so they are not checked.
 //!
 //! Cargo detects changes by modification time, and treats a file that is older than the last build as up to date
 //! regardless of its contents. Files that were unpacked or copied with their original timestamps must therefore be

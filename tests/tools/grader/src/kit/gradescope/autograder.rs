@@ -3,7 +3,7 @@
 //!
 //! The public seeds run first, with a time limit that reserves most of the available time for the secret seeds.
 //! Everything that a student can see before grades are published is therefore determined before the first secret run
-//! starts, and cannot reveal anything about the secret runs, not even their duration.
+//! starts. The secret runs cannot change those results, no matter how long the runs take.
 
 use std::ffi::OsString;
 use std::fs;
