@@ -1,12 +1,17 @@
 //! Fixes the path dependencies in a student's manifest when an update moves or removes the crates that they refer to.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use toml_edit::{DocumentMut, Item, TableLike, Value};
 
 use crate::Files;
+use crate::git::tracked;
 use crate::manifest_trimming::within;
-use crate::sources::with_slashes;
+use crate::sources::{with_lf, with_slashes};
+
+/// A line that only an `.ignore` file from before `tests/framework` contains.
+const FORMER_IGNORE_LINE: &str = "\n/tests/testbed/\n";
 
 /// The changes that an update makes to the crates of a workspace.
 pub(crate) struct CrateChanges<'a> {
@@ -20,11 +25,36 @@ impl CrateChanges<'_> {
     /// Returns the `manifest` of the folder `package`, with its path dependencies adjusted. A dependency follows a crate
     /// that has moved, and is dropped if the update removes its crate.
     ///
-    /// Returns `None` if the manifest is not valid TOML.
+    /// Returns `None` if nothing changes, or if the manifest is not valid TOML.
     pub(crate) fn apply(&self, package: &Path, manifest: &[u8]) -> Option<Vec<u8>> {
         let mut manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
+        let before = manifest.to_string();
         self.apply_below(package, manifest.as_table_mut());
-        Some(manifest.to_string().into_bytes())
+        let after = manifest.to_string();
+        (after != before).then(|| after.into_bytes())
+    }
+
+    /// Returns new contents for the files in the workspace `root` that an update would otherwise leave alone, but that
+    /// name a crate's old folder. These are the manifests of the student's additional crates, and `.ignore`.
+    pub(crate) fn repair_own_files(&self, root: &Path) -> Files {
+        let read = |path: &Path| fs::read(root.join(path)).ok().map(with_lf);
+        let mut repaired = Files::new();
+        for path in tracked(root).ok().flatten().into_iter().flatten().map(PathBuf::from) {
+            if path.ends_with("Cargo.toml")
+                && !self.current.contains_key(&path)
+                && !self.removed.contains(&path)
+                && let Some(old) = read(&path)
+                && let Some(new) = self.apply(path.parent().unwrap_or(Path::new("")), &old)
+            {
+                repaired.insert(path, new);
+            }
+        }
+
+        let ignored = read(Path::new(".ignore")).and_then(|bytes| String::from_utf8(bytes).ok());
+        if let Some(text) = ignored.filter(|text| text.contains(FORMER_IGNORE_LINE)) {
+            repaired.insert(".ignore".into(), text.replace(FORMER_IGNORE_LINE, "\n/tests/framework/\n").into_bytes());
+        }
+        repaired
     }
 
     /// Dependency tables may be nested, as in `[workspace.dependencies]` and `[target.'cfg(unix)'.dependencies]`.

@@ -128,6 +128,7 @@ impl Update {
                 written.insert(path.clone(), now);
             }
         }
+        written.extend(crate_changes.repair_own_files(folder));
         let mut update = Self { folder: folder.to_owned(), written, removed, added_parts, added_pieces, obstacles };
         update.obstacles.extend(update.check_git().err());
         Ok(update)

@@ -154,12 +154,16 @@ fn a_path_dependency_follows_a_moved_crate_and_is_dropped_with_a_removed_one() {
     workspace.replace("tests/Cargo.toml", "[dependencies]\n", "[dependencies]\nretired = { path = \"retired\" }\n");
     let own = "story = { path = \"../tests/story\" } # mine\nunfetched = { path = \"../submodule\" }\n";
     workspace.replace("raft/Cargo.toml", "[dev-dependencies]\n", &format!("[dev-dependencies]\n{own}"));
+    workspace.write("mine/Cargo.toml", &format!("[dependencies]\n{own}"));
+    workspace.write(".ignore", "/notes/\n/tests/testbed/\n");
     workspace.commit();
 
     succeeds(&mut workspace.update());
     assert!(!workspace.read("tests/Cargo.toml").contains("retired"));
-    let manifest = workspace.read("raft/Cargo.toml");
-    assert!(manifest.contains(&own.replace("tests/story", "tests/tools/story")), "{manifest}");
+    for manifest in ["raft/Cargo.toml", "mine/Cargo.toml"].map(|file| workspace.read(file)) {
+        assert!(manifest.contains(&own.replace("tests/story", "tests/tools/story")), "{manifest}");
+    }
+    assert_eq!(workspace.read(".ignore"), "/notes/\n/tests/framework/\n");
 }
 
 #[test]
