@@ -74,7 +74,8 @@ impl Authority {
     /// Returns an error if signing fails or if `until` is not between the years 1970 and 9999.
     pub fn issue(&self, role: Role, until: SystemTime) -> io::Result<Credentials> {
         let date = |time: SystemTime| {
-            let (epoch, since) = (rcgen::date_time_ymd(1970, 1, 1), time.duration_since(SystemTime::UNIX_EPOCH).ok());
+            let epoch = rcgen::date_time_ymd(1970, 1, 1);
+            let since = time.duration_since(SystemTime::UNIX_EPOCH).ok();
             let date = since.and_then(|since| epoch.checked_add(since.try_into().ok()?));
             date.ok_or_else(|| io::Error::other("the date is out of range for a certificate"))
         };

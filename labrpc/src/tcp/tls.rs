@@ -68,7 +68,8 @@ impl Tls {
         };
         let mut roots = RootCertStore::empty();
         certificates(authority, "the authority")?.into_iter().try_for_each(|root| roots.add(root)).map_err(unusable)?;
-        let (roots, provider) = (Arc::new(roots), provider());
+        let roots = Arc::new(roots);
+        let provider = provider();
         let chain = certificates(certificate, "the certificate")?;
         let key = PrivateKeyDer::from_pem_slice(key.as_bytes())
             .map_err(|_| refusal("the key is not a valid PEM private key"))?;

@@ -48,7 +48,8 @@ fn try_forward(package: &str) -> Result<ExitCode, String> {
     let request = Request::parse(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
     let root = workspace_around(&std::env::current_dir().unwrap_or_default()).unwrap_or_default();
     let course = checked_course(&root)?;
-    let tests = lab_tests(&root, &course);
+    let list = TestList::read(&root).unwrap_or_default();
+    let tests = lab_tests(&root, &course, &list);
     let code = request.forwarded(package, &selected, &course, &tests)?.map_or(Ok(ExitCode::SUCCESS), run_labs)?;
     if code == ExitCode::SUCCESS && package == LABS && request.is_listed_as_ignored(&tests) {
         eprintln!(
@@ -70,11 +71,14 @@ fn checked_course(root: &Path) -> Result<Course, String> {
 }
 
 /// Returns the lab tests that cargo can run in the workspace at `root`.
-fn lab_tests<'a>(root: &Path, course: &'a Course) -> Vec<LabTest<'a>> {
+///
+/// The course determines the parts and their conditions. The names come from `list`, which may contain handwritten tests
+/// or lack a part that was added after it was generated.
+fn lab_tests<'a>(root: &Path, course: &'a Course, list: &'a TestList) -> Vec<LabTest<'a>> {
     let left_out = LeftOut::read(root);
     let mut tests = Vec::new();
     for part in course.parts.iter().filter(|part| left_out.parts.contains(&part.name)) {
-        for name in course.tests_and_steps(part) {
+        for name in list.names().filter(|name| name.rsplit('_').next() == Some(&part.name)) {
             let wanted = if part.test_needs.get(name).is_some_and(|needed| !left_out.implemented.contains(needed)) {
                 Wanted::ByItself
             } else if left_out.unimplemented.contains(&part.name) {
@@ -84,10 +88,6 @@ fn lab_tests<'a>(root: &Path, course: &'a Course) -> Vec<LabTest<'a>> {
             };
             tests.push(LabTest { name, part: &part.name, wanted });
         }
-    }
-    // If a part was added without regenerating the list, a filter for that part must fail instead of running no tests.
-    if let Some(list) = TestList::read(root) {
-        tests.retain(|test| list.declares(test.name));
     }
     tests
 }

@@ -87,8 +87,11 @@ fn test_line(name: &str, part: &Part) -> String {
 pub(crate) fn rust_files(course: &Course, parts: &[&Part], labs: &[&Lab]) -> Files {
     let mut tests = String::new();
     for part in parts {
+        // Include the tests that only the lab's manifest lists, such as a test that is newer than the course file.
+        let of_lab = course.lab_of(&part.name).and_then(|lab| lab.part(&part.name));
+        let names = BTreeSet::from_iter(part.tests.keys().chain(of_lab.into_iter().flat_map(|own| own.tests.keys())));
         tests.push('\n');
-        tests.extend(course.tests_and_steps(part).map(|name| test_line(name, part)));
+        tests.extend(names.into_iter().chain(&part.steps).map(|name| test_line(name, part)));
     }
     let entry = |part: &&Part| format!("    Part {{ name: {:?}, title: {:?} }},\n", part.name, part.title);
     let entries: String = parts.iter().map(entry).collect();

@@ -3,6 +3,10 @@
 
 use crate::{Lab, Part};
 
+#[doc(hidden)]
+#[deprecated = "renamed to SubmissionRules"]
+pub type HandInRules = crate::SubmissionRules;
+
 /// The former and current paths of the files and folders that have moved. The first match applies.
 const MOVED: &[(&str, &str)] = &[
     ("tests/course", "tests/tools/audit"),

@@ -1,7 +1,7 @@
 //! Defines and parses `tests/course.toml`. This file configures a course's scoring, its seed counts and the files that
 //! students receive. It can also override the part settings in each lab's manifest.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::path::Path;
 
@@ -283,15 +283,6 @@ impl Course {
     /// Returns the lab that has the part with this name.
     pub fn lab_of(&self, part: &str) -> Option<&Lab> {
         self.labs.iter().find(|lab| lab.part(part).is_some())
-    }
-
-    /// Returns the names of the tests of `part`, followed by those of its steps.
-    ///
-    /// This includes tests that only the lab's manifest lists, such as a test that is newer than the course file.
-    pub fn tests_and_steps<'a>(&'a self, part: &'a Part) -> impl Iterator<Item = &'a str> {
-        let in_manifest = self.lab_of(&part.name).and_then(|lab| lab.part(&part.name));
-        let tests = BTreeSet::from_iter(in_manifest.into_iter().chain([part]).flat_map(|part| part.tests.keys()));
-        tests.into_iter().chain(&part.steps).map(String::as_str)
     }
 
     /// Returns the file that sets a value of `part`: the lab's manifest if `has_value` holds for the part as that

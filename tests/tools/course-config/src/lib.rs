@@ -26,7 +26,8 @@ mod toml_file;
 mod unsafe_words;
 mod workspace;
 
-pub use self::compat::present_path;
+#[allow(deprecated)]
+pub use self::compat::{HandInRules, present_path};
 pub use self::course::{COURSE_FILE, Course, Seeds, StarterFiles, SubmissionRules, Weights};
 pub use self::lab::{Alias, CopiedFiles, Lab, OtherSolution};
 pub use self::part::Part;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 /// The contents of the generated file. It may lack tests that were added to the course after it was generated.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct TestList(String);
 
@@ -16,8 +16,23 @@ impl TestList {
         std::fs::read_to_string(root.join(Self::FILE)).ok().map(Self)
     }
 
-    /// Returns true if the file declares `test`, either in a generated line or as a handwritten function.
-    pub fn declares(&self, test: &str) -> bool {
-        self.0.contains(&format!("{{ {test},")) || self.0.contains(&format!("fn {test}()"))
+    /// Returns the names of the tests that the file declares, either in generated lines or as handwritten functions.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.0.lines().filter_map(|line| {
+            let rest = line.strip_prefix("lab_test! {").or_else(|| line.strip_prefix("fn "))?;
+            rest.trim_start().split([',', '(']).next()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn generated_and_handwritten_tests_are_listed() {
+        let text =
+            "lab_test! { a_2a, \"2a\" }\r\n// lab_test! { b_2a, }\n#[test]\nfn mine_2a() {\n    fn inner() {}\n}";
+        assert_eq!(Vec::from_iter(TestList(text.to_owned()).names()), ["a_2a", "mine_2a"]);
     }
 }

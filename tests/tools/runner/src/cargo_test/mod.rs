@@ -72,7 +72,8 @@ pub fn cargo_test(name: &str) {
 fn warn_of_unlisted_tests() {
     let list = sources::root().and_then(|root| course_config::TestList::read(&root));
     let Some(list) = list.filter(|_| std::env::var_os(AS_WORKER).is_none()) else { return };
-    if let Some(test) = Registry::labs().with_steps().find(|test| !list.declares(test.name)) {
+    let listed = Vec::from_iter(list.names());
+    if let Some(test) = Registry::labs().with_steps().find(|test| !listed.contains(&test.name)) {
         let name = test.name;
         report::to_stderr(&format!(
             "warning: {name} will not run because it is missing from {}; run `cargo lab generate`\n",

@@ -237,7 +237,7 @@ pub fn version() -> &'static str {
     &VERSION
 }
 
-/// Returns a hash of the packages that decide a verdict: the checks of every lab, with the crates that they use.
+/// Returns a hash of the sources that decide a verdict: every lab's checks and adapter, and the crates that they use.
 fn digest_of_tests(packages: &[Package]) -> u64 {
     // The first has the manifests that a student edits, and the second only runs tests and reports on them.
     const WITHOUT_VERDICTS: [&str; 2] = ["tests", "tests/tools/runner"];
@@ -245,22 +245,29 @@ fn digest_of_tests(packages: &[Package]) -> u64 {
         course_config::layout::is_of_checks(&format!("{}/src", package.name))
             && !WITHOUT_VERDICTS.contains(&package.name)
     };
-    digest_of_files(packages.iter().filter(has_verdicts))
+    let checks = packages.iter().filter(has_verdicts).flat_map(|package| &package.files);
+    let all = packages.iter().flat_map(|package| &package.files);
+    let adapters = all.filter(|(_, name)| name.starts_with("tests/src/") && name.contains("_adapter"));
+    digest_of_files(checks.chain(adapters).collect())
 }
 
 /// Returns a hash of all sources that can affect a run. Programs with the same hash give the same run for a seed.
 pub fn digest() -> &'static str {
-    static DIGEST: LazyLock<String> = LazyLock::new(|| format!("{:016x}", digest_of_files(compiled_packages().iter())));
+    static DIGEST: LazyLock<String> =
+        LazyLock::new(|| format!("{:016x}", digest_of_packages(compiled_packages().iter())));
     &DIGEST
 }
 
 /// Returns a hash of all sources that can affect a run, except for those of the crates in these folders.
 pub(crate) fn digest_without(crates: &[&str]) -> String {
-    format!("{:016x}", digest_of_files(compiled_packages().iter().filter(|package| !crates.contains(&package.name))))
+    format!("{:016x}", digest_of_packages(compiled_packages().iter().filter(|package| !crates.contains(&package.name))))
 }
 
-fn digest_of_files<'a>(packages: impl Iterator<Item = &'a Package<'a>>) -> u64 {
-    let mut files: Vec<_> = packages.flat_map(|package| &package.files).collect();
+fn digest_of_packages<'a>(packages: impl Iterator<Item = &'a Package<'a>>) -> u64 {
+    digest_of_files(packages.flat_map(|package| &package.files).collect())
+}
+
+fn digest_of_files(mut files: Vec<&(u64, &str)>) -> u64 {
     files.sort_by_key(|(_, name)| *name);
     let mut hasher = DefaultHasher::new();
     for (digest, name) in files {
@@ -456,6 +463,12 @@ mod tests {
         };
         let changes = names.map(|name| digest_after_edit(name) != digest_after_edit(""));
         assert_eq!(changes, [true, true, true, false, false, false, false]);
+
+        let with_adapter = |digest| {
+            let files = vec![(digest, "tests/src/student_adapter.rs")];
+            digest_of_tests(&[Package { name: "tests", at: UNIX_EPOCH, files }])
+        };
+        assert_ne!(with_adapter(0), with_adapter(1));
     }
 
     #[test]
