@@ -98,7 +98,7 @@ pub fn send(from: Node, to: Node) -> Fate {
 
 /// Like [`send`], but with two more parameters. The message can be duplicated only if `may_duplicate` is true.
 /// `describe` returns a description of the message, which reports use when they list a fault (a [decision]) that
-/// affected it.
+/// affected the message.
 #[track_caller]
 pub fn send_as(from: Node, to: Node, may_duplicate: bool, describe: &dyn Fn() -> String) -> Fate {
     dispatch::check();

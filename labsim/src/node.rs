@@ -5,8 +5,9 @@
 //! that incarnation crashes. Its destructors still run, but have no effect on other threads. A restart begins a new
 //! incarnation with the data that was synced to disk.
 //!
-//! On OS threads, a crash takes effect at each thread's next call into labsim, and interrupts any labsim call that the
-//! thread is blocked in. Until then, the thread's changes to disks and links are ignored.
+//! On OS threads, a crash takes effect at each thread's next call into labsim, and interrupts most blocking labsim
+//! calls, though not a wait for a lock or for the end of a thread scope. Until the crash takes effect, the thread's
+//! changes to disks and links are ignored.
 //!
 //! A node can also be *paused*, like a process during a virtual machine migration, and its clock can drift or jump.
 //! These faults break leases that assume uninterrupted execution or an accurate clock.

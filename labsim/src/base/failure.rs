@@ -34,8 +34,8 @@ pub struct Failure {
     /// One or more lines that describe what happened.
     pub message: String,
     /// The source file, line and column of the failure, if a single location is responsible. Paths inside the workspace
-    /// are relative to its root, and use forward slashes on all platforms. A location taken from a stack trace has no
-    /// column.
+    /// are relative to its root. All paths use forward slashes on all platforms. A location taken from a stack trace
+    /// has no column.
     pub place: Option<String>,
     /// The time from the start of the run to the failure. This is virtual time, except in a run on OS threads.
     pub at: Duration,

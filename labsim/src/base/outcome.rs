@@ -39,10 +39,10 @@ pub struct Outcome<T> {
     /// possible.
     pub abandoned: bool,
     /// True if the run left the process unusable. The caller must report the failure and call [`exit`](crate::exit),
-    /// without allocating memory or locking stdout or stderr. Otherwise, the process exits automatically after five
-    /// seconds.
+    /// without allocating memory or locking stdout or stderr. If the caller does not exit, the process ends
+    /// automatically after five seconds.
     ///
-    /// This happens when unsafe code may have corrupted memory. It also happens when an abandoned thread is about to
+    /// A run is fatal if unsafe code may have corrupted memory. It is also fatal if an abandoned thread is about to
     /// terminate the process or exhaust its resources, or holds the lock on the allocator or a standard stream.
     pub fatal: bool,
     /// The most recent lines that the run's threads have logged with [`note!`](crate::note!).

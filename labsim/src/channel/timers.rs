@@ -129,8 +129,8 @@ impl Timer {
     }
 }
 
-/// Returns a receiver that delivers one message after `duration`. The message is the `Instant` at which it was due. The
-/// channel is never disconnected, so a second receive blocks forever.
+/// Returns a receiver that delivers one message after `duration`. The message is the `Instant` at which the timer was
+/// due. The channel is never disconnected, so a second receive blocks forever.
 ///
 /// The duration is measured from this call, not from the start of the receive. If the receiver is cloned, only one of
 /// the clones gets the message.

@@ -174,8 +174,8 @@ impl Check {
             if outcome.result.is_err() || outcome.seed == *self.seeds.end() {
                 return outcome;
             }
-            // If a leftover thread could not be unwound, stop unwinding them. Otherwise, every run would leak an OS
-            // thread.
+            // If a leftover thread could not be unwound, do not unwind leftover threads in later runs. Otherwise, every
+            // run would leak an OS thread.
             self.config.rules.unwinds_at_end &= !outcome.abandoned;
             self.seeds = outcome.seed + 1..=*self.seeds.end();
         }

@@ -23,7 +23,7 @@ const GROWTH_BYTES: usize = 256 << 10;
 pub(super) struct Writer {
     file: File,
     end: End,
-    /// The length of the file. All bytes after `end` are zero.
+    /// The length of the file. All bytes from `end` onward are zero.
     len: usize,
 }
 

@@ -1,4 +1,4 @@
-//! Sleeps, joins and waits for threads in a real-time run. All of them are interrupted if the thread's node crashes.
+//! Implements sleeping, joining and waiting in a real-time run. A crash of the caller's node interrupts these calls.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -4,7 +4,8 @@
 //! are implemented on `Core` in those same files.
 //!
 //! The scheduler and all simulated threads share `&Core`, so the parts use interior mutability. State that every
-//! operation needs is stored in `Cell`s. The rest is in `RefCell`s, which are never borrowed across a thread switch.
+//! operation needs is stored in `Cell`s. The rest is in `RefCell`s, which are borrowed only briefly and never across a
+//! thread switch.
 
 use std::borrow::Cow;
 use std::cell::RefCell;

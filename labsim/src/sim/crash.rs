@@ -8,8 +8,8 @@
 //!    which the thread had stopped (see `thread_switch.rs`) panics with the payload `Dying`, which unwinds the stack
 //!    without failing the run. The newest thread goes first, because a child may borrow from its parent's stack frame.
 //!
-//! Unwinding runs destructors, which free the thread's memory and release its locks. They cannot send, spawn or notify,
-//! however (see `destructors.rs`). Restarting the node does not bring its threads back.
+//! Unwinding runs destructors, which free the thread's memory and release its locks. However, the destructors cannot
+//! send, spawn or notify (see `destructors.rs`). Restarting the node does not bring its threads back.
 //!
 //! Unwinding one stack costs as much as fifty operations. As an optimization, two kinds of threads, of which there can
 //! be hundreds, return normally instead: those that have not started, and those in `links::travel_unless_killed`. The

@@ -4,9 +4,9 @@
 //! a disk write has no effect.
 //!
 //! Such a destructor cannot wait, because Rust counts panics per OS thread, which keeps the scheduler from switching to
-//! a live thread. If it needs a lock held by another killed thread, that thread is unwound first. It also must not
-//! panic, because Rust would abort the process. Breaking either rule *abandons* the run: the outcome is reported
-//! immediately, and the run's OS thread sleeps forever.
+//! a live thread. If the destructor needs a lock held by another killed thread, that thread is unwound first. The
+//! destructor also must not panic, because Rust would abort the process. Breaking either rule *abandons* the run: the
+//! outcome is reported immediately, and the run's OS thread sleeps forever.
 
 use std::cell::Cell;
 

@@ -63,7 +63,8 @@ impl Core {
 
     #[inline(never)]
     fn stall_if_wanted(&self, section: CallSite) {
-        // If killed threads are pending, another switch would precede the wait, and the handle would not identify it.
+        // If killed threads have yet to be unwound, another switch would precede the stall's wait, and the handle would
+        // not identify that wait.
         if self.must_not_switch() || self.kills.are_pending() || self.is_unwinding() || self.last_taken().is_some() {
             return;
         }

@@ -1,8 +1,8 @@
 //! Acquires and releases every kind of lock, both in a simulation and on OS threads.
 //!
 //! The data is always protected by a parking_lot lock. A simulated thread first obtains a [`Hold`] from the simulation,
-//! which guarantees that the parking_lot lock is free. In other words, the simulation decides which thread gets a lock,
-//! and parking_lot provides the memory safety.
+//! and can then acquire the parking_lot lock without blocking. In other words, the simulation decides which thread gets
+//! a lock, and parking_lot provides the memory safety.
 //!
 //! `mutex_state.rs` and `rwlock_state.rs` decide which simulated thread gets a lock.
 

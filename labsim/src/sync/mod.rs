@@ -23,7 +23,8 @@
 //!   `Option` or `Vec` of one of these. For any other type, wrap the lock in a [`LazyLock`].
 //! - If a static initially points to allocated memory and a run replaces the pointer, the pointer is not restored,
 //!   because that run may have freed the memory. This applies both to an [`AtomicPtr`](atomic::AtomicPtr) and to an
-//!   address stored in a 64-bit integer. Store the pointer from within the simulation's body instead.
+//!   address stored in a 64-bit integer. Store the pointer from within the simulation's body instead of before the
+//!   runs.
 //!
 //! Resetting a static does not reset any external state associated with it, such as a file descriptor, a `static mut`
 //! or the global logger. For setup that must happen once per process, use std's `Once`, `OnceLock` or `LazyLock`.

@@ -114,7 +114,8 @@ pub struct Scope<'scope, 'env: 'scope, N = Named> {
     naming: PhantomData<N>,
     owner: Owner,
     mode: Mode,
-    /// The node incarnation of the thread that opened the scope. The scope's threads are killed when it ends.
+    /// The node incarnation of the thread that opened the scope. The scope's threads are killed when that incarnation
+    /// ends.
     incarnation: Option<Incarnation>,
     /// Whether the scope was opened by a destructor while a killed thread was unwinding. Threads spawned in such a
     /// scope never start.
@@ -358,9 +359,9 @@ fn erase_lifetime<'scope>(body: Box<dyn FnOnce() + Send + 'scope>) -> Box<dyn Fn
     // lasts at least until `open_scope` returns or unwinds, because the scope's body is given a `&'scope Scope` that
     // points into that stack frame. It is therefore enough to show that the frame outlives every thread closure.
     //
-    // Each closure is stored in a `Child` with a `Running` guard that is dropped after it. The guard is dropped either
-    // at the end of `Child::run`, once every call that held the closure or its result has returned, or as the last
-    // field if the closure never ran.
+    // Each closure is stored in a `Child` with a `Running` guard that is dropped after the closure. The guard is
+    // dropped either at the end of `Child::run`, once every call that held the closure or its result has returned, or
+    // as the last field if the closure never ran.
     //
     // `open_scope` has four exit points. All of them come after `assert_all_ended`, which returns only if no `Running`
     // exists. No new guard can be created after that: `spawn` needs a `&'scope Scope`, which was available only to the

@@ -80,7 +80,7 @@ impl<N> Builder<N> {
     }
 
     /// Starts the thread after at least `delay`. The thread belongs to the given node incarnation (the period from a
-    /// start to the next crash), or to no node if `incarnation` is `Ok(`None`)`. If the node is down, this returns a
+    /// start to the next crash), or to no node if `incarnation` is `Ok(None)`. If the node is down, this returns a
     /// handle to a thread that never runs.
     pub(crate) fn start<T: Send + 'static>(
         self,

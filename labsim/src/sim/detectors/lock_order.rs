@@ -5,7 +5,7 @@
 //! `Config::lock_order` is set, labsim records each lock that is acquired while others are held. It fails the run as
 //! soon as it has seen two opposite orders or a cycle of three locks.
 //!
-//! The following cases cannot deadlock and are not reported:
+//! The following cases are considered safe and are not reported:
 //!
 //! - A single thread uses both orders.
 //! - Both threads hold a third lock (a *guard lock*) throughout.

@@ -69,8 +69,8 @@ fn set_handler(signal: libc::c_int, handler: Handler, flags: libc::c_int) -> Opt
     }
 }
 
-/// Handles a fatal signal. If a simulated thread caused it, records it and sleeps forever. Otherwise, forwards it to
-/// the previous handler.
+/// Handles a fatal signal. If a simulated thread caused it, records the signal and sleeps forever. Otherwise, forwards
+/// the signal to the previous handler.
 extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
     if mode() == Mode::Simulated {
         // SAFETY: the kernel passes a valid `siginfo_t` to a handler installed with SA_SIGINFO. Its address is

@@ -36,7 +36,8 @@ impl Core {
     }
 
     /// Puts the running thread to sleep to simulate a long preemption. The sleep lasts until the next timer expires (to
-    /// race with the thread that it wakes), for the entire remaining budget, or for a random part of the budget.
+    /// race with the thread that the timer wakes), for all that remains of `Config::delay_limit`, or for a random part
+    /// of that remainder.
     #[cold]
     pub(in crate::sim) fn delay(&self, with_lock: bool, place: CallSite) {
         let left = self.preemption.delays.nanos_left.get();

@@ -1,4 +1,4 @@
-//! `Scheduler::Operations` (POS): each operation gets its own random priority and keeps it until it runs.
+//! `Scheduler::Operations` (POS): each operation keeps its own random priority until the operation runs.
 //!
 //! An unlucky thread therefore waits while the others take many turns, possibly until the [round](super::rounds) ends.
 

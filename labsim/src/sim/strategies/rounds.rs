@@ -5,7 +5,7 @@
 
 /// The length of a round in virtual nanoseconds (about 130 operations).
 const ROUND_NANOS: u64 = 1 << 17;
-/// The length of a round if `Config::delay_limit` is set.
+/// The length of a round if `Config::delay_limit` is nonzero.
 const LONG_ROUND_NANOS: u64 = 1 << 20;
 
 pub(super) struct Rounds {

@@ -8,9 +8,9 @@
 //! parked at its next call into labsim. If a run is still making progress but exceeds its CPU or memory limit, the
 //! watchdog asks it to fail at its next operation.
 //!
-//! The watchdog counts the thread's CPU time, plus any time that it sleeps while no thread in the process is waiting
-//! for a processor (see [`Load`]). A busy machine therefore does not cause false alarms. The limits are disabled under
-//! a debugger, because a thread at a breakpoint also appears stalled.
+//! The watchdog counts the CPU time of the run's OS thread, plus any time that this thread sleeps while no thread in
+//! the process is waiting for a processor (see [`Load`]). A busy machine therefore does not cause false alarms. The
+//! limits are disabled under a debugger, because a thread at a breakpoint also appears stalled.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -154,8 +154,8 @@ impl Core {
         self.detectors.watchdog.hash.store(self.recording.hash(), Ordering::Relaxed);
     }
 
-    /// Fails the run and returns true if the watchdog has asked it to stop for exceeding its CPU or memory limit. Parks
-    /// forever if the watchdog has already sent the run's outcome.
+    /// If the watchdog has asked the run to stop for exceeding its CPU or memory limit, fails the run and returns true.
+    /// Parks forever if the watchdog has already sent the run's outcome.
     #[inline]
     pub(super) fn poll_watchdog(&self, place: Option<CallSite>) -> bool {
         if self.detectors.has_stop_request() { self.handle_stop_request(place) } else { false }
