@@ -4,9 +4,10 @@
 //! this *locality*). Every key gets a short search before any key gets a long one, so that a key that is expensive to
 //! check does not hide a violation in a cheap one.
 //!
-//! For a subhistory that is not linearizable, the checker reports the earliest return event that makes it so. Adding
-//! events can never make a history linearizable again, so this event can be found by binary search, starting from the
-//! point that the original search reached. The result depends only on the history, not on the search order.
+//! For a subhistory that is not linearizable, the checker reports the earliest return event at which it stops being
+//! linearizable. Later events can never make a history linearizable again, so this event can be found by binary search,
+//! starting from the point that the original search reached. The result depends only on the history, not on the search
+//! order.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};

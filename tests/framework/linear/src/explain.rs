@@ -1,8 +1,9 @@
 //! Explains why a history is not linearizable, in terms that a student can follow.
 //!
-//! The search reports only that no valid order exists, and at which return event it fails. It is more helpful to show
-//! two operations that contradict each other. This module looks for several common contradictions in turn, any one of
-//! which proves the violation. If none applies, the message says that the operation does not fit anywhere in the order.
+//! The search reports only that no valid order exists, and at which return event the history fails. It is more helpful
+//! to show two operations that contradict each other. This module looks for several common contradictions in turn, any
+//! one of which proves the violation. If none applies, the message says that the operation does not fit anywhere in the
+//! order.
 
 use super::answer_sources::{departing_write, on_the_key_of};
 use super::checker::{Breach, BreachKind};

@@ -6,7 +6,8 @@
 //! if both of these conditions hold:
 //!
 //! - No call observes a lower version than an earlier call did.
-//! - For each observed version, exactly one put could have written it early enough and with the value that was read.
+//! - Each version up to the highest observed one can be attributed to a single put, which started early enough and
+//!   wrote the value that was read.
 //!
 //! A put that has an unknown outcome or has not returned takes effect at most once, at any time after it starts.
 //!

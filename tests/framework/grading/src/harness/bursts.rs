@@ -1,10 +1,10 @@
 //! Limits client calls to short bursts, which are timed so that faults interrupt them.
 //!
-//! A client that never pauses makes thousands of calls on a reliable network. Between two faults, only the first few
-//! calls help to find bugs, and for an implementation that saves its whole log, the cost grows quadratically with the
-//! number of calls. Each client therefore makes a fixed number of calls and then pauses. All clients resume together,
-//! which keeps their calls concurrent. They stop pausing shortly before a fault, so that every client has a call in
-//! progress when the fault occurs.
+//! A client that never pauses makes thousands of calls on a reliable network. Between two faults, all these calls find
+//! no more bugs than the first few do, and for an implementation that saves its whole log, the cost grows quadratically
+//! with the number of calls. Each client therefore makes a fixed number of calls and then pauses. All clients resume
+//! together, which keeps their calls concurrent. They stop pausing shortly before a fault, so that every client has a
+//! call in progress when the fault occurs.
 
 use std::ops::Range;
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! After taking a snapshot, a server must discard the commands that the snapshot covers, both in memory and on disk. A
 //! test can inspect only the disk directly. However, the leader's log holds the same allocation that the test
-//! submitted, not a copy, so the test can detect when its last owner drops it.
+//! submitted, not a copy, so the test can detect when the command's last owner drops it.
 //!
 //! The other servers receive copies over the network, and those copies are not counted.
 

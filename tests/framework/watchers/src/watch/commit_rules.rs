@@ -2,9 +2,9 @@
 //! (§5.3, §5.4.2, Figure 8).
 //!
 //! The first server to mark an index as committed must be a leader. It must have an entry from its own term, at or
-//! after that index, that a majority has acknowledged in that term. Every other server must have the same entry as the
-//! leader when it commits the index. An incorrect commit is thus reported when it happens, rather than later when
-//! servers apply different commands.
+//! after that index, that a majority has acknowledged in that term. When any other server commits the index, its entry
+//! there must match the one that the leader committed. An incorrect commit is thus reported when it happens, rather
+//! than later when servers apply different commands.
 //!
 //! `commit_durability.rs` checks whether a committed entry could still be lost.
 

@@ -4,7 +4,7 @@
 //! The timeout is measured from the last event that should reset the timer, which this module calls a *reason to wait*.
 //! A server has a reason to wait when it starts, grants a vote, becomes a candidate, or receives a message from the
 //! leader of its term, even if it rejects that message because of a gap in its log. The paper does not specify how long
-//! a deposed leader waits, so its first timeout is not checked.
+//! a deposed leader waits, so its first timeout after stepping down is not checked.
 //!
 //! The watcher cannot see exactly when a server resets its timer, only that the reset happens between the arrival of
 //! the message and the reply. The server gets the benefit of the doubt at both ends of that interval. Similarly, a
@@ -16,8 +16,8 @@
 //! allows for a reset whenever a higher term arrives after the timer could have expired.
 //!
 //! An RPC that the paper does not define may be a pre-vote (§9.6 of the thesis), which delays the candidacy, or a
-//! snapshot chunk. The server is therefore allowed, but not required, to treat it as a reason to wait. An RPC named
-//! TimeoutNow (§3.10) permits one early election.
+//! snapshot chunk. The server is therefore allowed, but not required, to treat such an RPC as a reason to wait. An RPC
+//! named TimeoutNow (§3.10) permits one early election.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

@@ -15,9 +15,9 @@
 //! A server that replies to a leader must have adopted the leader's term, unless its own is higher. In contrast, §6
 //! allows a server to reject a candidate without adopting the candidate's term.
 //!
-//! A server that has moved on to a later term may resend an old request. `message_rules.rs` checks that it was a
-//! candidate or the leader in that request's term. A server may also discard a RequestVote reply without reading it if
-//! the election is over.
+//! A server that has moved on to a later term may resend an old request. `message_rules.rs` checks that the server was
+//! a candidate or the leader in that request's term. A server may also discard a RequestVote reply without reading it
+//! if the election is over.
 
 use std::time::Duration;
 

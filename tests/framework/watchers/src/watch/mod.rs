@@ -56,7 +56,7 @@
 //! | `deferred_events.rs` | postpones some checks until a server's critical section has ended |
 //! | `configuration_tracker.rs` | tracks the configuration that each server must use to count majorities |
 //! | `state_change_locations.rs` | records the source lines that changed each server's state |
-//! | `timing_excuses.rs` | suppresses findings caused by pauses, stalls or clock drift |
+//! | `timing_excuses.rs` | suppresses non-safety findings about servers affected by pauses, stalls or clock drift |
 //! | `late_replies.rs` | determines which replies a server has definitely seen |
 //! | `startup_views.rs` | determines which view to check first when a server starts |
 //! | `findings.rs` | lets a finding refer to a log entry |

@@ -2,7 +2,7 @@
 //!
 //! Retracting a vote within a term is itself a violation, because the server could then vote for another candidate.
 //! `persist_before_send.rs` checks that votes survive a restart. A restarted server may forget a vote that it never
-//! sent in a message. It may also forget a vote for a losing candidate once the term has a leader.
+//! sent in a message. Any server may drop its vote for a losing candidate once the term has a leader.
 //!
 //! A vote granted after the term already has a leader is called *spare*, because it is not part of the leader's
 //! majority. A second leader would still need a vote from a member of that majority, so changing a spare vote causes

@@ -9,8 +9,8 @@
 //! published (`deferred_events.rs`).
 //!
 //! A thread may also send a pre-vote late, after its server's state has changed. In that case, only the reply reveals
-//! that it was a pre-vote. A program gets this benefit of the doubt only if it has already sent an unambiguous pre-vote
-//! in the same run.
+//! that the request was a pre-vote. A program gets this benefit of the doubt only if it has already sent an unambiguous
+//! pre-vote in the same run.
 
 use std::collections::BTreeSet;
 

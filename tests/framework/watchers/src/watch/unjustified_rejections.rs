@@ -2,8 +2,8 @@
 //! §5.4.1).
 //!
 //! A follower rejects an AppendEntries request if its log lacks the entry that precedes the new ones. It rejects a
-//! candidate if its own log is more up to date or it has already voted. Rejecting other requests is safe, but can
-//! prevent the follower from ever catching up or the cluster from electing a leader.
+//! candidate if its own log is more up to date or it has already voted for another candidate in that term. Rejecting
+//! other requests is safe, but can prevent the follower from ever catching up or the cluster from electing a leader.
 //!
 //! A rejection is unjustified only if no view between the request and the reply explains it. Even then, the server may
 //! have a reason that the watcher cannot see, or may consider the request outdated. A server is therefore reported only
@@ -241,7 +241,7 @@ mod tests {
         assert!(!judged("snnnn"), "it is installing a snapshot");
     }
 
-    /// Returns true if the watcher reports S1 for rejecting its vote to S0 and then to S2. S1 is in the state `shown`,
+    /// Returns true if the watcher reports S1 for denying its vote to S0 and then to S2. S1 is in the state `shown`,
     /// the candidates' logs end with `last`, and they ask `millis` ms after S1 heard from a leader.
     fn withholds(shown: &View, last: raft_interface::EntryId, millis: u64) -> bool {
         let (mut cluster, mut watcher) = (Cluster::new(3), Rejections::default());

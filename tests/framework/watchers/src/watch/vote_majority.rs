@@ -3,8 +3,8 @@
 //!
 //! A vote counts as granted when the reply is sent, even if the reply is then lost. This check therefore detects a
 //! leader that too few servers voted for, but not one that took over before enough votes had reached it. If the
-//! candidate received votes from another term that would complete its majority, the watcher concludes that it counted
-//! them, and reports StaleReply.
+//! candidate received votes from another term that would complete its majority, the watcher concludes that the
+//! candidate counted them, and reports StaleReply.
 //!
 //! Conversely, a candidate that receives votes from a majority must become the leader. If it times out and starts
 //! another election instead, its vote threshold is too high. This check counts only the votes that the candidate has

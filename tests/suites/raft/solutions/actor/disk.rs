@@ -4,7 +4,7 @@
 //! next one covers.
 //!
 //! The state is stored in three files. `ballot` contains the term and vote, `log` contains one record for each entry
-//! after the snapshot, and `snapshot` contains the last included entry and the snapshot data.
+//! after the snapshot, and `snapshot` contains the last included entry's ID and the snapshot data.
 
 use bytes::Bytes;
 use labsim::channel::{Receiver, Sender};

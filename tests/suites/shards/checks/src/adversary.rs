@@ -231,7 +231,8 @@ impl Adversary<'_> {
         trap
     }
 
-    /// Injects a temporary fault into the source or destination group of the shard whose move triggered the trap.
+    /// Injects a temporary fault into the source or destination group of the shard whose move triggered the trap. If no
+    /// phase of a move triggered it, a random busy shard is used.
     fn disturb_groups(&self, trap: &Trap, current: &ShardConfig, next: &ShardConfig) {
         let shard =
             if let Some(Purpose::Step(step)) = trap.sprung.get() { step.shard } else { *self.any_of(&self.busy) };

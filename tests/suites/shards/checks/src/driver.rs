@@ -20,8 +20,8 @@ use testbed::{Actor, ClientHandle};
 pub(crate) const KEYS: usize = 60;
 /// The pause after each of several joins or leaves.
 const CHANGE_PAUSE: Duration = Duration::from_millis(200);
-/// How long a controller pauses between changes in a loop. Without a pause, a change in a shrunk run might take no time
-/// at all.
+/// How long a controller pauses between changes in a loop. A change in a shrunk run may take no time at all, so without
+/// the pause, simulated time might never advance.
 pub(crate) const LOOP_PAUSE: Duration = Duration::from_millis(20);
 
 /// The handle through which a test's main thread controls a running store.

@@ -196,8 +196,8 @@ pub(crate) fn lost_replies(client: &Client, clerk: &mut RecordedClerk) {
     client.server().blame_last_call(Code::MaybeMissing, reason);
 }
 
-/// Shows that a clerk returns a definite error when a put cannot have taken effect, even if an earlier call lost a
-/// reply.
+/// Shows that a clerk returns a definite error when the replies prove that a put had no effect, even if an earlier call
+/// lost a reply.
 pub(crate) fn definite_rejections(client: &Client, clerk: &mut RecordedClerk) {
     client.disturb_next_put(lose_first(Leg::Reply));
     clerk.expect_put("c", "one", 1, &NoKey, "the key is still missing, so no attempt took effect");

@@ -5,8 +5,8 @@
 //! features enabled, each one occurs often and none masks the effect of another. The script consists of several
 //! *blocks*. Each block combines events and actions in a short sequence of steps, and ends by repairing all faults.
 //!
-//! `aimed_blocks.rs` adds a few blocks that target situations too complex to arise by chance: a server's state changing
-//! while one of its threads is stalled, a single link failing, and a fault interrupting a long exchange.
+//! `aimed_blocks.rs` adds a few blocks that target situations that take too many steps to arise by chance: a server's
+//! state changing while one of its threads is stalled, a single link failing, and a fault interrupting a long exchange.
 //!
 //! A script uses only the features of its lab part and that part's prerequisites. Clocks never drift in these scripts,
 //! because an implementation may use leases to serve reads.

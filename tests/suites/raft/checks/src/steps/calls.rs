@@ -143,7 +143,7 @@ impl Call {
         self.replies.first().is_some_and(|reply| reply.term > self.term)
     }
 
-    /// Returns the index up to which the receiver's log matches the sender's if it accepts the request.
+    /// Returns the index up to which the receiver's log matches the sender's if the request is accepted.
     pub(super) fn reach(&self) -> Index {
         self.entry.index.saturating_add(self.commands.len() as Index)
     }

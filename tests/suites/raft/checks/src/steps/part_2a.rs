@@ -277,7 +277,8 @@ fn asks_again(lab: &Lab) {
         "each server used the same timeout in every election",
     );
 
-    // From now on, calls never return, not even with an error. The candidate must still start two more elections.
+    // From now on, RequestVote calls never return, not even with an error. The candidate must still start two more
+    // elections.
     cluster.set(votes(ANY, ANY), Fate::Held);
     let candidate = last.route.from;
     let term = cluster.term(candidate);
@@ -286,7 +287,7 @@ fn asks_again(lab: &Lab) {
 }
 
 /// Lets `candidate` run elections until `voter` votes for it. The candidate must not be able to reach any other voter,
-/// or it could win first and stop asking.
+/// or the candidate could win first and stop asking.
 fn gets_vote(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
     let route = votes(candidate, voter);
     cluster.favor(candidate);

@@ -1,4 +1,4 @@
-//! Warns if a recovered change permanently leaves a frozen shard at its former group.
+//! Warns if a recovered change permanently leaves a frozen shard at the shard's former group.
 //!
 //! A controller may publish a configuration first and delete the moved shards later, possibly in the background. A
 //! Delete is therefore reported as missing only if it had not arrived when `recover` returned and still has not arrived

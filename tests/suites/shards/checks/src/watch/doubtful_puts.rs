@@ -1,5 +1,5 @@
-//! Records an event whenever a controller's put returns `Maybe`, and another if the controller proceeds without
-//! checking the outcome.
+//! Records an event whenever a controller's put returns `Maybe`, and another if that put was a claim and the controller
+//! proceeds without checking the outcome.
 //!
 //! The configuration store's clerk is provided to students. It returns `Maybe` if and only if one attempt gets no reply
 //! and a later attempt is rejected with a version mismatch. This module reports no findings itself. Other modules cite

@@ -17,9 +17,9 @@
 //! In a recorded run, the watcher emits the following events. Each has a `narration` field, and findings refer to
 //! events by timestamp.
 //!
-//! - `shard`: a group answers one phase of a move. The fields are `shard`, `configuration`, `step` (`Freeze`, `Install`
-//!   or `Delete`), `group` (such as `g1`) and `turn`. For an `Ok` reply, `turn` is `first`, `repeated` or `outdated`.
-//!   If the group rejects the request as outdated, `turn` is `refused`.
+//! - `shard`: a group answers a phase of a move with `Ok`, or rejects it as outdated. The fields are `shard`,
+//!   `configuration`, `step` (`Freeze`, `Install` or `Delete`), `group` (such as `g1`) and `turn`. For an `Ok` reply,
+//!   `turn` is `first`, `repeated` or `outdated`. For a rejection, `turn` is `refused`.
 //! - `configuration`: a configuration becomes current. The fields are `configuration` (its number), `owners` (a group
 //!   ID for each shard) and `group_ids`.
 //! - `remark`: a controller's call starts or returns, a claim is stored, a put returns `Maybe`, or a finding adds the
@@ -78,7 +78,8 @@ struct ControllerCall {
     number: Option<ConfigNumber>,
     /// The highest configuration number that was current when the call began.
     current_before: ConfigNumber,
-    /// The configuration number of a claim that returned `Maybe`. The controller's next request clears it.
+    /// The configuration number of a claim that returned `Maybe`. It is cleared when the controller reads the
+    /// configuration store or requests a phase of a move.
     doubt: Option<ConfigNumber>,
 }
 
@@ -117,8 +118,8 @@ struct Rpc {
     begun: u64,
     /// The highest configuration number that was current when the request was sent.
     current_before: ConfigNumber,
-    /// How many copies of the request have arrived but are still unanswered, and the tick at which the first of them
-    /// arrived.
+    /// How many copies of the request have arrived but are still unanswered, and the tick at which that count last rose
+    /// from zero.
     open: (u32, u64),
     /// The last reply, without its data.
     reply: Option<Reply<'static>>,

@@ -104,8 +104,8 @@ impl SingleServer {
     }
 }
 
-/// Returns the times of the events that a report should show: the client's last clerk call, the last `writes` writes to
-/// that call's key, and the last put to that key, even if it was rejected.
+/// Returns the times of the events that a report should show: the client's last completed clerk call, the last `writes`
+/// writes to that call's key, and the last put to that key, even if it was rejected.
 fn evidence(history: &[Operation], client: u64, writes: usize) -> Vec<Duration> {
     let Some(last) = history.iter().rfind(|call| call.client == client && call.returned.is_some()) else {
         return Vec::new();
