@@ -5,7 +5,7 @@
 //!    polling thread.
 //! 2. A timer expires while a thread is executing five lines of code, each of which is one operation. For 1000 seeds
 //!    and three preemption rates, a table shows how many lines had run when the timer expired and when the woken thread
-//!    ran. If operations took no time, all five would finish before the timer expired, forevery seed.
+//!    ran. If operations took no time, all five would finish before the timer expired, for every seed.
 //! 3. A thread polls for a signal that never comes, until the run reaches its time limit.
 //!
 //! Things to try:
@@ -93,7 +93,7 @@ fn print_alarms() {
             heard[heard_after] += 1;
         }
         if nth == 0 {
-            row("the timer expires", due); // This row is the same forevery rate.
+            row("the timer expires", due); // This row is the same for every rate.
         }
         row(label, heard);
     }

@@ -5,7 +5,7 @@
 //!
 //! 1. Threads are unwound from youngest to oldest. Here the youngest needs a lock that the oldest holds, so the oldest
 //!    is unwound early. Within a thread, values are dropped in reverse order of declaration, as usual.
-//! 2. A destructor cannot affect other threads, and does not block.
+//! 2. A killed thread's destructor cannot send, receive, spawn or crash a node, and its sleeps return immediately.
 //! 3. `catch_unwind` can catch the unwind, but the next call into labsim starts unwinding again.
 //! 4. If a thread keeps catching the unwind, the simulator abandons both the thread and the run.
 //!

@@ -1,5 +1,5 @@
-//! Tests that inconsistent lock ordering is reported whenever it could cause a deadlock, even if none occurs, and is
-//! not reported otherwise.
+//! Tests that opposite lock orders are reported even if no deadlock occurs, and that common patterns that cannot
+//! deadlock are not reported.
 //!
 //! The threads in these scenarios run a few milliseconds apart, so they never actually block each other.
 
@@ -30,7 +30,7 @@ fn one_after_another<L: Clone + Default + Send + 'static>(scenarios: &[fn(&L)]) 
     thread::sleep(10 * MS);
 }
 
-/// Asserts that `scenario` is reported as a deadlock forevery seed when `Config::lock_order` is enabled, and never
+/// Asserts that `scenario` is reported as a deadlock for every seed when `Config::lock_order` is enabled, and never
 /// when it is disabled.
 #[track_caller]
 fn assert_reported(scenario: fn()) -> Failure {

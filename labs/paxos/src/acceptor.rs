@@ -44,7 +44,7 @@ impl Acceptor {
         let disk = self.disk.lock();
         let mut register = Register::load(&disk, &request.key);
         // OneState: refuse an equal ballot too, so that a clerk that restarts and reuses a ballot cannot win a second
-        // majority for it.
+        // majority for that ballot.
         if request.ballot <= register.promised {
             return Err(Refusal::new(register.promised));
         }

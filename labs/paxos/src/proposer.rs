@@ -25,7 +25,7 @@ impl Proposer {
         Self { id, acceptors, round: 0 }
     }
 
-    /// Applies `change` to a key's state and returns its result once the new state is chosen. `change` is called once
+    /// Applies `change` to a key's state and returns the result once the new state is chosen. `change` is called once
     /// per proposal. Even if this proposer abandons a proposal, another proposer may find and complete it.
     pub(crate) fn propose<T>(&mut self, key: &str, mut change: impl FnMut(&mut State) -> T) -> T {
         let mut backoff = BACKOFF_MIN;

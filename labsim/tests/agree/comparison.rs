@@ -95,8 +95,8 @@ pub(crate) fn examine(program: &Program, effort: Effort, tally: &mut Tally) -> R
     let may_deadlock = possible.iter().any(|outcome| outcome.end.is_none());
     let on_os = if may_deadlock { BTreeSet::new() } else { run_on_os(&program, effort, &possible)? };
 
-    // Try more seeds until they have reproduced the outcomes seen on OS threads or, if the program has only a few
-    // possible outcomes, all of those.
+    // Try more seeds until they have reproduced every OS-thread outcome that is possible in a simulation. If a
+    // simulation has only a few possible outcomes, aim for all of them.
     let must_reach: BTreeSet<&Outcome> = match at_points.len() {
         ..=FEW => at_points.iter().collect(),
         _ => on_os.intersection(&at_points).collect(),

@@ -6,7 +6,7 @@
 //!
 //! [`Program::new`] turns arbitrary scripts into a well-formed program. It removes meaningless operations, such as
 //! unlocking a lock that is not held, and adds the drops of guards and channel ends that Rust performs at the end of a
-//! scope. Shrinking relies on this to keep smaller programs well-formed. Receives and blocking sends with a lock held
+//! scope. Shrinking relies on this to keep smaller programs well-formed. Blocking receives and sends with a lock held
 //! are also removed, because labsim rejects them.
 //!
 //! # Adding an operation

@@ -22,7 +22,7 @@ const STEPS_MAX: u64 = 10_000;
 
 /// The possible timeouts for a timed operation in a simulation, in microseconds. An operation takes about a
 /// microsecond, so some timeouts expire immediately, some expire partway through the program, and the last one outlasts
-/// it.
+/// the program.
 const SIMULATED_TIMEOUTS_US: [u64; 8] = [0, 1, 2, 4, 8, 16, 40, 10_000];
 
 /// The possible timeouts on OS threads. They are short because they take real time.

@@ -55,7 +55,7 @@ use labsim::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use labsim::time::{Duration, Instant};
 use labsim::{Config, Failure, FailureKind, run_real, simulate};
 
-/// The number of seeds that each test body is simulated with. Each seed schedules the threads differently.
+/// The number of seeds that each test body is simulated with. The thread schedule varies with the seed.
 const SCENARIO_SEEDS: u64 = 50;
 
 /// How many seeds a test tries when it expects that at least one of them exposes a bug, such as a lost update.

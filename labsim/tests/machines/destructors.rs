@@ -362,8 +362,8 @@ fn threads_that_return_from_a_crash_drop_their_values_like_threads_that_are_unwo
             spawn("travels", Duration::ZERO, || labsim::links::travel_unless_killed(LONG)),
             spawn("has travelled", Duration::ZERO, || {
                 let has_arrived = labsim::links::travel_unless_killed(Duration::from_millis(1));
-                // Catch the first unwind so that the crash must unwind this thread again, which it would not do while a
-                // panic was in progress.
+                // Catch the first unwind so that labsim must unwind this thread again. This checks that no panic is
+                // still in progress, because labsim does not start unwinding during a panic.
                 let _ = catch_unwind(|| thread::sleep(LONG));
                 thread::sleep(LONG);
                 has_arrived

@@ -45,7 +45,7 @@ pub(crate) fn run(options: Options) -> Result<ExitCode> {
     let signals = Arc::new(Signals::noting(STOP_OR_HANG_UP).map_err(|error| anyhow!(error))?);
     let folder = tempfile::Builder::new().prefix("wordcount-").tempdir();
     let folder = folder.context("cannot create the job's folder; set TMPDIR to a folder that you can write to")?;
-    // Give the workers a subfolder. Renaming it stops them from creating more files while the parent is being deleted.
+    // The workers use a subfolder. Once it is renamed, they cannot add files while the outer folder is being deleted.
     let shared = folder.path().join("files");
     std::fs::create_dir(&shared)?;
     let job = thread::spawn({

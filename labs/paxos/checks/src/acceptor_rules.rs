@@ -30,7 +30,7 @@ pub(crate) struct AcceptorRules {
     prepares: BTreeMap<Ballot, Option<Grant>>,
     /// Like `prepares`, but for `Accept` requests. Each entry also holds the proposed state.
     accepts: BTreeMap<Ballot, (Option<Grant>, State)>,
-    /// For each promised ballot, the proposal that the first promise reported and the time at which it was sent.
+    /// For each promised ballot, the proposal that the first promise reported and the time of that promise.
     promised: BTreeMap<Ballot, (Proposal, Duration)>,
     accepted: BTreeMap<Ballot, Duration>,
 }

@@ -109,8 +109,8 @@ impl ProposerRules {
             return Some(finding.evidence(evidence().chain([late.at])).notes(vec![note]));
         }
 
-        // P2c: the proposal must build on the state with the highest ballot in some majority of the promises. It may
-        // either repeat that state or apply the clerk's own put to it.
+        // P2c: the proposal must build on the state with the highest ballot in some majority of the promises. The
+        // clerk may either repeat that state or apply its own put to the state.
         let is_highest_of_a_majority = |report: &&Proposal| {
             self.is_majority(count_acceptors(promises.iter().filter(|other| other.proposal.ballot <= report.ballot)))
         };

@@ -224,7 +224,7 @@ fn step_maybe_px(testbed: &Testbed) {
         writer.reach(&store.all());
         writer.drain();
     }
-    // A new clerk's first `Prepare` is refused. It has not proposed its change when it retries, so it must
+    // A new clerk's first `Prepare` is refused. The clerk has not proposed its change when it retries, so it must
     // not return `Maybe`.
     store.client().call(put("b", "y", 0));
     store.conclude();

@@ -91,7 +91,7 @@ fn replace_and_reelect(group: &RaftGroup, workload: &mut dyn Workload) {
     workload.start_calls(successor, 1);
     group.run_for(30 * MS);
 
-    // Only the old leader receives the successor's entry. Its reply is lost, so the entry is not committed.
+    // Only the old leader receives the successor's entry. The reply is lost, so the entry is not committed.
     group.change_link(successor, old, |link| link.up = true);
     group.run_for(2 * raft::HEARTBEAT_INTERVAL);
 

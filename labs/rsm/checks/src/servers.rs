@@ -62,8 +62,8 @@ pub(crate) fn leader(group: &RaftGroup) -> usize {
     leader
 }
 
-/// Waits for a leader whose term all connected servers have reached. It remains the leader as long as no
-/// messages are lost.
+/// Waits for a leader that no election is about to replace: after two heartbeat intervals, it still leads and all
+/// connected servers are in its term. It remains the leader as long as no messages are lost.
 pub(crate) fn stable_leader(group: &RaftGroup) -> usize {
     loop {
         let leader = leader(group);

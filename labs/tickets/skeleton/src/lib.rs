@@ -10,7 +10,7 @@ use labsim::disk::Disk;
 
 pub use self::interface::{TAKE, Ticket};
 
-/// Starts a server from the contents of its disk and returns its RPC methods. The tests call it again after each crash.
+/// Starts a server from its disk and returns its RPC methods. The tests call this function again after each crash.
 pub fn server(disk: Disk) -> Service {
     panic!("TK: not implemented yet: labs/tickets/docs/tk.md")
 }

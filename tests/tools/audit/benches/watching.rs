@@ -1,6 +1,6 @@
 //! Benchmarks the CPU cost of checking Raft's rules during a test run, and of recording the run's events.
 //!
-//! `cargo bench -p course` runs each test in parts 2A to 2D with the same seeds in four modes:
+//! `cargo bench -p course` runs each non-adversary test in parts 2A to 2D with the same seeds in four modes:
 //!
 //! | Mode | Description |
 //! |---|---|

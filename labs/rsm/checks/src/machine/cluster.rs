@@ -43,7 +43,7 @@ struct State {
     last_label: Label,
     /// The highest term in which a successful call was started.
     committed_term: Option<u64>,
-    /// Until this time, a leader may return `NoResult` for no apparent reason.
+    /// For calls that start before this time, a leader may return `NoResult` for no apparent reason.
     may_give_up_until: Duration,
     /// The time at which the test last killed each server.
     killed_at: BTreeMap<usize, Duration>,

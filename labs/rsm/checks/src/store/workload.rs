@@ -100,7 +100,7 @@ pub(super) fn read_all(cluster: &Cluster, client: &Client) {
 }
 
 /// Creates `key` while all servers restart, and duplicates every request. If a follower rejects a request and then
-/// becomes the leader, the duplicate often reaches it before the clerk's next attempt does.
+/// becomes the leader, the duplicate often reaches that server before the clerk's next attempt does.
 pub(super) fn put_during_election(cluster: &Cluster, client: &Client, key: String) {
     cluster.restart_all();
     cluster.set_faults([FaultRule::on(Leg::Request).then(Fault::Duplicate(50 * MS..300 * MS))]);

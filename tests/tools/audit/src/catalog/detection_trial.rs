@@ -1,7 +1,7 @@
 //! Runs a lab part's tests on a build with a planted bug, until the first failure or warning.
 //!
 //! Seeds are tried in *blocks*. A block gives each test as many seeds as grading does. Every test runs its first seed,
-//! then every test runs its second, and so on until one fails. The number of seeds before the failure indicates how
+//! then every test runs its second, and so on until one fails. The number of seeds up to the failure indicates how
 //! long a student would wait for it.
 
 use std::ops::ControlFlow;

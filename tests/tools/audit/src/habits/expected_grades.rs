@@ -3,7 +3,7 @@
 //! | Case | Expected result |
 //! |---|---|
 //! | No habits | Full points and no findings |
-//! | One habit | At least 95% of the points for its parts, and only the findings listed in its header |
+//! | One habit | At least 95% of the points for its parts, the findings listed in its header, and no others |
 //! | All compatible habits | At least 85% of the points, and no safety violations |
 //! | Any of the above | The handout steps also pass |
 //! | A bug plus the compatible habits | The findings listed in the bug's header, including harm if it is listed |

@@ -1,4 +1,4 @@
-//! Tests that the scenario lines that a run's HTML page suggests for a message affect only that message. Also writes
+//! Tests that the scenario lines that a run's HTML page suggests for a message match exactly that message. Also writes
 //! the pages and the tested lines for `.ci/browser`, which checks that the pages suggest the same lines.
 
 use std::fs;
