@@ -63,8 +63,8 @@ impl Delivery {
             spawn_carrier(request.duplicate(), delay + link_delay);
         }
         if links::is_instant(call.caller, call.server) {
-            // The link adds no delay, so skip the carrier thread and start the handler's thread directly. If the server
-            // crashes during `delay`, the request is lost.
+            // The link neither delays nor holds messages, so skip the carrier thread and start the handler's thread
+            // directly. If the server crashes during `delay`, the request is lost.
             spawn_handler(server, delay, request);
         } else {
             spawn_carrier(request, delay + link_delay);

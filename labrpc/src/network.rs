@@ -30,7 +30,7 @@ impl Network {
     /// request count.
     ///
     /// Call this method again after restarting a node. A handler that makes calls should capture a [`ClientEnd`],
-    /// because capturing the `Network` creates a reference cycle that leaks it.
+    /// because capturing the `Network` creates a reference cycle that leaks the network.
     pub fn serve(&self, node: Node, service: Service) {
         let server = Server { node, incarnation: node.incarnation(), service, requests: AtomicU64::new(0) };
         let previous = self.state.servers.lock().insert(node.id(), Arc::new(server));

@@ -100,8 +100,8 @@ impl State {
     /// Returns true if a leader may append this command. Only a command that changes the cluster's members can be
     /// rejected.
     ///
-    /// Membership.4: a change must start from the current voters, so it cannot start during joint consensus. It may
-    /// replace a change that is still in the `CatchingUp` phase, since that change's servers may never catch up.
+    /// Membership.4: a change must start from the current voters, so it cannot start during joint consensus. A new
+    /// change may replace one that is still in the `CatchingUp` phase, whose servers may never catch up.
     pub(crate) fn may_append(&self, command: &[u8]) -> bool {
         let Some(offered) = Configuration::from_command(command) else { return true };
         let Configuration::CatchingUp { old, new } = &offered else { return false };

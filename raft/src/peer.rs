@@ -26,7 +26,7 @@ use crate::state::State;
 ///
 /// The tests report Followers.2 if the time between hearing from a leader and becoming a candidate is below this range
 /// or noticeably above it. (A loop that sleeps for a whole timeout and then checks whether it has heard from a leader
-/// can take up to two timeouts to react. If you use such a loop, declare a range that covers both.)
+/// can take up to two timeouts to react. If you use such a loop, declare a range that covers their sum.)
 ///
 /// The shortest timeout is more than two heartbeat intervals, so a single lost heartbeat does not trigger an election.
 /// The longest leaves time for several elections before the tests' deadline for a new leader. If
@@ -92,8 +92,8 @@ impl Raft {
     /// the other servers and receive the messages sent on `apply`. The server's threads belong to the caller's node.
     /// They run until [`kill`](Self::kill) is called or the node crashes.
     ///
-    /// `ends` defines the cluster's initial configuration (§6), so the list must be identical on every server and
-    /// after every restart. If `me` is not one of them, this server waits until it is added to the cluster.
+    /// `ends` defines the cluster's initial configuration (§6), so it must list the same servers on every server and
+    /// after every restart. If `me` is not in that configuration, this server waits until it is added.
     ///
     /// # Panics
     ///

@@ -99,7 +99,7 @@ impl Progress {
     /// heartbeat.
     pub(crate) fn what_is_due(&mut self, leader: &State, now: Instant) -> Due {
         if now >= self.heartbeat_due {
-            self.flow.stop_waiting(); // Unacknowledged entries may have been lost, so resend them now.
+            self.flow.stop_waiting(); // Unacknowledged entries may be lost, so resend them if they are small.
         }
         if self.flow.is_sending_snapshot() || self.entries_due_at(leader).is_some_and(|due| due <= now) {
             Due::EntriesFrom(self.first_unsent())

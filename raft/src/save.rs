@@ -59,7 +59,7 @@ impl Raft {
     }
 
     /// Runs the saver thread, which writes and syncs the state whenever a reply or a leader's new entry is waiting for
-    /// it to be saved. Returns when the server is killed.
+    /// a sync. Returns when the server is killed.
     pub(crate) fn run_saver(&self) {
         while let Some((last, mut callbacks)) = self.wait_and_write() {
             self.disk.sync();

@@ -179,7 +179,7 @@ mod tests {
         // Columns: request's term and last included entry -> resulting base, last entry and commit index.
         let rows = [
             (2, (2, 3), (0, 0), (2, 4), 1), // The request's term is stale.
-            (3, (1, 1), (0, 0), (2, 4), 1), // The snapshot covers only committed entries.
+            (3, (1, 1), (0, 0), (2, 4), 1), // The snapshot does not extend past this server's commit index.
             (3, (1, 2), (1, 2), (2, 4), 2), // The entries after the snapshot are kept.
             (3, (2, 4), (2, 4), (2, 4), 4),
             (3, (3, 3), (3, 3), (3, 3), 3), // The log conflicts with the snapshot and is discarded.

@@ -114,8 +114,8 @@ impl ServerGate {
     /// records a different data folder for this server's id.
     ///
     /// If so, the server is marked for exit, unless a majority of the initial servers have accepted its folder and an
-    /// election has started. In that case there are two clusters. Only the operator knows which is the right one, so
-    /// both keep running separately.
+    /// election has started. If both have happened, there are two clusters. Only the operator knows which is the right
+    /// one, so the two keep running separately.
     pub(crate) fn hear_of(&self, peer: u32, other: &ClusterId) {
         let id = self.id;
         let own = self.stored.get().cluster();

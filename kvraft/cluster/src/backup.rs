@@ -86,7 +86,7 @@ fn reach(identity: &Identity) -> Result<()> {
 /// `None` if the Raft implementation does not publish its state.
 fn committed(identity: &Identity) -> Result<Option<(u64, u64)>> {
     let own = [identity.named_address()];
-    // Send a read first, because a new leader has no entry from its own term until it receives a client request.
+    // Send a read first: a new leader's commit index may lag until a client request adds an entry from its own term.
     Clerk::new(Survey::all(&own)?.ends())
         .with_patience(ANSWER_TIME)
         .get("")

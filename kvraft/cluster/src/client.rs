@@ -210,7 +210,7 @@ impl Client {
         }
     }
 
-    /// Returns a server's reason for rejecting this client, if any server did.
+    /// Returns a server's reason for rejecting this client, if any endpoint's most recent error is a rejection.
     fn refusal(&self) -> Option<String> {
         self.shared.known.lock().ends.iter().find_map(|end| match end.last_error()? {
             Trouble::Refused(why) => {

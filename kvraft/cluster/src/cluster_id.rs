@@ -30,7 +30,7 @@ pub(crate) struct ClusterId {
 
 impl ClusterId {
     /// Returns true if this cluster id holds tokens for a majority of the initial servers, which means that those
-    /// servers have connected to each other. No log entry can exist before then.
+    /// servers have exchanged tokens, directly or through a peer. No log entry can exist before then.
     pub(crate) fn is_formed(&self) -> bool {
         2 * self.first_tokens().count() > self.first.len()
     }

@@ -52,8 +52,8 @@ impl std::fmt::Display for NoReplyError {
 /// The statuses collected from the servers of one cluster. It holds at least one status.
 pub(crate) struct Survey {
     pub(crate) answers: Vec<Status>,
-    /// The reason why each server's status is unavailable, keyed by address. The server either rejected this client or
-    /// belongs to another cluster.
+    /// An explanation for each server that rejected this client or belongs to another cluster, keyed by address.
+    /// Servers that did not respond are not listed.
     refusals: BTreeMap<String, String>,
 }
 

@@ -42,8 +42,8 @@ impl ConfigStore {
         self.read(NEXT)
     }
 
-    /// Tries to claim the number `next.number` for `next`, and returns whether `next` holds the claim. Only one
-    /// configuration can claim each number (OneConfiguration). The preceding configuration must already have been
+    /// Tries to claim the number `next.number` for `next`, and returns true if `next` is known to hold the claim. Only
+    /// one configuration can claim each number (OneConfiguration). The preceding configuration must already have been
     /// published.
     pub(crate) fn claim(&mut self, next: &ShardConfig) -> bool {
         let version = match self.next() {

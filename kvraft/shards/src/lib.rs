@@ -23,7 +23,7 @@
 //! 4. **Delete(3, 7)** goes through group 1's log. The group discards the data but remembers the number 7.
 //! 5. **Publish.** When all shards have moved, the controller stores configuration 7 under the key `current`.
 //!
-//! When group 1 rejects a request, the clerk rereads `current` until it lists group 2 as the owner, and then sends the
+//! When group 1 rejects a request, the clerk rereads `current` until group 2 is listed as the owner, and then sends the
 //! same request to group 2. If group 1 executed a write before the Freeze, group 2 finds the write in the shard's
 //! sessions and does not execute it again.
 //!
@@ -42,8 +42,8 @@
 //! | Delete | served by group 2 | stops at the Freeze, which is rejected as outdated |
 //!
 //! A controller that appeared to be dead may also resume many changes later. The groups then reject its requests
-//! because they have a higher configuration number for the shard, and the store rejects its put because the key has a
-//! higher version.
+//! because each has recorded a higher configuration number for the shard, and the store rejects its put because the key
+//! has a higher version.
 //!
 //! # Source files
 //!

@@ -68,8 +68,8 @@ impl Lock {
     pub fn release(&mut self) {
         let version = self.held_at.take().unwrap_or_else(|| panic!("cannot release unheld lock {}", self.name));
         match self.clerk.put(&self.name, FREE, version) {
-            // Only the holder changes a held lock, so `Maybe` means that an earlier attempt at this put succeeded. A
-            // new put could release the lock after another client has acquired it.
+            // Only the holder changes a held lock, so `Maybe` means that an earlier attempt at this put succeeded.
+            // Retrying with a newer version could release the lock after another client has acquired it.
             Ok(()) | Err(PutError::Maybe) => {}
             Err(error) => panic!("lock {} was changed while it was held: {error}", self.name),
         }

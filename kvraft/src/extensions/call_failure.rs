@@ -1,7 +1,7 @@
 //! A detailed error for a clerk's call. It can also report that the server is overloaded or the command is too large.
 //!
 //! [`ClerkError`] is part of the lab interface, and programs match on it exhaustively, so it cannot gain new variants.
-//! It is a less detailed form of [`CallFailure`].
+//! [`CallFailure`] provides the details that `ClerkError` cannot express.
 
 use std::fmt;
 

@@ -22,7 +22,7 @@ const BUSY_WAIT_MAX: Duration = Duration::from_millis(500);
 /// server replied with a refusal.
 type CallResult<R> = Result<Result<R, Refusal>, CallError>;
 
-/// Checks whether servers would accept a command before the clerk sends it. Its state is kept across all retries of
+/// Checks whether servers would accept a command before the clerk sends it. One `Preflight` is shared by all retries of
 /// that command.
 pub(crate) struct Preflight {
     command: CommandSummary,

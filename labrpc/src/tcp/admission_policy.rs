@@ -35,8 +35,8 @@ pub trait Gate: Send + Sync {
     fn approve(&self, introduction: &[u8]) -> Result<(), String>;
 
     /// Logs a message about a failed or rejected connection, or about a limit being reached. Each connection error is
-    /// logged once per peer and reason, until a call to that peer succeeds. Each message about a limit is logged at
-    /// most once a minute.
+    /// logged once per peer and reason; an outgoing error is logged again if a call has succeeded since. Each message
+    /// about a limit is logged at most once a minute.
     fn report(&self, _line: &str) {}
 }
 
@@ -71,8 +71,8 @@ pub struct Pass {
 impl Pass {
     /// Creates a pass that admits the caller as a client, which is subject to the server's [`Limits`](super::Limits).
     ///
-    /// Before each request body is read, `check` receives the method name and decides whether to allow the call. If it
-    /// returns an error, the connection is closed and both sides log the error.
+    /// Before each request body is read, `check` receives the method name and decides whether to allow the call. If
+    /// `check` returns an error, the connection is closed and both sides log the error.
     pub fn client(check: impl FnMut(&str) -> Result<(), String> + Send + 'static) -> Self {
         Self { is_peer: false, check: Box::new(check) }
     }

@@ -15,7 +15,7 @@ pub(super) const SMALL_BYTES: usize = 16 << 10;
 #[non_exhaustive]
 pub struct Limits {
     /// The maximum number of client connections, including those with a handshake in progress. At the limit, a new
-    /// connection evicts the least recently used one. Each connection uses one file descriptor and two threads.
+    /// connection evicts the one whose last request is oldest. Each uses one file descriptor and two threads.
     pub clients: usize,
     /// The maximum number of connections from peers (other servers). A peer can be evicted only by another peer.
     pub peers: usize,

@@ -22,7 +22,7 @@
 //! | Limit | When exceeded |
 //! |---|---|
 //! | 1 GiB per message | the call is lost |
-//! | 4,096 pending calls or 64 MiB of unsent data per endpoint | further calls fail immediately |
+//! | 4,096 pending calls or 64 MiB of unsent data per endpoint | further calls are lost immediately |
 //! | 1,024 concurrent [`Service::method`](crate::Service::method) handlers | further calls are lost |
 //! | 4,096 connections per server | the least recently used connection is closed |
 //! | 5 seconds for a caller's handshake | the connection is closed |

@@ -112,7 +112,7 @@ impl Tls {
         }
     }
 
-    /// Performs the client side of the TLS handshake. If the server rejects the certificate, the first read fails.
+    /// Performs the client side of the TLS handshake. If the server rejects our certificate, the first read fails.
     pub(super) fn connect(&self, input: &mut Input, output: &mut Output) -> io::Result<()> {
         let session = ClientConnection::new(Arc::clone(&self.calling), server_name()).map_err(io::Error::other)?;
         shake_hands(session.into(), input, output).map(drop)

@@ -91,7 +91,7 @@ fn an_unreliable_network_loses_one_reply_in_ten() {
     let lost = handled.iter().filter(|call| call.result.is_err()).count();
     assert!((350..550).contains(&lost), "{lost} replies of {} were lost", handled.len());
 
-    // A reply is never delayed, whether or not it is lost.
+    // Long reordering is off in this test, so no reply is delayed, whether or not it is lost.
     for call in handled {
         assert!(call.took - call.handled_after.unwrap() < TOLERANCE, "{call:?}");
     }

@@ -214,8 +214,8 @@ fn mismatched_cluster_lists_are_logged_once_and_reported_by_status() {
     machines.kill(&[3]);
 }
 
-/// If a peer is running an earlier release, the server logs advice to upgrade it. The peer in this test is a mock that
-/// sends no identity in its handshake.
+/// If a peer is running an earlier release, the server logs advice to upgrade that peer. The peer in this test is a
+/// mock that sends no identity in its handshake.
 #[test]
 fn a_server_of_an_earlier_release_is_named_in_the_log() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());

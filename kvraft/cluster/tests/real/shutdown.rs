@@ -107,8 +107,8 @@ fn a_leader_transfers_leadership_before_exiting() {
         machines.signal(leader, "TERM");
         assert_eq!(machines.wait_for_exit(leader), Some(0));
 
-        // Restart the old leader alone. It cannot start a new term by itself, so a later term on its disk must have
-        // come from its successor.
+        // Restart the old leader alone. Pre-vote keeps it from starting a new term by itself, so a later term on its
+        // disk must have come from its successor.
         let others = machines.running();
         machines.kill(&others);
         // The transfer may have timed out on a slow machine, so slow the clocks down for the next attempt.
