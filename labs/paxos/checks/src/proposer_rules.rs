@@ -91,7 +91,7 @@ impl ProposerRules {
         let proposes = || format!("{name} proposed {} in {}", state_text(state), request.ballot_text());
         let evidence = || promises.iter().map(|promise| promise.at).chain([at]);
 
-        // A proposal needs promises from a majority. If promises for earlier rounds would make up the difference, the
+        // A proposal needs promises from a majority. If late promises for earlier rounds would make up the difference, the
         // clerk probably counted them, so mention that in the report.
         let promisers = count_acceptors(promises.iter());
         if !self.is_majority(promisers) {

@@ -1,4 +1,4 @@
-//! Fixes the path dependencies in a student's manifest when an update moves or removes the crates that they refer to.
+//! Fixes the paths in a student's manifests and `.ignore` file when an update moves or removes provided crates.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -39,7 +39,7 @@ impl CrateChanges<'_> {
     pub(crate) fn repair_own_files(&self, root: &Path) -> Files {
         let read = |path: &Path| fs::read(root.join(path)).ok().map(with_lf);
         let mut repaired = Files::new();
-        for path in tracked(root).ok().flatten().into_iter().flatten().map(PathBuf::from) {
+        for path in tracked(root).ok().flatten().into_iter().flatten() {
             if path.ends_with("Cargo.toml")
                 && !self.current.contains_key(&path)
                 && !self.removed.contains(&path)

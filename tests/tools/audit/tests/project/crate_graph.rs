@@ -1,4 +1,6 @@
 //! Reads the workspace's dependency graph from `cargo metadata`, and tests that the crates are layered.
+//!
+//! Cargo itself rejects cycles, but not other unwanted dependencies.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

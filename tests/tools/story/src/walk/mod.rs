@@ -12,7 +12,7 @@
 //! | `replies.rs` | Traces a reply to its handler, or to the state from which it was computed |
 //! | `service_state.rs` | Traces a service's state through log entries, snapshots and transfers between groups |
 //! | `entries.rs` | Traces a log entry through a Raft group's requests and commits |
-//! | `elections.rs` | Traces a vote or election result to the message that decided it |
+//! | `elections.rs` | Traces a vote or election result back through a Raft group's messages |
 //! | `snapshots.rs` | Traces what Raft delivers to a service through InstallSnapshot requests and restarts |
 //! | `saves.rs` | Traces missing persistent state to the save that should have included it |
 //! | `sections.rs` | Finds the critical section responsible for an event |
