@@ -41,7 +41,8 @@ pub fn serve(registry: &Registry) -> ExitCode {
     logger::install(); // A warning about `RUST_LOG` is not the output of the first run.
     reply(&WorkerReply::Ready);
     for line in lines {
-        let request: WorkerRequest = serde_json::from_str(&line).expect("the pool sends requests");
+        // Replies are also parsed from bytes, so the two share their compiled deserializers.
+        let request: WorkerRequest = serde_json::from_slice(line.as_bytes()).expect("the pool sends requests");
         reply(&WorkerReply::Begin);
         let job = request.job(registry).expect("the pool has the same registry");
         let report = execute(job, request.mode, &request.task);

@@ -31,7 +31,7 @@ pub(super) fn with_its_readers(failed: &FailedRun<'_>) -> Option<Story> {
     steps.push(answer(&with, "with")?);
     steps.extend(without.as_ref().and_then(|without| answer(without, "without")));
 
-    steps.sort_by_key(|step| step.event);
+    steps.sort_by_key(Step::event_number);
     let headline = match write.has_failed() {
         true => "A Get returns the value of a call that ended in an error",
         false => "One reply reflects a write that another reply is missing",

@@ -71,6 +71,11 @@ impl<'a> FailedRun<'a> {
 
     /// Returns the last event of `server` before the finding that matches the predicate `is_it`.
     pub(super) fn last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
+        self.last_dyn(server, &is_it)
+    }
+
+    /// Implements [`last`](Self::last) without generics, so that the search is not compiled again for each caller.
+    fn last_dyn(&self, server: ServerId, is_it: &dyn Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
         self.events_of(server).rfind(|event| is_it(event))
     }
 
@@ -219,21 +224,28 @@ impl<'a> FailedRun<'a> {
     /// Builds the story of the failure from the lines in `steps`, and skips those that are `None`. It adds a last line
     /// that states the finding, and the finding's two contradictory facts if it has them.
     pub(super) fn story(&self, steps: impl IntoIterator<Item = Option<Step>>) -> Story {
+        self.story_until(steps, self.finding_step())
+    }
+
+    /// Returns the step that states the finding.
+    fn finding_step(&self) -> Step {
         let gives_up =
             |since| format!("The test gives up after waiting {:.1} s", self.end.at.saturating_sub(since).as_secs_f64());
-        self.story_until(
-            steps,
-            self.last_step(self.finding.waited_since.map_or_else(|| headline(self.finding), gives_up)),
-        )
+        self.last_step(self.finding.waited_since.map_or_else(|| headline(self.finding), gives_up))
     }
 
     /// Builds the story of the failure from the lines in `steps`, with `last` as its last line. It adds the finding's
     /// two contradictory facts if it has them.
     pub(super) fn story_until(&self, steps: impl IntoIterator<Item = Option<Step>>, last: Step) -> Story {
+        self.story_until_dyn(&mut steps.into_iter(), last)
+    }
+
+    /// Implements [`story_until`](Self::story_until) without generics, so that it is compiled only once.
+    fn story_until_dyn(&self, steps: &mut dyn Iterator<Item = Option<Step>>, last: Step) -> Story {
         let texts =
             self.finding.facts().filter(|texts| texts.iter().all(|text| text.chars().count() <= FACT_CHARS_MAX));
         let facts = texts.map_or_else(Vec::new, |texts| self.facts(Field::Message, texts));
-        Story { steps: at_most(steps.into_iter().flatten().chain([last]).collect()), facts, ..Story::default() }
+        Story { steps: at_most(steps.flatten().chain([last]).collect()), facts, ..Story::default() }
     }
 
     /// Turns `texts` into the two contradictory facts that a story shows. Both are attached to the part `field` of the

@@ -244,6 +244,13 @@ pub struct Step {
     pub place: Option<String>,
 }
 
+impl Step {
+    /// Returns the key for sorting steps. With closures, the sort algorithm would be compiled again at each call site.
+    fn event_number(&self) -> u64 {
+        self.event
+    }
+}
+
 /// Creates one step of a run's explanation from an event and its description.
 pub fn stepped(event: &Event, text: impl Into<String>) -> Step {
     Step { event: event.number, at: event.at, text: text.into(), place: event.text_of("place").map(source_line) }
@@ -265,7 +272,7 @@ impl Story {
             };
             let mut steps: Vec<Step> = GroupRecord::all(record, servers).iter().flat_map(of_group).collect();
             steps.extend(narrated_events::highlights(record));
-            steps.sort_by_key(|step| step.event);
+            steps.sort_by_key(Step::event_number);
             return Self { headline: "All checks passed".to_owned(), steps, ..Self::default() };
         };
         Self::with_origin(record, servers, finding).0

@@ -31,7 +31,7 @@ pub(super) fn cited(record: &Record, finding: &Finding) -> Option<Story> {
         let waited = end.at.saturating_sub(since).as_secs_f64();
         steps.push(stepped(end, format!("The test gives up after waiting {waited:.1} s")));
     }
-    steps.sort_by_key(|step| step.event);
+    steps.sort_by_key(Step::event_number);
     steps.dedup();
     if steps.len() > CITED_MAX {
         steps.drain(2..steps.len() + 2 - CITED_MAX);

@@ -235,7 +235,7 @@ fn until_restart(
     let server = crash.node?;
     let crashes = crash_words(failed.events_of(server).filter(|event| event.number < crash.number));
     let mut steps: Vec<Step> = steps.into_iter().flatten().collect();
-    steps.sort_by_key(|step| step.event);
+    steps.sort_by_key(Step::event_number);
     steps.dedup();
     steps.push(step(crash, format!("{server} {}", crashes.as_deref().unwrap_or("crashes"))));
     steps.push(step(boot, format!("{server} {}", restart_words(boot)?)));

@@ -145,7 +145,7 @@ fn summed_up(failed: &FailedRun<'_>, time: Range<Duration>) -> Option<Story> {
         ))
     };
     let mut steps: Vec<Step> = most.into_iter().take(STEPS_MAX).filter_map(describe).collect();
-    steps.sort_by_key(|step| step.event);
+    steps.sort_by_key(Step::event_number);
     (!steps.is_empty()).then(|| Story { steps, ..failed.story([]) })
 }
 

@@ -101,7 +101,11 @@ impl Note {
         indent: usize,
     ) -> Self {
         let width = Self::width(name);
-        Self { name, lines: paragraphs.into_iter().flat_map(|text| wrapped(text.as_ref(), width, indent)).collect() }
+        let mut lines = Vec::new();
+        for text in paragraphs {
+            lines.extend(wrapped(text.as_ref(), width, indent));
+        }
+        Self { name, lines }
     }
 
     /// Creates a note from lines that must not be wrapped, such as commands, paths and tables.

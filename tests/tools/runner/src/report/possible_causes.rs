@@ -44,17 +44,17 @@ pub(super) fn explanation(run: &Run) -> Option<&Finding> {
 
 /// Formats the warnings that may have caused a failure: the first and the latest ones, with no code repeated.
 pub(super) fn possible_causes(run: &Run) -> Vec<String> {
-    earlier_warnings(run, |warning| may_cause(run, warning))
+    earlier_warnings(run, &|warning| may_cause(run, warning))
 }
 
 /// Formats the possible causes for a report that begins with the warning `leading`.
 pub(super) fn further_causes(run: &Run, leading: Option<&Finding>) -> Vec<String> {
-    earlier_warnings(run, |warning| may_cause(run, warning) && !is_like(warning, leading))
+    earlier_warnings(run, &|warning| may_cause(run, warning) && !is_like(warning, leading))
 }
 
 /// Formats the warnings of a run that are not offered as causes, for a report that begins with the warning `leading`.
 pub(super) fn other_warnings(run: &Run, leading: Option<&Finding>) -> Vec<String> {
-    earlier_warnings(run, |warning| !may_cause(run, warning) && !is_like(warning, leading))
+    earlier_warnings(run, &|warning| !may_cause(run, warning) && !is_like(warning, leading))
 }
 
 fn is_like(warning: &Finding, other: Option<&Finding>) -> bool {
@@ -85,7 +85,7 @@ fn holds_up_server(warning: &Finding) -> bool {
     matches!(warning.code, Code::WaitUnderLock | Code::MissedNotification)
 }
 
-fn earlier_warnings(run: &Run, is_listed: impl Fn(&Finding) -> bool) -> Vec<String> {
+fn earlier_warnings(run: &Run, is_listed: &dyn Fn(&Finding) -> bool) -> Vec<String> {
     let mut causes: Vec<&Finding> = Vec::new();
     // A run that continues after violations lists them among its warnings. They explain more than ordinary warnings do.
     let worst = run.warnings.iter().map(Finding::class).min();

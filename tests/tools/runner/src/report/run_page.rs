@@ -71,7 +71,9 @@ pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Writ
             header.excerpts.push(excerpt);
         }
     }
-    page::write(&header, &labelled(record, header.header.servers), &Vec::from_iter(page_scripts()), to)
+    let record = labelled(record, header.header.servers);
+    // Every caller passes a `Value`, so that `page::write` is compiled only once.
+    page::write(&serde_json::to_value(header)?, &record, &Vec::from_iter(page_scripts()), to)
 }
 
 /// Saves the HTML page of a failed run over the test's previous page, and returns its path relative to the workspace.
@@ -115,6 +117,7 @@ pub fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> 
         header.insert("story".to_owned(), serde_json::to_value(story)?);
     }
     header.extend(recorded.ends_at.as_ref().map(|why| ("ends_at".to_owned(), why.as_str().into())));
+    let header = serde_json::Value::Object(header);
     page::write(&header, &labelled(&recorded.record, recorded.servers()), &Vec::from_iter(page_scripts()), to)
 }
 

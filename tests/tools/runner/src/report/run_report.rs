@@ -42,7 +42,7 @@ pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> S
     let Some(finding) = report.run.finding() else { return String::new() };
     let elsewhere = vec![Note::of("see", [format!("the same bug as in {earlier}, above")], 0)];
     let is_shown = |note: &Note| ["note", "noticed", "noticed at", "run", "see", "page", "again"].contains(&note.name);
-    render(report, finding, Layout { elsewhere, ..Layout::default() }, is_shown, style)
+    render(report, finding, Layout { elsewhere, ..Layout::default() }, &is_shown, style)
 }
 
 /// Formats the report of a failed run for `lab watch` and `lab next`. It begins with a warning that may explain the
@@ -54,7 +54,7 @@ pub(crate) fn guided_report(report: &Report) -> String {
     let leading = blocking.or_else(|| explanation(&report.run));
     let is_shown = |note: &Note| !["step", "hints", "after a fix"].contains(&note.name);
     leading_warning(leading, Style::default())
-        + &render(report, finding, Layout { leading, ..Layout::default() }, is_shown, Style::default())
+        + &render(report, finding, Layout { leading, ..Layout::default() }, &is_shown, Style::default())
         + &run_facts::stacks(&report.run)
 }
 
@@ -97,7 +97,7 @@ pub(super) fn screen(
     let height = (!style.is_verbose).then(|| SCREEN_LINES.saturating_sub(lines_above + text.lines().count()));
     let layout = Layout { is_warning, elsewhere, height, leading };
     // LAB_STACKS asks for the stacks of all threads. Their length is not limited.
-    text + &render(report, finding, layout, |_| true, style) + &run_facts::stacks(&report.run)
+    text + &render(report, finding, layout, &|_| true, style) + &run_facts::stacks(&report.run)
 }
 
 /// How a report fits into the output around it.
@@ -117,7 +117,7 @@ fn render(
     report: &Report,
     finding: &Finding,
     layout: Layout<'_>,
-    is_shown: impl Fn(&Note) -> bool,
+    is_shown: &dyn Fn(&Note) -> bool,
     style: Style,
 ) -> String {
     let Layout { is_warning, elsewhere, height, leading } = layout;

@@ -31,8 +31,8 @@ pub(super) fn sweep(
     setting: &Setting,
     jobs: &Jobs,
     fail_fast: &mut FailFast,
-    mut begins: impl FnMut(usize, Job),
-    mut each: impl FnMut(Report) -> ControlFlow<()>,
+    begins: &mut dyn FnMut(usize, Job),
+    each: &mut dyn FnMut(Report) -> ControlFlow<()>,
 ) -> Result<(), String> {
     let first_pass = Setting { mode: Mode::Simulated, ..setting.clone() };
     // The output of a job is shown once.
@@ -41,7 +41,7 @@ pub(super) fn sweep(
     let mut requests = jobs.requests().peekable();
     while requests.peek().is_some() && interrupted().is_none() {
         let block = requests.by_ref().take(BLOCK_RUNS * setting.workers.max(1));
-        let firsts = Pool::new(&first_pass).collect(block, fail_fast, &mut begins)?;
+        let firsts = Pool::new(&first_pass).collect(block, fail_fast, &mut *begins)?;
         let repeats = firsts.iter().filter(|first| is_repeatable(&first.run)).map(|first| (first.run.job, Task::Seed));
         let seconds = Pool::new(&second_pass).rehearsing(true).collect(repeats, &mut second_fail_fast, |_, _| {})?;
         let mut seconds = seconds.into_iter();

@@ -296,7 +296,7 @@ impl<'a> HarmSearcher<'a> {
         let Self { pool, result, on_progress, deadline, .. } = self;
         let mut fail_fast = FailFast::disabled();
         fail_fast.deadline = *deadline;
-        let each = |Report { run, .. }| {
+        let mut each = |Report { run, .. }| {
             if is_past(*deadline) {
                 return ControlFlow::Break(());
             }
@@ -305,7 +305,7 @@ impl<'a> HarmSearcher<'a> {
             on_progress(result);
             if is_last { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         };
-        pool.execute(jobs.map(|job| (until_harm(job), Task::Seed)), &mut fail_fast, |_, _| {}, each)
+        pool.execute(&mut jobs.map(|job| (until_harm(job), Task::Seed)), &mut fail_fast, &mut |_, _| {}, &mut each)
     }
 }
 

@@ -112,7 +112,7 @@ impl<T: Serialize + DeserializeOwned> Entry<T> {
     fn load(file: &Path, version: &str) -> Option<Self> {
         let text = fs::read_to_string(file).ok()?;
         let (_, json) = text.split_once('\n').filter(|(stored, json)| *stored == checksum(version, json))?;
-        serde_json::from_str(json).ok()
+        serde_json::from_slice(json.as_bytes()).ok()
     }
 
     fn store(&self, file: &Path, version: &str) -> std::io::Result<()> {

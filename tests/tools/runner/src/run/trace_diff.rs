@@ -51,16 +51,16 @@ pub(crate) fn write(trace: &Trace, to: impl Write) -> io::Result<()> {
 
 /// Reads a trace from JSON, one thread switch at a time. `Ok(None)` marks its proper end, and a trace that was cut off
 /// ends with an error.
-fn steps(from: impl Read) -> impl Iterator<Item = io::Result<Option<ThreadSwitch>>> {
+fn steps(from: &mut dyn Read) -> impl Iterator<Item = io::Result<Option<ThreadSwitch>>> {
     let steps = serde_json::Deserializer::from_reader(BufReader::new(from)).into_iter();
     steps.map(|step| step.map_err(io::Error::from)).chain([Err(io::ErrorKind::UnexpectedEof.into())])
 }
 
 /// Describes the first difference between two traces, and where to look for its cause. Fails if a trace is truncated,
 /// because its run ended abruptly.
-pub(super) fn first_difference(one: impl Read, other: impl Read, processes: Processes) -> io::Result<String> {
+pub(super) fn first_difference(mut one: impl Read, mut other: impl Read, processes: Processes) -> io::Result<String> {
     let mut before = "no thread had run yet".to_owned();
-    for (switch, (a, b)) in steps(one).zip(steps(other)).enumerate() {
+    for (switch, (a, b)) in steps(&mut one).zip(steps(&mut other)).enumerate() {
         let (a, b) = match (a?, b?) {
             (Some(a), Some(b)) => (a, b),
             (None, None) => break,

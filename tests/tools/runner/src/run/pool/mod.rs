@@ -148,13 +148,13 @@ impl Pool {
         &mut self,
         jobs: &Jobs,
         fail_fast: &mut FailFast,
-        begins: impl FnMut(usize, Job),
-        each: impl FnMut(Report) -> ControlFlow<()>,
+        mut begins: impl FnMut(usize, Job),
+        mut each: impl FnMut(Report) -> ControlFlow<()>,
     ) -> Result<(), String> {
         if self.launcher.setting.mode == Mode::Twice && !self.is_in_process() {
-            return determinism::sweep(&self.launcher.setting, jobs, fail_fast, begins, each);
+            return determinism::sweep(&self.launcher.setting, jobs, fail_fast, &mut begins, &mut each);
         }
-        self.execute(jobs.requests(), fail_fast, begins, each)
+        self.execute(&mut jobs.requests(), fail_fast, &mut begins, &mut each)
     }
 
     /// Replays a `.run` file in a new process. The report has the steps to the failure and an HTML page. Returns `None`
@@ -195,12 +195,12 @@ impl Pool {
     /// Carries out requests, and returns all results at the end. After a signal, the last results are missing.
     pub(super) fn collect(
         &mut self,
-        requests: impl Iterator<Item = (Job, Task)>,
+        mut requests: impl Iterator<Item = (Job, Task)>,
         fail_fast: &mut FailFast,
-        begins: impl FnMut(usize, Job),
+        mut begins: impl FnMut(usize, Job),
     ) -> Result<Vec<Report>, String> {
         let mut reports = Vec::new();
-        self.execute(requests, fail_fast, begins, |report| {
+        self.execute(&mut requests, fail_fast, &mut begins, &mut |report| {
             reports.push(report);
             ControlFlow::Continue(())
         })?;
@@ -208,12 +208,14 @@ impl Pool {
     }
 
     /// Hands requests to idle workers, and passes their results to `each` in the order of the requests.
+    ///
+    /// The parameters are trait objects so that this large function is compiled only once.
     pub(super) fn execute(
         &mut self,
-        requests: impl Iterator<Item = (Job, Task)>,
+        requests: &mut dyn Iterator<Item = (Job, Task)>,
         fail_fast: &mut FailFast,
-        mut begins: impl FnMut(usize, Job),
-        mut each: impl FnMut(Report) -> ControlFlow<()>,
+        begins: &mut dyn FnMut(usize, Job),
+        each: &mut dyn FnMut(Report) -> ControlFlow<()>,
     ) -> Result<(), String> {
         // A run in this process may damage it, so the next run begins only when `each` has seen the result.
         let ahead_max = if self.is_in_process() { self.width() } else { AHEAD_MAX };
