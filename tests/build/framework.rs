@@ -3,10 +3,13 @@
 //! Like `main.rs`, this script lists a crate's source files. It also lists the sources of any workspace dependencies
 //! that no other list covers, and forwards the lists that it receives from dependencies. The `tests` crate embeds all
 //! of these lists.
+//!
+//! A manifest can name this file directly, or use `precompiled.rs`, which compiles faster.
 
 include!("source_list.rs");
 
-fn main() {
+/// Prints the lists for the package in the current folder, as instructions to cargo.
+pub fn main() {
     let Some((root, package)) = locate() else { return };
     let mut lists = received_lists();
     let is_listed = |folder: &String| lists.iter().any(|(_, list)| list.contains(&format!(" {folder}/Cargo.toml")));

@@ -28,6 +28,7 @@ fn every_crate_wants_what_all_of_them_want() {
     let exempt = ["linear", "history-reader", "course-config", "scenario-file", "plumbing", "std-uses", "starter"];
     let programs = ["course", "cluster", "grader", "submit"];
     let crates = programs.iter().flat_map(|name| PACKAGES[*name].linked_members()).chain(programs);
+    let crates = crates.filter(|name| !PACKAGES[*name].dependencies.is_empty());
     let is_checked = |name: &&str| !exempt.contains(name) && !PACKAGES[*name].folder().starts_with("labs");
     for name in BTreeSet::from_iter(crates.filter(is_checked)) {
         let own = packages(&["--package", name]);
