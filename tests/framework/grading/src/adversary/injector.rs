@@ -109,6 +109,9 @@ impl Injector {
                 script.ballots.entry((reply.from.0 as usize, reply.to.0 as usize)).or_default().add(vote.granted);
             }
             let moments = state.armed.read(event);
+            if matches!(moments, [None, None, None]) {
+                return;
+            }
             (state.armed.due(moments), state.script.is_some().then_some(moments))
         };
         if let Some(moments) = &for_script {

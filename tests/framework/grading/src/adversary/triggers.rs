@@ -9,7 +9,6 @@
 //!
 //! `director.rs` injects the faults.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use raft_interface::{ServerId, Term};
@@ -229,8 +228,8 @@ pub(super) struct Armed {
     /// The highest term that each server has led.
     led: Vec<Term>,
     highest_term: Term,
-    /// The ids of the AppendEntries calls that have delivered entries, as opposed to heartbeats.
-    with_entries: BTreeSet<u64>,
+    /// For each call number, whether it is an AppendEntries that has delivered entries, as opposed to a heartbeat.
+    with_entries: Vec<bool>,
 }
 
 impl Armed {
@@ -281,6 +280,7 @@ impl Armed {
         use Moment as M;
         let slot = |server: ServerId| server.0 as usize;
         let (from, term) = (slot(event.from), event.term());
+        let call = event.call as usize;
         let mut moments = [None; 3];
         if event.leaves && term > self.highest_term {
             self.highest_term = term;
@@ -300,10 +300,13 @@ impl Armed {
                 Some((if leaves { M::VoteLeaves } else { M::VoteLeft }, from))
             }
             (RaftMessage::AppendEntries(args), false) if !args.entries.is_empty() => {
-                self.with_entries.insert(event.call);
+                self.with_entries.resize(self.with_entries.len().max(call + 1), false);
+                self.with_entries[call] = true;
                 None
             }
-            (RaftMessage::Appended(reply), leaves) if reply.success && self.with_entries.contains(&event.call) => {
+            (RaftMessage::Appended(reply), leaves)
+                if reply.success && matches!(self.with_entries.get(call), Some(true)) =>
+            {
                 Some((if leaves { M::AckLeaves } else { M::AckLeft }, from))
             }
             (RaftMessage::InstallSnapshot(_), true) => Some((M::SnapshotLeaves, from)),

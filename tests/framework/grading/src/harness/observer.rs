@@ -63,7 +63,12 @@ pub(super) struct Observer {
 
 impl Observer {
     pub(super) fn show(&self, event: &ServerEvent<'_>) {
-        for callback in self.of_scripts.iter().chain([&self.of_test]).filter_map(OnceLock::get) {
+        for slot in &self.of_scripts {
+            if let Some(callback) = slot.get() {
+                callback(event);
+            }
+        }
+        if let Some(callback) = self.of_test.get() {
             callback(event);
         }
     }

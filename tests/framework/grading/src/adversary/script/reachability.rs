@@ -10,28 +10,40 @@ const DELAY_MAX: Duration = Duration::from_millis(50);
 
 /// Returns true if both servers run, and the link between them delivers each message soon.
 pub(super) fn reaches(lab: &Lab, from: usize, to: usize) -> bool {
-    let works = || {
-        let link = links::get(lab.node(from), lab.node(to));
-        link.up && !link.held && link.loss + link.reorder == 0.0 && link.delay.end <= DELAY_MAX
-    };
-    lab.is_running(from) && lab.is_running(to) && (from == to || works())
+    lab.is_running(from) && lab.is_running(to) && link_works(lab, from, to)
+}
+
+fn link_works(lab: &Lab, from: usize, to: usize) -> bool {
+    if from == to {
+        return true;
+    }
+    let link = links::get(lab.node(from), lab.node(to));
+    link.up && !link.held && link.loss + link.reorder == 0.0 && link.delay.end <= DELAY_MAX
+}
+
+fn all_links_work(lab: &Lab, servers: &[usize]) -> bool {
+    servers.iter().all(|from| servers.iter().all(|to| link_works(lab, *from, *to)))
 }
 
 pub(super) fn reach_each_other(lab: &Lab, servers: &[usize]) -> bool {
-    servers.iter().all(|from| servers.iter().all(|to| reaches(lab, *from, *to)))
+    servers.iter().all(|server| lab.is_running(*server)) && all_links_work(lab, servers)
 }
 
 /// Returns true if `server` and some others are a majority, and its links to them work in both directions.
 pub(super) fn reaches_majority(lab: &Lab, server: usize) -> bool {
-    let mut reached = (0..lab.count()).filter(|peer| reaches(lab, server, *peer) && reaches(lab, *peer, server));
-    reached.nth(lab.count() / 2).is_some()
+    let is_reached =
+        |peer: &usize| link_works(lab, server, *peer) && link_works(lab, *peer, server) && lab.is_running(*peer);
+    lab.is_running(server) && (0..lab.count()).filter(is_reached).nth(lab.count() / 2).is_some()
 }
 
 /// Returns a bare majority of servers that reach each other.
 pub(super) fn connected_majority(lab: &Lab) -> Option<Vec<usize>> {
-    let sets = (0..1_u32 << lab.count()).filter(|set| set.count_ones() as usize == lab.count() / 2 + 1);
-    let servers_of = |set: u32| Vec::from_iter((0..lab.count()).filter(|server| set >> server & 1 == 1));
-    sets.map(servers_of).find(|servers| reach_each_other(lab, servers))
+    // Each set of servers is a bit mask.
+    let count = lab.count();
+    let stopped: u32 = (0..count).filter(|server| !lab.is_running(*server)).map(|server| 1 << server).sum();
+    let sets = (0..1_u32 << count).filter(|set| set & stopped == 0 && set.count_ones() as usize == count / 2 + 1);
+    let servers_of = |set: u32| Vec::from_iter((0..count).filter(|server| set >> server & 1 == 1));
+    sets.map(servers_of).find(|servers| all_links_work(lab, servers))
 }
 
 /// Returns true if `server` has links in both directions to a majority of servers that are up, however bad those links are.
