@@ -3,6 +3,7 @@
 //! Because the tests depend only on those traits, editing the student's code recompiles this adapter but not the tests.
 //! Students may add fields to their types, so the conversions use only the fields that the tests know about.
 
+use std::any::Any;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -74,6 +75,7 @@ impl Student for Own {
     }
 
     fn read(&self, message: &dyn Message) -> Option<Contents> {
+        let message: &dyn Any = message;
         Some(if let Some(args) = message.downcast_ref::<raft::AppendEntriesArgs>() {
             let entry = |entry: &raft::Entry| known::Entry { term: entry.term, command: entry.command.clone() };
             Contents::AppendEntriesArgs(known::AppendEntriesArgs {
@@ -154,16 +156,17 @@ fn applied(message: raft::ApplyMsg) -> known::ApplyMsg {
 
 /// Converts the view that the student's Raft publishes into the tests' own `View` type. `buffers` are the vectors of
 /// the previous view, which are reused to save allocations.
+#[inline]
 fn published(view: &raft::View, buffers: (Vec<known::Shown>, Vec<known::PeerProgress>)) -> known::View {
     let (mut changed, mut progress) = buffers;
     changed.clear();
-    changed.extend(view.changed.iter().map(|entry| known::Shown { term: entry.term, digest: entry.digest }));
+    for entry in &view.changed {
+        changed.push(known::Shown { term: entry.term, digest: entry.digest });
+    }
     progress.clear();
-    progress.extend(view.progress.iter().map(|peer| known::PeerProgress {
-        server: server(peer.server),
-        next: peer.next,
-        matched: peer.matched,
-    }));
+    for peer in &view.progress {
+        progress.push(known::PeerProgress { server: server(peer.server), next: peer.next, matched: peer.matched });
+    }
     known::View {
         server: server(view.server),
         term: view.term,

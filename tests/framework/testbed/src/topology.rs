@@ -37,6 +37,7 @@ impl GroupLayout {
     }
 
     /// The server that runs on `node`. None if the node is not in this group.
+    #[inline]
     pub fn server(&self, node: NodeId) -> Option<u32> {
         node.0.checked_sub(self.first).filter(|server| *server < self.servers)
     }

@@ -23,6 +23,7 @@ use raft_interface::{
 pub static STUDENTS: [&'static dyn Student];
 
 /// Returns the student's implementation that is under test.
+#[inline]
 pub fn student() -> &'static dyn Student {
     *STUDENTS.first().expect("no implementation is registered; run the tests through the `tests` crate")
 }

@@ -113,6 +113,7 @@ pub struct Signature {
 
 impl Finding {
     /// Creates a finding with this code at the current simulated time, with no details yet.
+    #[cold] // Makes the compiler move each check's reporting code out of its hot path.
     pub fn new(code: Code) -> Self {
         Self {
             code,
@@ -275,6 +276,7 @@ impl Finding {
 #[doc(hidden)]
 impl Finding {
     /// Creates a finding about `server` at the time `at`.
+    #[cold]
     pub fn of(code: Code, server: impl Into<u32>, at: Duration) -> Self {
         Self { node: Some(server.into()), at, ..Self::new(code) }
     }

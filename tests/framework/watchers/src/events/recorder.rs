@@ -219,6 +219,7 @@ fn progress(progress: &[PeerProgress]) -> Vec<Field> {
 }
 
 /// Adds the contents of a network message to the event that was already logged for that message.
+#[inline]
 pub fn amend(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
     let is_leaving = observed.moment == labrpc::CallPhase::RequestLeaves;
     match contents {
@@ -228,6 +229,7 @@ pub fn amend(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
     }
 }
 
+#[cold]
 fn fields_of(contents: &Contents, is_leaving: bool) -> Vec<Field> {
     match contents {
         Contents::RequestVoteArgs(args) => {

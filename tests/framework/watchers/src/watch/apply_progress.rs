@@ -46,6 +46,7 @@ impl Watcher for ApplyProgress {
         if view.last_applied < view.commit_index { self.judge(model, view, moment) } else { Ok(()) }
     }
 
+    #[inline]
     fn observe(
         &mut self,
         model: &ClusterModel,

@@ -9,6 +9,7 @@ use testbed::check::{Code, Finding};
 pub(super) struct BatchLimit(pub(super) usize);
 
 impl Watcher for BatchLimit {
+    #[inline]
     fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         match event.payload {
             RaftMessage::AppendEntries(args) if event.leaves && args.entries.len() > self.0 => {

@@ -193,6 +193,7 @@ impl ClusterModel {
 
     /// Returns the term and the candidate that a message's sender has voted for, if the message reveals a vote. A vote
     /// belongs to the term of its request, even if the reply leaves in a later one.
+    #[inline]
     pub fn vote(&self, event: &MessageEvent<'_>) -> Option<(Term, ServerId)> {
         match event.payload {
             RaftMessage::RequestVote(_) if self.is_request_of_follower(event) => None,
@@ -326,6 +327,7 @@ impl ClusterModel {
     }
 
     /// Notes a server's published state, and returns true if it is unchanged, as after most critical sections.
+    #[inline]
     pub fn is_repeated(&mut self, view: &View) -> bool {
         let known = &mut self.servers[view.server.0 as usize];
         known.is_stale = false;
@@ -348,6 +350,7 @@ impl ClusterModel {
     }
 
     /// Updates the model with a server's newly published state, and returns how it differs from the previous one.
+    #[inline]
     pub fn take(&mut self, moment: Duration, view: &View) -> ViewDiff {
         self.has_views = true;
         let model = &mut self.servers[view.server.0 as usize];
@@ -506,6 +509,7 @@ impl ClusterModel {
     }
 
     /// Removes a request from its server's pending requests, if `event` is the sending of its reply.
+    #[inline]
     pub fn close(&mut self, event: &MessageEvent<'_>) {
         if !event.leaves || RequestSummary::read(&event.payload).is_some() {
             return;

@@ -21,10 +21,12 @@ use testbed::check::{Code, Finding};
 pub(super) struct Electable;
 
 impl Watcher for Electable {
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         if model.commits_first(diff, view) { judge(model, view.server, view.commit_index, moment) } else { Ok(()) }
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         model.announces(event).map_or(Ok(()), |commit_index| judge(model, event.from, commit_index, event.at))
     }

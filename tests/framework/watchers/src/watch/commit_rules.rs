@@ -25,6 +25,7 @@ use testbed::check::{Code, Finding, Rule};
 pub struct Committed;
 
 impl Watcher for Committed {
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, base, commit_index, last, .. } = *view;
         if commit_index > last.index {
@@ -47,6 +48,7 @@ impl Watcher for Committed {
         if model.commits_first(diff, view) { judge_right(moment, model, me, commit_index) } else { Ok(()) }
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let Some(commit_index) = model.announces(event) else { return Ok(()) }; // Nearly always.
         judge_right(event.at, model, event.from, commit_index).map_err(|finding| {

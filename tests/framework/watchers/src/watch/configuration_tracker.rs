@@ -68,9 +68,18 @@ impl ClusterModel {
     /// If `command` is a membership change, remembers its configuration under the command's hash, because published
     /// logs show only hashes. It also remembers the configurations that follow in that change (joint and final),
     /// because a leader uses them before it sends them.
+    #[inline]
     pub(super) fn read_command(&mut self, command: &[u8]) {
-        let is_of_this_lab = |read: &Configuration| read.members().all(|(id, _)| (id as usize) < self.count());
-        let Some(read) = Configuration::from_command(command).filter(is_of_this_lab) else { return };
+        if let Some(read) = Configuration::from_command(command) {
+            self.note_configuration(read);
+        }
+    }
+
+    #[cold]
+    fn note_configuration(&mut self, read: Configuration) {
+        if read.members().any(|(id, _)| id as usize >= self.count()) {
+            return;
+        }
         let before = self.members.by_digest.len();
         for step in std::iter::successors(Some(read), Configuration::next) {
             let digest = Shown::of(&Entry { term: 0, command: step.to_command().into() }).digest;

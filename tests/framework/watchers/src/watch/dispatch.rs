@@ -309,11 +309,12 @@ impl Watchers {
     /// Judges the views of a server's start, if any are held back. The server has restored its state, or has acted on it.
     #[inline]
     pub fn end_startup(&mut self, server: ServerId) -> Result<(), Finding> {
-        let startup = &mut self.startups[server.0 as usize];
-        if !startup.is_holding() {
-            return Ok(());
-        }
-        startup.release().map_or(Ok(()), |view| self.judge_view(labsim::elapsed(), &view))
+        if self.startups[server.0 as usize].is_holding() { self.judge_held_view(server) } else { Ok(()) }
+    }
+
+    #[cold]
+    fn judge_held_view(&mut self, server: ServerId) -> Result<(), Finding> {
+        self.startups[server.0 as usize].release().map_or(Ok(()), |view| self.judge_view(labsim::elapsed(), &view))
     }
 
     /// Judges a view as the program has published it, whatever its values are. `owner` is the server whose node has created
@@ -353,11 +354,17 @@ impl Watchers {
         if let Some(recorder) = &mut self.recorder {
             recorder.observe(view);
         }
-        self.liveness.observe(moment, view);
         if self.model.is_repeated(view) {
             ask!(self, |watcher, model| watcher.repeats(model, view, moment));
             return self.judge_deferred(view.server);
         }
+        self.judge_changed_view(moment, view)
+    }
+
+    /// Handles a view that differs from the server's previous one.
+    #[inline(never)] // Keeps `judge_view` small, since most views are unchanged.
+    fn judge_changed_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
+        self.liveness.observe(moment, view);
         self.coverage.lock().note(view);
         if self.model.server(view.server).last_view.is_none() {
             ask!(self, |watcher, model| watcher.begins(model, view, moment));
@@ -523,6 +530,7 @@ pub fn install(
 
 /// Returns true if a view that the node `owner` has published is for the watchers of `group`. A view that belongs to no
 /// server, as when its lock was created outside any node, goes to the test's main (unnamed) group.
+#[inline]
 fn is_view_of(group: &GroupLayout, owner: Option<NodeId>) -> bool {
     let is_unowned = || owner.is_none_or(|node| Topology::current().locate(node).is_none());
     owner.is_some_and(|node| group.server(node).is_some()) || group.name.is_none() && is_unowned()
@@ -530,6 +538,7 @@ fn is_view_of(group: &GroupLayout, owner: Option<NodeId>) -> bool {
 
 /// Adds a message's contents to the run's event log, and checks that a request is sent by a thread of its own node.
 /// `contents` is `Some` for Raft's messages.
+#[inline]
 fn record_and_check(observed: &ObservedMessage<'_>, contents: Option<&Contents>) {
     events::amend(observed, contents);
     testbed::check_calling_thread(observed);

@@ -26,6 +26,7 @@ struct Winner {
 }
 
 impl Watcher for ElectionSafety {
+    #[inline]
     fn observe(
         &mut self,
         _model: &ClusterModel,
@@ -36,6 +37,7 @@ impl Watcher for ElectionSafety {
         if view.role == RoleName::Leader { self.leads(moment, view.server, view.term, false) } else { Ok(()) }
     }
 
+    #[inline]
     fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if event.leaves && event.is_a_leaders() { self.leads(event.at, event.from, event.term(), true) } else { Ok(()) }
     }

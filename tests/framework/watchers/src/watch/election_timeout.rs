@@ -127,11 +127,13 @@ impl Watcher for ElectionTimeout {
         self.servers.or_default(server).is_told_to_campaign = true;
     }
 
+    #[inline]
     fn repeats(&mut self, _model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
         self.servers.or_default(view.server).shows_deadline(moment, view);
         Ok(())
     }
 
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let state = self.servers.or_default(view.server);
         state.shows_deadline(moment, view);
@@ -150,6 +152,7 @@ impl Watcher for ElectionTimeout {
         Ok(())
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let state = self.servers.or_default(if event.leaves { event.from } else { event.to });
         state.hears_of_a_term(model, event);
@@ -194,6 +197,7 @@ impl Watcher for ElectionTimeout {
 
 impl ServerState {
     /// Notes the deadline of the election timer in a view.
+    #[inline]
     fn shows_deadline(&mut self, moment: Duration, view: &View) {
         if self.deadline == view.election_deadline {
             return; // Nearly always.
@@ -251,6 +255,7 @@ impl ServerState {
     /// Tracks the highest term in a server's messages, and excuses a late election after a higher term arrives. This is
     /// for a server that publishes no state: it may have become a candidate, and so reset its timer, just before that
     /// message made it a follower again.
+    #[inline]
     fn hears_of_a_term(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         if event.term() <= self.term {
             return;
@@ -283,6 +288,7 @@ impl ServerState {
         }
     }
 
+    #[cold]
     fn begins_election(
         &mut self,
         model: &ClusterModel,

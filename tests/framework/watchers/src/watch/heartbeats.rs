@@ -98,6 +98,7 @@ impl Watcher for Heartbeats {
         if moment < self.due { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
+    #[inline]
     fn observe(
         &mut self,
         model: &ClusterModel,
@@ -118,6 +119,7 @@ impl Watcher for Heartbeats {
         self.check_due(model, moment)
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let late = self.check_due(model, event.at);
         if event.leaves
@@ -127,7 +129,8 @@ impl Watcher for Heartbeats {
         {
             (*sent, leads.section) = (event.at, last_section());
         }
-        late
+        late?; // Returning `late` would copy the large `Result` even if it is `Ok`.
+        Ok(())
     }
 }
 

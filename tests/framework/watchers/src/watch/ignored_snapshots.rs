@@ -47,6 +47,7 @@ impl Watcher for IgnoredSnapshots {
         Err(finding.since(since).evidence([since]).by_omission())
     }
 
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, _: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         self.repeats(model, view, moment)
     }

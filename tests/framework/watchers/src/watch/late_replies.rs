@@ -30,6 +30,7 @@ impl Receipt {
     }
 
     /// Notes that the calling thread has held the lock of `server`.
+    #[cold]
     pub(super) fn note_view(&mut self, server: ServerId) {
         if matches!(*self, Self::Doubtful(own, thread) if own == server && thread == thread::current().id()) {
             *self = Self::Seen;

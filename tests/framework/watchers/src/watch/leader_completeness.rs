@@ -13,6 +13,7 @@ use testbed::check::{Code, Finding};
 pub(super) struct LeaderCompleteness;
 
 impl Watcher for LeaderCompleteness {
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || diff.before.is_some_and(|before| before.leads(term)) {

@@ -33,6 +33,7 @@ struct Sent {
 }
 
 impl Watcher for LogMatching {
+    #[inline]
     fn hear(&mut self, _model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let RaftMessage::AppendEntries(args) = event.payload else { return Ok(()) };
         if !event.leaves {

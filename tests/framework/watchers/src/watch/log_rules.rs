@@ -21,6 +21,7 @@ use testbed::check::{Code, Finding};
 pub(super) struct LogRules;
 
 impl Watcher for LogRules {
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         snapshot(model, diff, view, moment)?;
         removes(model, diff, view, moment)?;

@@ -23,6 +23,7 @@ use testbed::check::{Code, Finding};
 pub(super) struct MatchIndex;
 
 impl Watcher for MatchIndex {
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         if role != RoleName::Leader || !model.has_heard() {
@@ -41,8 +42,11 @@ impl Watcher for MatchIndex {
             if let Some(before) = before.filter(|before| matched < before.matched) {
                 warning = Some(finding(Code::MatchIndexFalls).expected(before.matched));
             }
+            if model.is_stored(me, peer, matched) {
+                continue;
+            }
             let confirmed = server.confirmed(term, peer);
-            if matched <= confirmed || model.is_stored(me, peer, matched) {
+            if matched <= confirmed {
                 continue;
             }
             if server.unstored.get(&(term, peer)).is_some_and(|unstored| matched <= *unstored) {

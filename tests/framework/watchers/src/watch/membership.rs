@@ -40,10 +40,10 @@ impl Watcher for Membership {
             |(_, since): &(_, &Duration)| model.slack.is_some_and(|slack| moment > **since + FAREWELL + slack);
         let Some((me, &since)) = self.removed.iter().find(is_late) else { return Ok(()) };
         self.removed.remove(me);
-        let finding = Finding::of(Code::RemovedLeaderStays, me, moment).subject(&model.in_force(me).configuration);
-        Err(finding.since(since).place(model.server(me).sections.commit).evidence([since]).by_omission())
+        Err(removed_leader_stays(model, me, since, moment))
     }
 
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let (me, own) = (view.server, model.in_force(view.server));
         if view.role == RoleName::Leader && !own.configuration.is_member(me.0) && own.index <= view.commit_index {
@@ -64,6 +64,7 @@ impl Watcher for Membership {
     /// Checks the configuration entries that a message's sender has newly appended as the leader. This is done at
     /// messages too, because a configuration that the test has not requested becomes known only when an AppendEntries
     /// carries it.
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if model.has_changes() { self.judge_steps(model, event.from, event.at) } else { Ok(()) }
     }
@@ -145,6 +146,12 @@ fn judge_snapshot(model: &ClusterModel, view: &View, moment: Duration) -> Result
     Err(finding
         .detail(format!(": {me} read {read} from the snapshot at {}, but the log had {due} at that index", at(moment)))
         .evidence([moment]))
+}
+
+#[cold]
+fn removed_leader_stays(model: &ClusterModel, me: ServerId, since: Duration, moment: Duration) -> Finding {
+    let finding = Finding::of(Code::RemovedLeaderStays, me, moment).subject(&model.in_force(me).configuration);
+    finding.since(since).place(model.server(me).sections.commit).evidence([since]).by_omission()
 }
 
 /// Checks that a candidate is or was a member of the cluster. Former members pass, since §6 expects removed servers to

@@ -52,6 +52,7 @@ pub enum RaftMessage<'a> {
 impl<'a> MessageEvent<'a> {
     /// Builds the event for a network message between two servers of one group. Returns `None` if it is not one of
     /// Raft's RPCs.
+    #[inline]
     pub fn read(observed: &ObservedMessage<'a>, from: ServerId, to: ServerId, contents: &'a Contents) -> Option<Self> {
         let is_request = matches!(observed.moment, CallPhase::RequestLeaves | CallPhase::RequestArrives);
         let payload = match (observed.method, is_request, contents) {

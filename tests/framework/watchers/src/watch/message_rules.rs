@@ -31,7 +31,11 @@ impl Watcher for Senders {
         true
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
+        if !event.leaves {
+            return Ok(());
+        }
         roles(model, event)?;
         own_log(model, event)?;
         terms(model, event)
@@ -47,8 +51,9 @@ impl Watcher for Replies {
         true
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        logs(model, event)
+        if event.leaves { logs(model, event) } else { Ok(()) }
     }
 }
 
@@ -56,7 +61,7 @@ impl Watcher for Replies {
 /// the leader of its term and stays a candidate.
 fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, term, server) = (event.from, event.term(), model.server(event.from));
-    let Some(last_view) = server.last_view.filter(|_| event.leaves) else { return Ok(()) };
+    let Some(last_view) = server.last_view else { return Ok(()) };
     let finding = |code| Finding::of(code, me, event.at).peer(event.to).term(term).evidence([last_view.at, event.at]);
     let (role, code) = match event.payload {
         RaftMessage::RequestVote(_) => (RoleName::Candidate, Code::VoteRequestOfFollower),
@@ -91,7 +96,7 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
 /// skipped if the sender's last published role or term is not that of the request.
 fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, to, term, server) = (event.from, event.to, event.term(), model.server(event.from));
-    let is_present = |last_view: &LastView| last_view.term == term && event.leaves;
+    let is_present = |last_view: &LastView| last_view.term == term;
     let Some(last_view) = server.last_view.filter(is_present) else { return Ok(()) };
     let differs = |id: &EntryId| server.log.term_at(id.index).is_some_and(|own| own != id.term);
     let finding = |code, id| Finding::of(code, me, event.at).peer(to).term(term).seen_entry(id);
@@ -103,8 +108,8 @@ fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding
         }
         (RaftMessage::AppendEntries(args), RoleName::Leader) => {
             let new = (args.prev.index + 1..).zip(&args.entries);
-            let new = new.map(|(index, entry)| EntryId { term: entry.term, index });
-            let Some(id) = std::iter::once(args.prev).chain(new).find(differs) else { return Ok(()) };
+            let mut new = new.map(|(index, entry)| EntryId { term: entry.term, index });
+            let Some(id) = Some(args.prev).filter(differs).or_else(|| new.find(differs)) else { return Ok(()) };
             (Code::EntryDiffersFromOwn, id)
         }
         (RaftMessage::InstallSnapshot(args), RoleName::Leader) if differs(&args.last_included) => {
@@ -118,7 +123,7 @@ fn own_log(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding
 /// Reports a server that grants a vote or accepts entries for a request from a term below its own.
 fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, to) = (event.from, event.to);
-    let Some(open) = model.open(me, event.call).filter(|_| event.leaves) else { return Ok(()) };
+    let Some(open) = model.open(me, event.call) else { return Ok(()) };
     let (asked, own) = (open.asked.term(), open.term_before);
     if asked >= own {
         return Ok(());
@@ -136,7 +141,7 @@ fn terms(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
 /// justify the reply.
 fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
     let (me, to, server) = (event.from, event.to, model.server(event.from));
-    let Some(open) = model.open(me, event.call).filter(|_| event.leaves && server.last_view.is_some()) else {
+    let Some(open) = model.open(me, event.call).filter(|_| server.last_view.is_some()) else {
         return Ok(());
     };
     let log = &server.log;

@@ -63,30 +63,31 @@ struct Rising {
 
 impl ServerTerms {
     /// Notes that the server is the leader or hears from one at `moment`, which allows it to ignore RequestVotes (§6).
-    /// Those that arrived more than `late` ago still oblige it to adopt their terms.
-    fn has_leader(&mut self, moment: Duration, late: Duration) {
-        self.heed(moment, late);
+    /// Those that arrived more than [`late`] ago still oblige it to adopt their terms.
+    fn has_leader(&mut self, model: &ClusterModel, moment: Duration) {
+        self.heed(model, moment);
         self.leader = self.leader.max(Some(moment));
         self.candidates.clear();
     }
 
-    /// Requires the server to have adopted the term of each RequestVote that arrived more than `late` before `moment`.
+    /// Requires the server to have adopted the term of each RequestVote that arrived more than [`late`] before `moment`.
     /// Until then, a message from a leader could still allow it to ignore that request.
-    fn heed(&mut self, moment: Duration, late: Duration) {
+    #[inline]
+    fn heed(&mut self, model: &ClusterModel, moment: Duration) {
         if self.candidates.is_empty() {
             return; // Nearly always.
         }
-        for (term, since) in self.candidates.extract_if(.., |(_, since)| moment > *since + late) {
-            self.received.note(term, since, late);
+        for (term, since) in self.candidates.extract_if(.., |(_, since)| moment > *since + late(model)) {
+            self.received.note(model, term, since);
         }
     }
 }
 
 impl Rising {
-    fn note(&mut self, term: Term, moment: Duration, late: Duration) {
+    fn note(&mut self, model: &ClusterModel, term: Term, moment: Duration) {
         if term > self.highest.0 {
             // The term may rise several times within the time that is allowed.
-            if self.highest.1 + late <= moment {
+            if self.highest.1 + late(model) <= moment {
                 self.before = self.highest;
             }
             self.highest = (term, moment);
@@ -120,6 +121,7 @@ impl Watcher for Terms {
     }
 
     /// Notes that a server is the leader as soon as it publishes that role, because it may not have sent anything yet.
+    #[inline]
     fn observe(
         &mut self,
         model: &ClusterModel,
@@ -128,26 +130,29 @@ impl Watcher for Terms {
         moment: Duration,
     ) -> Result<(), Finding> {
         if view.role == RoleName::Leader {
-            self.servers.or_default(view.server).has_leader(moment, late(model));
+            self.servers.or_default(view.server).has_leader(model, moment);
         }
         Ok(())
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        let (term, moment, late) = (event.term(), event.at, late(model));
+        let (term, moment) = (event.term(), event.at);
         let me = if event.leaves { event.from } else { event.to };
         let shows = model.server(me).last_view;
         let terms = self.servers.or_default(me);
         // A leader that is the only member sends nothing.
         let leads_alone = || shows.is_some_and(|view| view.role == RoleName::Leader) && model.is_alone(me);
         if event.is_a_leaders() || leads_alone() {
-            terms.has_leader(moment, late);
+            terms.has_leader(model, moment);
         }
-        terms.heed(moment, late);
+        terms.heed(model, moment);
         let asked = model.asked(event.call).map(|asked| asked.term());
         if !event.leaves {
             let has_a_leader = || {
-                terms.leader.is_some_and(|since| moment.saturating_sub(since) < student().election_timeout().end + late)
+                terms
+                    .leader
+                    .is_some_and(|since| moment.saturating_sub(since) < student().election_timeout().end + late(model))
             };
             // It is still the candidate that has sent this request.
             let has_asked =
@@ -163,7 +168,7 @@ impl Watcher for Terms {
                     if term > terms.received.highest.0 && RequestSummary::read(&event.payload).is_none() {
                         terms.reply = Some((term, event.from, request_of(event)));
                     }
-                    terms.received.note(term, moment, late);
+                    terms.received.note(model, term, moment);
                 }
             }
             return Ok(());
@@ -173,13 +178,21 @@ impl Watcher for Terms {
         if !is_reply && own.is_some_and(|own| own > term) {
             return Ok(()); // It was made when that was its term.
         }
+        // Nearly always, the server has already sent this term, and has seen no higher one.
+        let is_current = term == terms.sent.highest.0 && term >= terms.received.highest.0;
+        let answers_in_term =
+            || asked == Some(term) && model.open(me, event.call).is_none_or(|open| open.term_before <= term);
+        if is_current && (!is_reply || answers_in_term()) {
+            return Ok(());
+        }
+        let late = late(model);
         let (sent, received) = (terms.sent.settled(moment, late), terms.received.settled(moment, late));
         // A message that leaves just after a pause may have been built before that pause.
         let sent = if model.excuses.was_paused(me, moment.saturating_sub(late)) { Default::default() } else { sent };
         // The thread with the higher term may still be waiting for the lock.
         let received = if term < received.0 && has_waited_under_lock() { Default::default() } else { received };
         if !model.may_save_candidacy_later(event) {
-            terms.sent.note(term, moment, late);
+            terms.sent.note(model, term, moment);
         }
         let finding = |code, (higher, since)| {
             Finding::of(code, me, moment)

@@ -78,6 +78,7 @@ impl Watcher for RoleTransitions {
         self.servers.remove(server);
     }
 
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         let heard = self.servers.or_default(me);
@@ -111,6 +112,7 @@ impl Watcher for RoleTransitions {
         Err(finding.detail(format!(", and a majority was still replying at {}", at(last))).evidence([moment]))
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if event.leaves {
             return Ok(());
@@ -119,8 +121,8 @@ impl Watcher for RoleTransitions {
         heard.term = heard.term.max(event.term());
         // A reply to a request of an earlier term is no evidence about its followers.
         let term = model.server(event.to).last_view.map(|last_view| last_view.term);
-        let is_of_its_term = model.asked(event.call).is_none_or(|asked| Some(asked.term()) == term);
-        if event.answers_a_leader() && is_of_its_term {
+        let is_of_its_term = || model.asked(event.call).is_none_or(|asked| Some(asked.term()) == term);
+        if event.answers_a_leader() && is_of_its_term() {
             let is_rejection = matches!(event.payload, RaftMessage::Appended(reply) if !reply.success);
             heard.answers.or_default(event.from).add(event.at, is_rejection);
         }

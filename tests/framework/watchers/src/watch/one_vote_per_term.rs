@@ -44,6 +44,7 @@ impl Watcher for OneVotePerTerm {
         self.votes.retain(|(voter, _), vote| *voter != server || vote.was_sent);
     }
 
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         match view.voted_for {
             Some(candidate) => {
@@ -60,6 +61,7 @@ impl Watcher for OneVotePerTerm {
         }
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         match model.vote(event) {
             Some(vote) if event.leaves => {
@@ -107,8 +109,8 @@ impl OneVotePerTerm {
         is_sent: bool,
     ) -> Result<(), Finding> {
         let (term, candidate) = vote;
-        let is_spare = model.leader_of(term).is_some_and(|leader| leader != me);
-        let new = || Vote { candidate, since: now, was_sent: is_sent, is_spare };
+        let is_spare = || model.leader_of(term).is_some_and(|leader| leader != me);
+        let new = || Vote { candidate, since: now, was_sent: is_sent, is_spare: is_spare() };
         let first = self.votes.entry((me, term)).or_insert_with(new);
         if first.candidate == candidate {
             first.was_sent |= is_sent;

@@ -123,6 +123,7 @@ impl Watcher for Timers {
         if moment < self.due { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let View { server: me, role, term, .. } = *view;
         let before = diff.before.map(|before| (before.role, before.term));
@@ -142,6 +143,7 @@ impl Watcher for Timers {
         self.check_due(model, moment)
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let is_of_its_term = || model.asked(event.call).is_some_and(|asked| asked.term() >= event.term());
         let why = match event.payload {

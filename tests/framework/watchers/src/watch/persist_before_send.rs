@@ -151,6 +151,7 @@ impl Watcher for Persisted {
         Ok(())
     }
 
+    #[inline]
     fn observe(
         &mut self,
         model: &ClusterModel,
@@ -169,6 +170,7 @@ impl Watcher for Persisted {
         }
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if !event.leaves || model.is_volatile {
             return Ok(());

@@ -39,6 +39,7 @@ pub(super) enum MessageKind {
 }
 
 impl PreVotes {
+    #[inline]
     pub(super) fn classify(&mut self, model: &mut ClusterModel, event: &MessageEvent<'_>) -> MessageKind {
         // A reply may have shown that the call is a pre-vote. Its deferred request still gets its warning.
         let is_new_request = event.leaves && matches!(event.payload, RaftMessage::RequestVote(_));

@@ -83,6 +83,7 @@ impl Liveness {
     }
 
     /// Updates the history of a server's indexes from a view that it has published.
+    #[inline]
     pub fn observe(&mut self, moment: Duration, view: &View) {
         let indexes = self.indexes.or_default(view.server);
         let since = |model: (Index, Duration), now: Index| if model.0 == now { model } else { (now, moment) };
@@ -93,6 +94,7 @@ impl Liveness {
     }
 
     /// Updates the history of elections and replication from a message that is sent or delivered.
+    #[inline]
     pub fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let MessageEvent { at, from, to, call, .. } = *event;
         self.candidacies.hear(model, event);

@@ -128,6 +128,7 @@ impl Watcher for RecoveryCheck {
         self.is_thorough = true;
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if !event.leaves || model.is_volatile || !labsim::is_simulated() || !self.is_drawn(event) {
             return Ok(());

@@ -77,6 +77,7 @@ impl Watcher for RestoredLog {
         Ok(())
     }
 
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let Some((first, entries)) = &diff.removed else { return Ok(()) };
         let log = &model.server(view.server).log;

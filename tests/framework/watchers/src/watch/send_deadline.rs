@@ -99,6 +99,7 @@ impl Watcher for SendDeadline {
         if moment < self.next_check { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
+    #[inline]
     fn observe(
         &mut self,
         model: &ClusterModel,
@@ -111,9 +112,11 @@ impl Watcher for SendDeadline {
         }
         let late = self.check_due(model, moment);
         self.note_view(view, model.server(view.server).is_down, moment);
-        late
+        late?; // Returning `late` would copy the large `Result` even if it is `Ok`.
+        Ok(())
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if event.leaves && !self.has_overlapped && event.is_a_leaders() {
             let last_open = self.sent.get((event.from, event.to)).and_then(|sent| sent.open.back());
@@ -121,7 +124,8 @@ impl Watcher for SendDeadline {
         }
         let late = self.check_due(model, event.at);
         self.note_message(model, event);
-        late
+        late?; // Returning `late` would copy the large `Result` even if it is `Ok`.
+        Ok(())
     }
 }
 
@@ -197,9 +201,9 @@ impl SendDeadline {
         };
         if event.leaves {
             let sent = self.sent.or_default((event.from, event.to));
-            let confirmed = model.server(event.from).confirmed(event.term(), event.to);
             match event.payload {
                 RaftMessage::AppendEntries(args) if !args.entries.is_empty() => {
+                    let confirmed = model.server(event.from).confirmed(event.term(), event.to);
                     let is_pending = |first: Index| first > confirmed && !(args.prev.index + 1..=last).contains(&first);
                     sent.unanswered.retain(|(_, first, _)| sent.term == event.term() && is_pending(*first));
                     sent.unanswered.push((event.call, args.prev.index + 1, event.at));

@@ -38,6 +38,7 @@ struct Search {
 }
 
 impl Watcher for Backtracking {
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if !event.leaves || !matches!(event.payload, RaftMessage::Appended(reply) if !reply.success) {
             return Ok(());

@@ -140,6 +140,10 @@ impl Applies {
     }
 
     fn check_snapshot(&self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Finding> {
+        // Comparing the bytes is much cheaper than decoding them. In a recorded run, however, decoding is an event.
+        if !labsim::record::is_on() && index <= self.highest() && data == self.snapshot_at(index) {
+            return Ok(());
+        }
         let wrong = |what: String| Err(Finding::of(Code::SnapshotDiffers, server, moment).index(index).subject(what));
         let Ok((payload, commands)) = labrpc::decode::<(Index, Vec<Bytes>)>(data) else {
             return wrong(if data.is_empty() { "was empty" } else { "was not written by a service" }.to_owned());
@@ -166,7 +170,11 @@ impl Applies {
 
     /// Encodes a snapshot of a server's service, which holds every command that it has received.
     pub fn write_snapshot(&self, server: ServerId) -> Vec<u8> {
-        let last = self.last(server);
+        self.snapshot_at(self.last(server))
+    }
+
+    /// Encodes a snapshot of the agreed commands up to index `last`.
+    fn snapshot_at(&self, last: Index) -> Vec<u8> {
         let count = usize::try_from(last).expect("a log fits in memory");
         let end = self.encoded_ends[..count].last().copied().unwrap_or(0);
         // This is the encoding of `(last, commands)`, because a sequence starts with its length.

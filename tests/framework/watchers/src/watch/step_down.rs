@@ -52,24 +52,9 @@ impl Watcher for StepDown {
         self.crashes(server);
     }
 
-    /// Reports a server that has still not stepped down for a higher term when its time is up.
     #[inline]
     fn check_due(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
-        while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + PROMPT + model.slack() <= moment)
-        {
-            self.due.pop_front();
-            // A paused or stalled thread may not have come to its next critical section yet.
-            if answer.receipt != Receipt::Seen || model.excuses.was_paused(answer.server, answer.at) {
-                continue;
-            }
-            let HigherTerm { server, role, own, by, .. } = answer;
-            let Some(last_view) = model.server(server).last_view else { continue };
-            let has_voted = by == server && last_view.voted_for == Some(server);
-            if (last_view.role, last_view.term) == (role, own) && !has_voted {
-                return Err(answer.finding(model, moment));
-            }
-        }
-        Ok(())
+        if self.due.is_empty() { Ok(()) } else { self.judge_overdue(model, moment) }
     }
 
     #[inline]
@@ -83,6 +68,7 @@ impl Watcher for StepDown {
 
     /// Checks a server's new state for a candidate or leader that has not voted for itself, and gives it a deadline to
     /// become a follower. Such a server has adopted a new term, but kept its role from the earlier one.
+    #[inline]
     fn observe(
         &mut self,
         model: &ClusterModel,
@@ -105,6 +91,7 @@ impl Watcher for StepDown {
         self.repeats(model, view, moment)
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let asks_as = match event.payload {
             RaftMessage::Vote(_) => Some(RoleName::Candidate),
@@ -120,6 +107,28 @@ impl Watcher for StepDown {
             self.due.push_back(HigherTerm { server, role, own, term, by, at, receipt: Receipt::of(model, event) });
         }
         self.check_due(model, at)
+    }
+}
+
+impl StepDown {
+    /// Reports a server that has still not stepped down for a higher term when its time is up.
+    #[cold]
+    fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
+        while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + PROMPT + model.slack() <= moment)
+        {
+            self.due.pop_front();
+            // A paused or stalled thread may not have come to its next critical section yet.
+            if answer.receipt != Receipt::Seen || model.excuses.was_paused(answer.server, answer.at) {
+                continue;
+            }
+            let HigherTerm { server, role, own, by, .. } = answer;
+            let Some(last_view) = model.server(server).last_view else { continue };
+            let has_voted = by == server && last_view.voted_for == Some(server);
+            if (last_view.role, last_view.term) == (role, own) && !has_voted {
+                return Err(answer.finding(model, moment));
+            }
+        }
+        Ok(())
     }
 }
 

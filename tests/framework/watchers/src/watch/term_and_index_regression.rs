@@ -18,6 +18,7 @@ use testbed::check::{Class, Code, Finding, Rule};
 pub(super) struct Monotone;
 
 impl Watcher for Monotone {
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let Some(before) = diff.before else { return Ok(()) };
         let View { server: me, commit_index, last_applied, base, .. } = *view;
@@ -29,6 +30,12 @@ impl Watcher for Monotone {
             (Code::SnapshotIndexFalls, "snapshot's last index", diff.base_before.index, base.index),
             (Code::CommitIndexFalls, "commit index", before.commit_index, commit_index),
         ];
+        // The entries in its snapshot were committed, even if its commit index starts lower.
+        let committed = server.highest_commit.max(commit_index);
+        let is_past_commit = last_applied > committed.max(base.index);
+        if !is_past_commit && pairs.iter().all(|(_, _, was, is)| is >= was) {
+            return Ok(());
+        }
         let fall = pairs.into_iter().find(|(_, _, was, is)| is < was).map(|(code, what, was, is)| {
             let known_already = before.commit_index.max(before.last_applied);
             let old = server.open.iter().filter_map(|open| match open.asked {
@@ -48,9 +55,7 @@ impl Watcher for Monotone {
             );
             finding.index(index).detail(why).evidence([before.at, moment])
         });
-        // The entries in its snapshot were committed, even if its commit index starts lower.
-        let committed = server.highest_commit.max(commit_index);
-        if last_applied > committed.max(base.index) && fall.as_ref().is_none_or(|fall| fall.class() == Class::Warning) {
+        if is_past_commit && fall.as_ref().is_none_or(|fall| fall.class() == Class::Warning) {
             let finding = Finding::of(Code::AppliedPastCommit, me, moment).term(view.term).index(last_applied);
             return Err(finding.actual(last_applied).expected(committed).evidence([moment]));
         }

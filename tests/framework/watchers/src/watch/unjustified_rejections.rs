@@ -72,6 +72,7 @@ impl Streak {
 }
 
 impl Rejects {
+    #[cold]
     fn rejects_entries(
         &mut self,
         model: &ClusterModel,
@@ -97,6 +98,7 @@ impl Rejects {
         Err(finding.subject(show_entry(prev)).detail(in_snapshot).evidence([first, event.at]))
     }
 
+    #[cold]
     fn rejects_vote(
         &mut self,
         model: &ClusterModel,
@@ -136,6 +138,7 @@ impl Watcher for Rejections {
         self.servers.insert(server, Rejects { heard: moment, ..Rejects::default() });
     }
 
+    #[inline]
     fn observe(
         &mut self,
         _model: &ClusterModel,
@@ -149,6 +152,7 @@ impl Watcher for Rejections {
         Ok(())
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if !event.leaves {
             if event.is_a_leaders() {

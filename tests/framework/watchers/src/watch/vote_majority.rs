@@ -65,6 +65,7 @@ impl Watcher for Quorum {
 
     /// Checks that a server has a majority of votes as soon as its published state shows it as the leader. That may be
     /// before it sends anything.
+    #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         self.note_view(view);
         if view.role == RoleName::Leader {
@@ -73,6 +74,7 @@ impl Watcher for Quorum {
         if model.slack.is_some() { self.campaigns_again(model, diff, view, moment) } else { Ok(()) }
     }
 
+    #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if !event.leaves {
             self.arrives(model, event);
@@ -113,9 +115,21 @@ impl Quorum {
     }
 
     fn judge(&mut self, model: &ClusterModel, term: Term, leader: ServerId, moment: Duration) -> Result<(), Finding> {
-        if !self.leaders.insert((term, leader)) {
+        // The latest leader sends nearly all requests, so check for it before searching the set.
+        if self.leaders.last() == Some(&(term, leader)) {
             return Ok(());
         }
+        if self.leaders.insert((term, leader)) { self.judge_new_leader(model, term, leader, moment) } else { Ok(()) }
+    }
+
+    #[cold]
+    fn judge_new_leader(
+        &self,
+        model: &ClusterModel,
+        term: Term,
+        leader: ServerId,
+        moment: Duration,
+    ) -> Result<(), Finding> {
         // It may have given its own vote, and not sent it to any server yet.
         let mut voters = self.votes.get(&(term, leader)).cloned().unwrap_or_default();
         voters.insert(leader);
@@ -158,8 +172,8 @@ impl Quorum {
         if (before, role, next) == (RoleName::Follower, RoleName::Candidate, term) && !is_its_own(view.voted_for) {
             return Err(Finding::of(Code::CandidateInOldTerm, me, moment).term(term).evidence([moment]));
         }
-        let has_led = self.leaders.contains(&(term, me));
-        if (before, role) != (RoleName::Candidate, RoleName::Candidate) || next != term + 1 || has_led {
+        let has_led = || self.leaders.contains(&(term, me));
+        if (before, role) != (RoleName::Candidate, RoleName::Candidate) || next != term + 1 || has_led() {
             return Ok(());
         }
         let mut in_time = self.received.get(&(term, me)).cloned().unwrap_or_default();

@@ -27,6 +27,9 @@ use testbed::check::Finding;
 ///
 /// `model` has what the servers have shown so far, this event included, unless a method's comment
 /// differs.
+///
+/// Implementations of `observe` and `hear` are marked `#[inline]`, because most of them return almost immediately for
+/// most events, so a call would cost more than the check.
 pub(crate) trait Watcher: Debug + Send {
     /// Turns on this watcher's more thorough checks. They compare everything that a server tells other servers with
     /// what it would find on its disk after a restart.
