@@ -203,7 +203,7 @@ impl Node {
         body: impl FnOnce() -> T + Send + 'static,
     ) -> JoinHandle<T> {
         thread::Builder::named(name)
-            .start(self.current_incarnation(), delay, std::panic::Location::caller(), thread::boxed(body))
+            .start(self.current_incarnation(), delay, std::panic::Location::caller(), body)
             .expect(load::REFUSED)
     }
 

@@ -261,6 +261,7 @@ impl<T> Channel<T> {
 
     /// Receives the oldest message from this simulated channel. If the channel is empty, blocks until a message arrives
     /// or the optional deadline `until` passes.
+    #[inline(always)] // Every extra stack frame slows down unwinding.
     pub(super) fn receive(&self, core: &Core, until: Option<u64>, place: CallSite) -> Result<T, RecvTimeoutError> {
         if self.is_rendezvous() {
             let operation = Operation { target: self, side: Side::Receive };

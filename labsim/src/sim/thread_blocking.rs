@@ -41,7 +41,7 @@ impl Core {
     /// Blocks until woken, or until the clock of the thread's node shows `until`. Returns true on a timeout.
     ///
     /// The caller must already have stored the result of `next_wait` where the waking thread can find it.
-    #[inline]
+    #[inline(always)] // Every extra stack frame slows down unwinding.
     pub(crate) fn wait(&self, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         self.wait_from(self.now(), why, place, until)
     }
@@ -49,7 +49,7 @@ impl Core {
     /// Blocks the running thread until it is woken, or until its node's clock shows `until`. Returns true on a timeout.
     /// The wait counts as having begun at `since`, so that a thread that resumes an interrupted wait keeps its total
     /// waiting time.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn wait_from(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         self.wait_in_world(since, why, place, until.map(|until| self.to_global_time(until)))
     }
@@ -78,6 +78,7 @@ impl Core {
     }
 
     /// Blocks until woken, or until the simulation's global clock shows `until`. Returns true on a timeout.
+    #[inline(always)]
     fn wait_in_world(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> bool {
         let event = self.begin_wait(since, why, place, until);
         self.suspend();
@@ -86,7 +87,6 @@ impl Core {
 
     /// Marks the running thread as waiting, and sets a timer if there is a deadline `until`. Returns the ID of the
     /// event that logs this wait in the run's record, or 0 if none is logged.
-    #[inline(always)]
     fn begin_wait(&self, since: u64, why: WaitKind, place: CallSite, until: Option<u64>) -> u64 {
         if self.must_not_switch() {
             self.reject_wait(why, place);
@@ -123,7 +123,6 @@ impl Core {
 
     /// Does the bookkeeping after the running thread has woken from a wait, and returns true if the wait timed out.
     /// `event` is the ID that `begin_wait` returned.
-    #[inline(always)]
     fn end_wait(&self, event: u64, since: u64, why: WaitKind, place: CallSite) -> bool {
         if event != 0 {
             self.record_wait_end(event);

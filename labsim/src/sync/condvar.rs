@@ -231,6 +231,7 @@ impl Condvar {
         self.condvar.wait_for(data, timeout.unwrap_or(forever)).timed_out()
     }
 
+    #[inline(always)] // Every extra stack frame slows down unwinding.
     fn wait_at_most<T: ?Sized>(
         &self,
         guard: &mut MutexGuard<'_, T>,
@@ -273,6 +274,7 @@ impl Condvar {
     /// `end_section` is called with the data just before the lock is released. To detect missed notifications, a
     /// simulation occasionally calls `check` during the wait, while no other thread is running (see
     /// `stuck_thread_detection.rs`).
+    #[inline(always)] // Every extra stack frame slows down unwinding.
     pub(crate) fn wait_with<'a, T: ?Sized>(
         &self,
         lock: &'a Unobserved<T>,

@@ -51,7 +51,7 @@ pub fn spawn<T: Send + 'static>(
     body: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
     Builder::named(name)
-        .start(dispatch::direct_node_calls::acting_incarnation(), Duration::ZERO, Location::caller(), boxed(body))
+        .start(dispatch::direct_node_calls::acting_incarnation(), Duration::ZERO, Location::caller(), body)
         .expect(load::REFUSED)
 }
 
@@ -63,7 +63,7 @@ pub fn spawn_off_node<T: Send + 'static>(
     name: impl Into<Cow<'static, str>>,
     body: impl FnOnce() -> T + Send + 'static,
 ) -> JoinHandle<T> {
-    Builder::named(name).start(Ok(None), Duration::ZERO, Location::caller(), boxed(body)).expect(load::REFUSED)
+    Builder::named(name).start(Ok(None), Duration::ZERO, Location::caller(), body).expect(load::REFUSED)
 }
 
 /// Blocks until another thread calls [`Thread::unpark`]. Returns immediately if `unpark` has already been called since

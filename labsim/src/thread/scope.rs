@@ -184,7 +184,7 @@ impl<N> Builder<N> {
         let theirs = Arc::clone(&packet);
         let running = Running::new(&scope.data);
         let child = Child { body: erase_lifetime(Box::new(move || run_into(theirs, place, body))), running };
-        let handle = self.start(Ok(scope.incarnation), Duration::ZERO, place, Box::new(move || child.run()))?;
+        let handle = self.start(Ok(scope.incarnation), Duration::ZERO, place, move || child.run())?;
         if let Handle::Simulated(key) = &handle.thread().handle {
             scope.add_child(*key);
         }

@@ -76,7 +76,7 @@ impl<N> Builder<N> {
         T: Send + 'static,
     {
         assert!(!self.name.contains('\0'), "thread name may not contain interior null bytes");
-        self.start(dispatch::direct_node_calls::acting_incarnation(), Duration::ZERO, Location::caller(), boxed(body))
+        self.start(dispatch::direct_node_calls::acting_incarnation(), Duration::ZERO, Location::caller(), body)
     }
 
     /// Starts the thread after at least `delay`. The thread belongs to the given node incarnation (the period from a
@@ -87,48 +87,54 @@ impl<N> Builder<N> {
         incarnation: std::result::Result<Option<Incarnation>, Down>,
         delay: Duration,
         place: CallSite,
-        body: Box<dyn FnOnce() -> T + Send>,
+        body: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<JoinHandle<T, N>> {
+        // Wrap the closure so that its result or panic is stored for `join`. Catching the panic inside the box leaves
+        // fewer stack frames to unwind when the thread is killed.
         let result = Slot::default();
-        let prepared = incarnation.ok().and_then(|incarnation| {
-            let random_delay = prepare(&self.name, incarnation, place)?;
-            Some((incarnation, delay + random_delay))
-        });
-        let Some((incarnation, delay)) = prepared else {
-            return Ok(JoinHandle { thread: Thread::new(Handle::Never, self.name), end: End::Never, result });
-        };
-
-        // Wrap the closure so that its result or panic is stored for `join`.
         let store = Arc::clone(&result);
-        let body = move || {
+        let body = Box::new(move |delay| {
             let ended = run_body(place, || {
                 if mode() == Mode::Real {
                     real::begin(delay);
                 }
-                body()
+                // Prevent a tail call, so that the closure's frame stays on the stack and reports can show its line.
+                std::hint::black_box(body())
             });
-
-            // If the join handle has been dropped, no thread can ever receive the panic, so report it now.
-            if ended.is_err() && Arc::strong_count(&store) == 1 {
-                dispatch::in_simulation(Core::report_detached_panic);
-            }
-            *store.lock() = Some(ended);
-        };
-        let started = match mode() {
-            Mode::Simulated => sim::with(|core| {
-                let name = self.name.clone();
-                let stack_bytes = self.stack_bytes;
-                let delay_nanos = nanos(delay.as_nanos());
-                let key = core.spawn(NewThread { name, incarnation, delay_nanos, stack_bytes, place }, body);
-                if key.is_none() {
-                    core.stop_here(place);
-                }
-                key.map(|key| (Handle::Simulated(key), End::Simulated(key)))
-            }),
-            Mode::Real | Mode::Outside => start_os_thread(&self.name, self.stack_bytes, incarnation, Box::new(body))?,
-        };
+            store_result(store, ended);
+        });
+        let started = start_boxed(self.name.clone(), self.stack_bytes, incarnation, delay, place, body)?;
         let (handle, end) = started.unwrap_or((Handle::Never, End::Never));
         Ok(JoinHandle { thread: Thread::new(handle, self.name), end, result })
+    }
+}
+
+/// Starts a simulated thread or an OS thread, or returns `None` if the thread will never run. `body` receives the total
+/// start delay, because a thread in a real-time run has to sleep for that time itself.
+///
+/// This function is not generic, so it is compiled only once, at labsim's optimization level.
+fn start_boxed(
+    name: Cow<'static, str>,
+    stack_bytes: usize,
+    incarnation: std::result::Result<Option<Incarnation>, Down>,
+    delay: Duration,
+    place: CallSite,
+    body: Box<dyn FnOnce(Duration) + Send>,
+) -> io::Result<Option<(Handle, End)>> {
+    let Ok(incarnation) = incarnation else { return Ok(None) };
+    let Some(random_delay) = prepare(&name, incarnation, place) else { return Ok(None) };
+    let delay = delay + random_delay;
+    let body = move || body(delay);
+    match mode() {
+        Mode::Simulated => sim::with(|core| {
+            let delay_nanos = nanos(delay.as_nanos());
+            let key = core.spawn(NewThread { name, incarnation, delay_nanos, stack_bytes, place }, body);
+            if key.is_none() {
+                core.stop_here(place);
+            }
+            Ok(key.map(|key| (Handle::Simulated(key), End::Simulated(key))))
+        }),
+        Mode::Real | Mode::Outside => start_os_thread(&name, stack_bytes, incarnation, Box::new(body)),
     }
 }
 
@@ -152,8 +158,8 @@ fn start_os_thread(
     builder.spawn(body).map(|started| Some((Handle::Outside(started.thread().clone()), End::Outside(started))))
 }
 
-/// Boxes a thread's closure, so that the spawning code is compiled once per `T` instead of once per closure. The
-/// shorter compile time is worth the extra allocation.
+/// Boxes a run's main closure, so that the code that starts a run is compiled once per `T` instead of once per closure.
+/// The shorter compile time is worth the extra allocation.
 ///
 /// `black_box` prevents a tail call, so that the closure's frame stays on the stack and reports can show its line.
 pub(crate) fn boxed<T>(body: impl FnOnce() -> T + Send + 'static) -> Box<dyn FnOnce() -> T + Send> {
@@ -183,13 +189,26 @@ fn prepare(name: &str, incarnation: Option<Incarnation>, place: CallSite) -> Opt
 pub(super) fn run_body<T>(place: CallSite, body: impl FnOnce() -> T) -> Result<T> {
     let ended = catch_unwind(AssertUnwindSafe(body));
     if let Err(payload) = &ended {
-        match mode() {
-            Mode::Simulated => sim::with(|core| core.body_panicked(payload.as_ref(), place)),
-            Mode::Real => real::report_silent_panic(payload.as_ref(), place),
-            Mode::Outside => {}
-        }
+        report_panic(payload.as_ref(), place);
     }
     ended
+}
+
+fn report_panic(payload: &(dyn Any + Send), place: CallSite) {
+    match mode() {
+        Mode::Simulated => sim::with(|core| core.body_panicked(payload, place)),
+        Mode::Real => real::report_silent_panic(payload, place),
+        Mode::Outside => {}
+    }
+}
+
+/// Stores a finished thread's return value or panic payload for `join`.
+fn store_result<T>(slot: Slot<T>, ended: Result<T>) {
+    // If the join handle has been dropped, no thread can ever receive the panic, so report it now.
+    if ended.is_err() && Arc::strong_count(&slot) == 1 {
+        dispatch::in_simulation(Core::report_detached_panic);
+    }
+    *slot.lock() = Some(ended);
 }
 
 /// The shared cell in which a thread leaves its return value or panic payload for `join`.
