@@ -104,10 +104,15 @@ impl ThreadTable {
 
     /// Returns the slots of all threads that have not ended, oldest thread first.
     pub(super) fn alive(&self) -> Vec<u32> {
-        let mut alive: Vec<u32> =
-            (0..self.slots.len() as u32).filter(|slot| self.slots[*slot as usize].status != Status::Free).collect();
-        shared_sort::by_key(&mut alive, |slot| self.slots[*slot as usize].serial);
-        alive
+        self.oldest_first(|thread| thread.status != Status::Free)
+    }
+
+    /// Returns the slots for which `is_wanted` returns true, oldest thread first.
+    pub(super) fn oldest_first(&self, is_wanted: impl Fn(&Slot) -> bool) -> Vec<u32> {
+        let mut slots: Vec<u32> =
+            (0..self.slots.len() as u32).filter(|slot| is_wanted(&self.slots[*slot as usize])).collect();
+        shared_sort::by_key(&mut slots, |slot| self.slots[*slot as usize].serial);
+        slots
     }
 
     #[inline]

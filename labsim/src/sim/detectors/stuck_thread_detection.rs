@@ -66,9 +66,9 @@ impl Core {
         let mut slow_locks = BTreeMap::new(); // Caches the result of `has_slow_holder` for each lock.
         {
             let table = self.threads.borrow();
-            for slot in table.alive() {
+            for slot in table.oldest_first(|thread| thread.status == Status::Waiting && thread.waits_forever) {
                 let thread = &table.slots[slot as usize];
-                if thread.status != Status::Waiting || !thread.waits_forever || table.is_paused(slot) {
+                if table.is_paused(slot) {
                     continue;
                 }
                 let waited = now - thread.since;
