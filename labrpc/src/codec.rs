@@ -33,7 +33,10 @@ use serde::de::DeserializeOwned;
 /// Panics if the type's `Serialize` implementation fails, which a derived one never does.
 #[track_caller]
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    let bytes = encode_message(value);
+    /// The initial capacity of the output buffer. It is small, because the caller may keep the buffer for a long time.
+    const INITIAL_CAPACITY: usize = 120;
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
+    encode_into(value, &mut bytes);
     flow::note_bytes("encode", &bytes);
     bytes
 }
@@ -41,7 +44,7 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 /// Encodes a request or a reply. Unlike [`encode`], it records nothing, because messages have their own events.
 pub(crate) fn encode_message<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     /// The initial capacity of the output buffer. Most messages fit, so the buffer rarely needs to grow.
-    const INITIAL_CAPACITY: usize = 120;
+    const INITIAL_CAPACITY: usize = 1000;
     let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
     encode_into(value, &mut bytes);
     bytes
@@ -67,11 +70,19 @@ pub fn encode_into<T: Serialize + ?Sized>(value: &T, bytes: &mut Vec<u8>) {
 /// even if the calling crate is unoptimized.
 struct Sink<'a>(&'a mut Vec<u8>);
 
+impl Sink<'_> {
+    #[inline(never)] // Keeps the common case in `write` short.
+    fn append(&mut self, bytes: &[u8]) {
+        self.0.extend_from_slice(bytes);
+    }
+}
+
 impl bincode::enc::write::Writer for Sink<'_> {
     fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
         match bytes {
-            [byte] => self.0.push(*byte),
-            bytes => self.0.extend_from_slice(bytes),
+            // Most writes are a single byte that fits in the buffer.
+            [byte] if self.0.len() < self.0.capacity() => self.0.push(*byte),
+            bytes => self.append(bytes),
         }
         Ok(())
     }
