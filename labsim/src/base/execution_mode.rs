@@ -20,7 +20,7 @@ thread_local! {
     static MODE: Cell<Mode> = const { Cell::new(Mode::Outside) };
 }
 
-#[inline]
+// Not `#[inline]`, because a student's crate would compile the thread-local access with little optimization.
 pub(crate) fn mode() -> Mode {
     MODE.get()
 }

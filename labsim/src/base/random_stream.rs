@@ -116,7 +116,7 @@ pub(crate) fn between_with(range: Range<Duration>, below: impl FnOnce(u64) -> u6
 
 /// Draws one reproducible duration from `range` by hashing the four values that would key a `Stream`. For a single
 /// draw, this is cheaper than creating a `Stream`, which generates 32 numbers at a time.
-#[inline]
+#[inline(always)]
 pub(crate) fn between_once(seed: u64, name: &str, owner: u64, index: u64, range: Range<Duration>) -> Duration {
     let bits = [seed, owner, index].into_iter().fold(fnv1a(name.as_bytes()), |bits, part| scramble(bits ^ part));
     between_with(range, |n| ((u128::from(bits) * u128::from(n)) >> 64) as u64)

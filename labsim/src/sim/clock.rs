@@ -113,6 +113,7 @@ impl Core {
         }
     }
 
+    #[inline(never)] // Keeps `expire_due_timers` small enough to be inlined.
     fn expire_timers(&self) {
         let mut table = self.threads.borrow_mut();
         table.ready.strategy.set_time(self.now());

@@ -33,7 +33,7 @@ pub(crate) fn with<R>(f: impl FnOnce(&Core) -> R) -> R {
     f(unsafe { core.as_ref() })
 }
 
-#[inline]
+// Not `#[inline]`, because a student's crate would compile the thread-local access with little optimization.
 fn current() -> NonNull<Core> {
     CORE.get().expect("this OS thread runs a simulation")
 }

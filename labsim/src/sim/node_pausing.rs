@@ -33,7 +33,7 @@ impl Core {
     }
 
     /// Suspends the running thread for as long as its node is paused.
-    #[inline]
+    #[inline(always)]
     pub(super) fn stay_while_paused(&self, place: CallSite) {
         if self.threads.borrow().is_paused(self.running.slot()) {
             self.requeue(place);

@@ -58,7 +58,7 @@ impl WaitList {
 
     /// Wakes one waiter, chosen by the seed. Returns whether there was one.
     pub(crate) fn wake_one(&self, core: &Core) -> bool {
-        self.call_one(core).is_some()
+        !self.is_empty() && self.call_one(core).is_some()
     }
 
     /// Wakes one of the waiting threads, chosen at random by the seed, and returns its entry. Returns `None` if no
@@ -96,7 +96,6 @@ impl WaitList {
     }
 
     /// Wakes all waiters. Returns how many there were.
-    #[inline]
     pub(crate) fn wake_all(&self, core: &Core) -> usize {
         if self.is_empty() {
             return 0;

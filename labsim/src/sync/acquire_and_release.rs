@@ -100,7 +100,7 @@ impl<'a> LockRequest<'a> {
     }
 
     /// Acquires the lock in the simulation's bookkeeping, without a preemption point. Returns `None` on timeout.
-    #[inline]
+    #[inline(always)]
     pub(super) fn acquire(self, core: &Core, place: CallSite, timeout: Timeout) -> Option<Hold<'a>> {
         let is_taken = match self {
             Self::Reentrant(lock) => {

@@ -33,15 +33,20 @@ struct Observer<T: ?Sized> {
 
 impl<T: ?Sized> Observer<T> {
     fn observe(&self, data: &T) {
-        if self.is_partly_updated.load(Ordering::Relaxed) {
-            return;
-        }
-        let show = || (*self.show.lock())(data, &self.watch);
-        match mode() {
-            Mode::Simulated if sim::with(Core::may_observe) => sim::with(|core| core.observe(show)),
-            Mode::Real | Mode::Outside if !std::thread::panicking() => real::observe(show),
-            _ => self.is_partly_updated.store(dispatch::is_dying(), Ordering::Relaxed),
-        }
+        observe_if_consistent(&self.is_partly_updated, &|| (*self.show.lock())(data, &self.watch));
+    }
+}
+
+/// Calls `show` as an observer callback, unless the data may be only partially updated or observers may not run now.
+/// This function is not generic, so it is compiled at labsim's optimization level.
+fn observe_if_consistent(is_partly_updated: &AtomicBool, show: &dyn Fn()) {
+    if is_partly_updated.load(Ordering::Relaxed) {
+        return;
+    }
+    match mode() {
+        Mode::Simulated if sim::with(Core::may_observe) => sim::with(|core| core.observe(show)),
+        Mode::Real | Mode::Outside if !std::thread::panicking() => real::observe(show),
+        _ => is_partly_updated.store(dispatch::is_dying(), Ordering::Relaxed),
     }
 }
 

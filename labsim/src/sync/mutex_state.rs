@@ -55,7 +55,7 @@ impl Exclusive {
     }
 
     /// Tries to acquire the lock within `timeout`. Returns true on success.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take(&self, core: &Core, place: CallSite, timeout: Timeout) -> bool {
         let serial = self.serial(core, place);
         let is_free =
@@ -86,7 +86,7 @@ impl Exclusive {
 
     /// Decrements the lock count. If the lock is now free, wakes a waiter and returns the call site that acquired the
     /// lock.
-    #[inline]
+    #[inline(always)]
     pub(super) fn release(&self, core: &Core, is_fair: bool) -> Option<CallSite> {
         let depth = self.depth.load(Relaxed) - 1;
         self.depth.store(depth, Relaxed);
