@@ -63,14 +63,14 @@ struct Rising {
 
 impl ServerTerms {
     /// Notes that the server is the leader or hears from one at `moment`, which allows it to ignore RequestVotes (§6).
-    /// Those that arrived more than [`late`] ago still oblige it to adopt their terms.
+    /// Those that arrived more than `late` ago still oblige it to adopt their terms.
     fn has_leader(&mut self, model: &ClusterModel, moment: Duration) {
         self.heed(model, moment);
         self.leader = self.leader.max(Some(moment));
         self.candidates.clear();
     }
 
-    /// Requires the server to have adopted the term of each RequestVote that arrived more than [`late`] before `moment`.
+    /// Requires the server to have adopted the term of each RequestVote that arrived more than `late` before `moment`.
     /// Until then, a message from a leader could still allow it to ignore that request.
     #[inline]
     fn heed(&mut self, model: &ClusterModel, moment: Duration) {
