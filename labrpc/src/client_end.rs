@@ -187,7 +187,7 @@ impl ClientEnd {
                 let mut name = String::with_capacity(32); // Avoid reallocating while the name is formatted.
                 write!(name, "{thread}").expect("a thread's name can be written");
                 let site = std::panic::Location::caller();
-                thread::spawn(name, move || route.call_then(method, &args, site, then));
+                thread::spawn_detached(name, move || route.call_then(method, &args, site, then));
             }
             Transport::Remote(caller) => caller.call(
                 method,

@@ -41,11 +41,12 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     bytes
 }
 
-/// Encodes a request or a reply. Unlike [`encode`], it records nothing, because messages have their own events.
+/// The initial capacity of a request's buffer. Most requests fit, so the buffer rarely needs to grow.
+pub(crate) const MESSAGE_CAPACITY: usize = 1000;
+
+/// Encodes a request. Unlike [`encode`], it records nothing, because messages have their own events.
 pub(crate) fn encode_message<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    /// The initial capacity of the output buffer. Most messages fit, so the buffer rarely needs to grow.
-    const INITIAL_CAPACITY: usize = 1000;
-    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
+    let mut bytes = Vec::with_capacity(MESSAGE_CAPACITY);
     encode_into(value, &mut bytes);
     bytes
 }

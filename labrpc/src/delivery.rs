@@ -58,9 +58,9 @@ impl Delivery {
         let (reply_tx, reply_rx) = channel::bounded(1);
         let Packet { bytes: args, trace, .. } = request;
         let network = Arc::downgrade(network);
-        let request = Request { call, network, args, leg: Leg::Request, is_changed: false, reply_tx, trace };
+        let request = Box::new(Request { call, network, args, leg: Leg::Request, is_changed: false, reply_tx, trace });
         if let Some(link_delay) = duplicate_link_delay {
-            spawn_carrier(request.duplicate(), delay + link_delay);
+            spawn_carrier(Box::new(request.duplicate()), delay + link_delay);
         }
         if links::is_instant(call.caller, call.server) {
             // The link neither delays nor holds messages, so skip the carrier thread and start the handler's thread
@@ -129,7 +129,7 @@ impl Request {
 
 /// Spawns a thread that delivers a request to its server after `delay`. The thread does not belong to any node, so the
 /// request survives if its sender crashes or its receiver restarts in the meantime.
-fn spawn_carrier(request: Request, delay: Duration) {
+fn spawn_carrier(request: Box<Request>, delay: Duration) {
     thread::spawn_off_node("message", move || {
         let CallId { caller, server, .. } = request.call;
         links::travel(delay);
@@ -147,9 +147,9 @@ fn spawn_carrier(request: Request, delay: Duration) {
 }
 
 /// Spawns a thread on the server that runs the request's handler after `delay`.
-fn spawn_handler(server: &Arc<Server>, delay: Duration, mut request: Request) {
+fn spawn_handler(server: &Arc<Server>, delay: Duration, mut request: Box<Request>) {
     let server = Arc::clone(server);
-    request.call.server.spawn_after(delay, request.call.method, move || {
+    request.call.server.spawn_detached_after(delay, request.call.method, move || {
         // The node may have crashed and restarted since the service was looked up. This thread then belongs to the new
         // incarnation, which must not run the old one's handlers.
         if !server.is_alive() {
@@ -172,7 +172,7 @@ fn spawn_handler(server: &Arc<Server>, delay: Duration, mut request: Request) {
             return request.send_reply(None);
         };
         server.requests.fetch_add(1, Ordering::Relaxed);
-        (method.handler)(&args, Box::new(request));
+        (method.handler)(args.into(), request);
     });
 }
 

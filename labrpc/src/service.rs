@@ -1,16 +1,17 @@
 //! Defines `Service`, the set of named, typed RPC methods that a node provides.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::marker::PhantomData;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::codec::{decode_message, encode_message, record_wrong_type};
+use crate::codec::{MESSAGE_CAPACITY, decode_message, encode_into, record_wrong_type};
 use crate::observe::Message;
 
 /// A type-erased RPC handler. It takes the encoded arguments and a sink for the reply.
-type Handler = Box<dyn Fn(&[u8], Box<dyn ReplySink>) + Send + Sync>;
+type Handler = Box<dyn Fn(Cow<'_, [u8]>, Box<dyn ReplySink>) + Send + Sync>;
 
 /// Sends the response to one request back to its caller. Implemented by both the simulated network and TCP.
 pub(crate) trait ReplySink: Send {
@@ -40,6 +41,8 @@ pub struct Service {
 /// the call is [lost](crate::CallError::Lost).
 pub struct Responder<R> {
     sink: Option<Box<dyn ReplySink>>,
+    /// The empty buffer into which the reply will be encoded.
+    buffer: Vec<u8>,
     reply: PhantomData<fn(R)>,
 }
 
@@ -47,8 +50,21 @@ impl<R: Serialize + Message> Responder<R> {
     /// Sends the reply without blocking.
     pub fn send(mut self, reply: R) {
         if let Some(sink) = self.sink.take() {
-            sink.reply(&reply, encode_message(&reply));
+            encode_into(&reply, &mut self.buffer);
+            sink.reply(&reply, std::mem::take(&mut self.buffer));
         }
+    }
+}
+
+/// Returns an empty buffer for a reply. It reuses the allocation of the decoded `request` if possible, but a large one is
+/// freed, because a handler may keep its `Responder` for a long time.
+fn reply_buffer(request: Cow<'_, [u8]>) -> Vec<u8> {
+    match request {
+        Cow::Owned(mut bytes) if bytes.capacity() <= MESSAGE_CAPACITY => {
+            bytes.clear();
+            bytes
+        }
+        _ => Vec::new(),
     }
 }
 
@@ -123,10 +139,10 @@ impl Service {
         handler: impl Fn(A, Responder<R>) + Send + Sync + 'static,
     ) -> Self {
         assert!(self.find(name).is_none(), "the method {name} is registered twice");
-        let handler = move |bytes: &[u8], sink: Box<dyn ReplySink>| match decode_message::<A>(bytes) {
+        let handler = move |bytes: Cow<'_, [u8]>, sink: Box<dyn ReplySink>| match decode_message::<A>(&bytes) {
             Ok(args) => {
                 sink.arrived(&args);
-                handler(args, Responder { sink: Some(sink), reply: PhantomData });
+                handler(args, Responder { sink: Some(sink), buffer: reply_buffer(bytes), reply: PhantomData });
             }
             Err(error) => {
                 record_wrong_type();

@@ -207,6 +207,14 @@ impl Node {
             .expect(load::REFUSED)
     }
 
+    /// A cheaper [`spawn_after`](Self::spawn_after) for a thread that is never joined. labrpc starts such a thread for
+    /// each request.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn spawn_detached_after(self, delay: Duration, name: &'static str, body: impl FnOnce() + Send + 'static) {
+        thread::start_detached(name.into(), self.current_incarnation(), delay, body);
+    }
+
     /// Delays the start of each new thread on the node by a random time from `range`. An empty range turns the delay
     /// off. The delay reveals code that relies on threads starting in order.
     #[track_caller]

@@ -268,13 +268,13 @@ fn handle(server: &Arc<Shared>, request: &Frame<'_>, is_peer: bool, reply: Box<P
         None => {
             reply.refuse(format!("the server has no method `{}`", crate::connection_error::printable(request.name)))
         }
-        Some(method) if !method.may_block => (method.handler)(request.body, reply),
+        Some(method) if !method.may_block => (method.handler)(request.body.into(), reply),
         Some(_) => {
             let shared = Arc::clone(server);
             let name = request.name.to_owned();
             let args = request.body.to_vec();
             let pool = if is_peer { &server.peer_pool } else { &server.client_pool };
-            pool.run(Box::new(move || (shared.service.find(&name).expect("it was found").handler)(&args, reply)));
+            pool.run(Box::new(move || (shared.service.find(&name).expect("it was found").handler)(args.into(), reply)));
         }
     }
 }

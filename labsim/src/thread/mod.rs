@@ -28,8 +28,8 @@ pub use self::identity::{Named, Thread, ThreadId, Unnamed, current};
 pub use self::local::{AccessError, LocalKey};
 pub(crate) use self::scope::open_scope;
 pub use self::scope::{Scope, ScopedJoinHandle, scope};
-pub(crate) use self::start::boxed;
 pub use self::start::{Builder as BuilderOf, JoinHandle, Result};
+pub(crate) use self::start::{boxed, start_detached};
 pub use crate::dispatch::panicking;
 
 /// A builder that starts a thread with a custom stack size, or without a name.
@@ -53,6 +53,13 @@ pub fn spawn<T: Send + 'static>(
     Builder::named(name)
         .start(dispatch::direct_node_calls::acting_incarnation(), Duration::ZERO, Location::caller(), body)
         .expect(load::REFUSED)
+}
+
+/// A cheaper [`spawn`] for a thread that is never joined. labrpc starts such threads for its calls.
+#[doc(hidden)]
+#[track_caller]
+pub fn spawn_detached(name: impl Into<Cow<'static, str>>, body: impl FnOnce() + Send + 'static) {
+    start_detached(name.into(), dispatch::direct_node_calls::acting_incarnation(), Duration::ZERO, body);
 }
 
 /// Starts a thread that does not belong to any node, even if the caller belongs to one.

@@ -15,6 +15,7 @@ use parking_lot::Mutex;
 use super::identity::{Handle, Named, Thread, assert_outside};
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::{CallSite, Down, Incarnation};
+use crate::base::load;
 use crate::base::node_clock::nanos;
 use crate::sim::{self, Core, NewThread, ThreadKey};
 use crate::sync::opaque;
@@ -89,24 +90,48 @@ impl<N> Builder<N> {
         place: CallSite,
         body: impl FnOnce() -> T + Send + 'static,
     ) -> io::Result<JoinHandle<T, N>> {
-        // Wrap the closure so that its result or panic is stored for `join`. Catching the panic inside the box leaves
-        // fewer stack frames to unwind when the thread is killed.
         let result = Slot::default();
         let store = Arc::clone(&result);
-        let body = Box::new(move |delay| {
-            let ended = run_body(place, || {
-                if mode() == Mode::Real {
-                    real::begin(delay);
-                }
-                // Prevent a tail call, so that the closure's frame stays on the stack and reports can show its line.
-                std::hint::black_box(body())
-            });
-            store_result(store, ended);
-        });
+        let body = wrap(place, body, move |ended| store_result(store, ended));
         let started = start_boxed(self.name.clone(), self.stack_bytes, incarnation, delay, place, body)?;
         let (handle, end) = started.unwrap_or((Handle::Never, End::Never));
         Ok(JoinHandle { thread: Thread::new(handle, self.name), end, result })
     }
+}
+
+/// Like `Builder::start`, but returns no handle. This saves allocating a result slot and a copy of the name.
+#[track_caller]
+pub(crate) fn start_detached(
+    name: Cow<'static, str>,
+    incarnation: std::result::Result<Option<Incarnation>, Down>,
+    delay: Duration,
+    body: impl FnOnce() + Send + 'static,
+) {
+    let place = Location::caller();
+    let body = wrap(place, body, |ended| {
+        if ended.is_err() {
+            dispatch::in_simulation(Core::report_detached_panic);
+        }
+    });
+    start_boxed(name, 0, incarnation, delay, place, body).expect(load::REFUSED);
+}
+
+/// Boxes a thread's closure, and passes its result or panic to `finish`. Catching the panic inside the box leaves fewer
+/// stack frames to unwind when the thread is killed.
+fn wrap<T>(
+    place: CallSite,
+    body: impl FnOnce() -> T + Send + 'static,
+    finish: impl FnOnce(Result<T>) + Send + 'static,
+) -> Box<dyn FnOnce(Duration) + Send> {
+    Box::new(move |delay| {
+        finish(run_body(place, || {
+            if mode() == Mode::Real {
+                real::begin(delay);
+            }
+            // Prevent a tail call, so that the closure's frame stays on the stack and reports can show its line.
+            std::hint::black_box(body())
+        }));
+    })
 }
 
 /// Starts a simulated thread or an OS thread, or returns `None` if the thread will never run. `body` receives the total

@@ -46,8 +46,9 @@ pub(in crate::sim) fn register_exit_call() -> Receiver<Option<i32>> {
     receiver
 }
 
-/// Starts the countdown after a fatal run. When it expires, the watchdog prints `failure` and ends the process. Later
-/// calls do not restart the countdown.
+/// Starts the countdown after a fatal run. When it expires, the watchdog releases a thread that is waiting in
+/// `process::exit`. If there is none, it prints `failure` and ends the process, unless a debugger is attached or the
+/// watchdog is turned off. Later calls do not restart the countdown.
 pub(in crate::sim) fn start_countdown(failure: Option<&Failure>) {
     let report = failure.map(ToString::to_string).unwrap_or_default();
     FATAL.lock().get_or_insert((report, END_WITHIN));
