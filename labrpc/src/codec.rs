@@ -26,6 +26,11 @@ use labsim::record::{self, flow};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+/// The initial capacity of a request's buffer. Most requests fit, so the buffer rarely needs to grow.
+pub(crate) const MESSAGE_CAPACITY: usize = 1000;
+/// The initial capacity of other buffers. It is small, because their owner may keep them for a long time.
+pub(crate) const SMALL_CAPACITY: usize = 120;
+
 /// Encodes `value` as bytes.
 ///
 /// # Panics
@@ -33,16 +38,11 @@ use serde::de::DeserializeOwned;
 /// Panics if the type's `Serialize` implementation fails, which a derived one never does.
 #[track_caller]
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
-    /// The initial capacity of the output buffer. It is small, because the caller may keep the buffer for a long time.
-    const INITIAL_CAPACITY: usize = 120;
-    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
+    let mut bytes = Vec::with_capacity(SMALL_CAPACITY);
     encode_into(value, &mut bytes);
     flow::note_bytes("encode", &bytes);
     bytes
 }
-
-/// The initial capacity of a request's buffer. Most requests fit, so the buffer rarely needs to grow.
-pub(crate) const MESSAGE_CAPACITY: usize = 1000;
 
 /// Encodes a request. Unlike [`encode`], it records nothing, because messages have their own events.
 pub(crate) fn encode_message<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
@@ -81,7 +81,7 @@ impl Sink<'_> {
 impl bincode::enc::write::Writer for Sink<'_> {
     fn write(&mut self, bytes: &[u8]) -> Result<(), bincode::error::EncodeError> {
         match bytes {
-            // Most writes are a single byte that fits in the buffer.
+            // Most writes are a single byte. The guard lets the compiler omit the code that grows the buffer.
             [byte] if self.0.len() < self.0.capacity() => self.0.push(*byte),
             bytes => self.append(bytes),
         }

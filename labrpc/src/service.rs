@@ -7,7 +7,7 @@ use std::marker::PhantomData;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::codec::{MESSAGE_CAPACITY, decode_message, encode_into, record_wrong_type};
+use crate::codec::{MESSAGE_CAPACITY, SMALL_CAPACITY, decode_message, encode_into, record_wrong_type};
 use crate::observe::Message;
 
 /// A type-erased RPC handler. It takes the encoded arguments and a sink for the reply.
@@ -56,15 +56,15 @@ impl<R: Serialize + Message> Responder<R> {
     }
 }
 
-/// Returns an empty buffer for a reply. It reuses the allocation of the decoded `request` if possible, but a large one is
-/// freed, because a handler may keep its `Responder` for a long time.
+/// Returns an empty buffer for a reply. It reuses the allocation of the decoded `request` if that has the usual size.
+/// A larger one is freed, because a handler may keep its `Responder` for a long time.
 fn reply_buffer(request: Cow<'_, [u8]>) -> Vec<u8> {
     match request {
-        Cow::Owned(mut bytes) if bytes.capacity() <= MESSAGE_CAPACITY => {
+        Cow::Owned(mut bytes) if bytes.capacity() == MESSAGE_CAPACITY => {
             bytes.clear();
             bytes
         }
-        _ => Vec::new(),
+        _ => Vec::with_capacity(SMALL_CAPACITY),
     }
 }
 

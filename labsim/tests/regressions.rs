@@ -26,6 +26,20 @@ fn a_closure_may_own_more_than_a_kilobyte() {
     assert_eq!(outcome.result.unwrap(), 6000);
 }
 
+/// Unoptimized code copies a closure each time it is passed by value, and those copies must not fill the thread's stack.
+#[test]
+fn a_large_closure_leaves_most_of_its_stack_free() {
+    let outcome = simulate(Config::seed(1), || {
+        let large = [7u8; 24 << 10];
+        let body = move || {
+            let locals = [1u8; 160 << 10];
+            std::hint::black_box(&locals)[0] + std::hint::black_box(&large)[0]
+        };
+        thread::spawn("large", body).join().unwrap()
+    });
+    assert_eq!(outcome.result.unwrap(), 8);
+}
+
 #[test]
 fn nothing_starts_in_an_incarnation_that_is_over() {
     for seed in 0..200 {

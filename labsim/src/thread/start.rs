@@ -116,9 +116,22 @@ pub(crate) fn start_detached(
     start_boxed(name, 0, incarnation, delay, place, body).expect(load::REFUSED);
 }
 
-/// Boxes a thread's closure, and passes its result or panic to `finish`. Catching the panic inside the box leaves fewer
-/// stack frames to unwind when the thread is killed.
-fn wrap<T>(
+/// Boxes a thread's closure, and passes its result or panic to `finish`.
+fn wrap<T: 'static, F: FnOnce() -> T + Send + 'static>(
+    place: CallSite,
+    body: F,
+    finish: impl FnOnce(Result<T>) + Send + 'static,
+) -> Box<dyn FnOnce(Duration) + Send> {
+    // Unoptimized code copies a closure into every stack frame that passes it on, so a large one gets its own box.
+    if const { size_of::<F>() > 512 } {
+        boxed_with_catch(place, boxed(body), finish)
+    } else {
+        boxed_with_catch(place, body, finish)
+    }
+}
+
+/// Implements `wrap`. Catching the panic inside the box leaves fewer stack frames to unwind when the thread is killed.
+fn boxed_with_catch<T>(
     place: CallSite,
     body: impl FnOnce() -> T + Send + 'static,
     finish: impl FnOnce(Result<T>) + Send + 'static,
@@ -183,7 +196,7 @@ fn start_os_thread(
     builder.spawn(body).map(|started| Some((Handle::Outside(started.thread().clone()), End::Outside(started))))
 }
 
-/// Boxes a run's main closure, so that the code that starts a run is compiled once per `T` instead of once per closure.
+/// Boxes a closure, so that the code that runs it is compiled once per `T` instead of once per closure.
 /// The shorter compile time is worth the extra allocation.
 ///
 /// `black_box` prevents a tail call, so that the closure's frame stays on the stack and reports can show its line.
