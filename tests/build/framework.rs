@@ -4,7 +4,8 @@
 //! that no other list covers, and forwards the lists that it receives from dependencies. The `tests` crate embeds all
 //! of these lists.
 //!
-//! A manifest can name this file directly, or use `precompiled.rs`, which compiles faster.
+//! A manifest can name this file directly, or use `precompiled.rs`. The latter needs a build dependency, and saves
+//! time mainly for optimized crates.
 
 include!("source_list.rs");
 

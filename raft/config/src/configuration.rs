@@ -62,8 +62,14 @@ impl Configuration {
     }
 
     /// Decodes a configuration from a log command. Returns `None` for any other command, without decoding it.
+    #[inline]
     pub fn from_command(command: &[u8]) -> Option<Self> {
-        labrpc::decode(command.strip_prefix(PREFIX)?).ok()
+        Self::decode(command.strip_prefix(PREFIX)?)
+    }
+
+    #[cold]
+    fn decode(bytes: &[u8]) -> Option<Self> {
+        labrpc::decode(bytes).ok()
     }
 
     /// Returns the configuration for the next phase of a membership change, or `None` if this one is `Stable`.

@@ -57,6 +57,8 @@ impl Watcher for Replies {
     }
 }
 
+// The functions below are called only for a message that is leaving its sender.
+
 /// Reports a message that needs a role that its sender never had in that term. Also reports a candidate that answers
 /// the leader of its term and stays a candidate.
 fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {

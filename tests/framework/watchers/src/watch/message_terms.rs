@@ -63,14 +63,14 @@ struct Rising {
 
 impl ServerTerms {
     /// Notes that the server is the leader or hears from one at `moment`, which allows it to ignore RequestVotes (§6).
-    /// Those that arrived more than `late` ago still oblige it to adopt their terms.
+    /// Those that arrived more than [`late()`] ago still oblige it to adopt their terms.
     fn has_leader(&mut self, model: &ClusterModel, moment: Duration) {
         self.heed(model, moment);
         self.leader = self.leader.max(Some(moment));
         self.candidates.clear();
     }
 
-    /// Requires the server to have adopted the term of each RequestVote that arrived more than `late` before `moment`.
+    /// Requires the server to have adopted the term of each RequestVote that arrived more than [`late()`] before `moment`.
     /// Until then, a message from a leader could still allow it to ignore that request.
     #[inline]
     fn heed(&mut self, model: &ClusterModel, moment: Duration) {
@@ -94,7 +94,7 @@ impl Rising {
         }
     }
 
-    /// Returns the highest term that was first seen more than `late` before `moment`, and when it was seen. A message
+    /// Returns the highest term that was first seen more than [`late()`] before `moment`, and when it was seen. A message
     /// that leaves at `moment` should not have a lower term, even if it was delayed.
     fn settled(&self, moment: Duration, late: Duration) -> (Term, Duration) {
         if self.highest.1 + late < moment { self.highest } else { self.before }
@@ -178,7 +178,8 @@ impl Watcher for Terms {
         if !is_reply && own.is_some_and(|own| own > term) {
             return Ok(()); // It was made when that was its term.
         }
-        // Nearly always, the server has already sent this term, and has seen no higher one.
+        // Nearly always, the server has already sent this term, and has seen no higher one. None of the checks below
+        // can fail then. If you add one that can, put it above this shortcut.
         let is_current = term == terms.sent.highest.0 && term >= terms.received.highest.0;
         let answers_in_term =
             || asked == Some(term) && model.open(me, event.call).is_none_or(|open| open.term_before <= term);
