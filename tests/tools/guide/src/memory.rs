@@ -11,6 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::RunName;
 
+#[expect(deprecated, reason = "older programs may use it")]
+pub use crate::compat::PassedOver;
+
 const VERSION: u32 = 1;
 
 /// What is known about each part, by the part's name.
