@@ -131,7 +131,7 @@ impl Injector {
         }
     }
 
-    /// Injects the fault `deed` (such as a crash or an isolation) on `server`, and schedules its later repair. If this
+    /// Injects `action` (such as a crash or an isolation) on `server`, and schedules its later repair. If this
     /// crashes the server that the calling thread belongs to, the call does not return.
     pub(super) fn inject(&self, lab: &Lab, server: usize, action: FaultAction) {
         let (after_ms, repair) = match action {

@@ -94,7 +94,7 @@ impl Rising {
         }
     }
 
-    /// Returns the highest term that was first seen more than [`late()`] before `moment`, and when it was seen. A message
+    /// Returns the highest term that was first seen more than `late` before `moment`, and when it was seen. A message
     /// that leaves at `moment` should not have a lower term, even if it was delayed.
     fn settled(&self, moment: Duration, late: Duration) -> (Term, Duration) {
         if self.highest.1 + late < moment { self.highest } else { self.before }

@@ -87,7 +87,8 @@ mod tests {
 
     #[test]
     fn only_a_broken_rule_without_harm_is_offered_and_only_once() {
-        let run = offer(&[], &failing("backup_2b", Code::GapAccepted)).expect("it is no harm");
+        let run =
+            offer(&[], &failing("backup_2b", Code::GapAccepted)).expect("a violation without harm can be skipped");
         assert_eq!((&*run.test, run.seed), ("backup_2b", 7));
         for code in [Code::CommandsAppliedDiffer, Code::Panic, Code::NoProgress, Code::TwoHolders] {
             assert_eq!(offer(&[], &failing("backup_2b", code)), None, "{code}");
