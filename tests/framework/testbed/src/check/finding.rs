@@ -76,6 +76,9 @@ pub struct Finding {
     pub detail: String,
     /// Further facts for the reader, one per line.
     pub notes: Vec<String>,
+    /// What the student's code probably does wrong. Every other text of a finding states only what happened in the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guess: Option<String>,
     /// One status line for each server, as the test saw it. A run whose events were recorded reports a fuller table.
     pub servers: Vec<String>,
     /// A message from another component, such as labsim, that is shown in place of the code's message template.
@@ -141,6 +144,7 @@ impl Finding {
             subject: String::new(),
             detail: String::new(),
             notes: Vec::new(),
+            guess: None,
             servers: Vec::new(),
             quoted: None,
             blame: None,
@@ -230,8 +234,9 @@ impl Finding {
         Self { wrong_fact: Some(Box::new(fact)), ..self }
     }
 
-    /// Makes the narrated event at the time `at` the main location of the report, with `label` beside it. That event needs
-    /// the field `place`. If `at` is `None`, the report marks no line, and `label` should say where to look.
+    /// Makes the narrated event at the time `at` the main location of the report, as a place to start. That event needs
+    /// the field `place`, and `label` says what happened there. If `at` is `None`, the report marks no line, and `label`
+    /// should say where to look.
     #[must_use]
     pub fn origin(self, at: Option<Duration>, label: impl Into<String>) -> Self {
         Self { blame: Some(Box::new(Blame { at, place: None, label: label.into() })), ..self }
@@ -247,6 +252,13 @@ impl Finding {
     #[must_use]
     pub fn notes(self, notes: Vec<String>) -> Self {
         Self { notes, ..self }
+    }
+
+    /// Says what the student's code probably does wrong, such as `the clerk counts a promise twice`. A report labels
+    /// this text as a guess. Do not make a guess that the run contradicts.
+    #[must_use]
+    pub fn guess(self, guess: impl Into<String>) -> Self {
+        Self { guess: Some(guess.into()), ..self }
     }
 
     /// Blames the calling thread, and the source line of its last critical section. A finding that has a place already,

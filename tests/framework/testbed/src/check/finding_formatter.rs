@@ -43,9 +43,10 @@ impl Finding {
         self.quoted.iter().flat_map(|quoted| quoted.lines().skip(1)).chain(self.notes.iter().map(String::as_str))
     }
 
-    /// Returns the full message: the sentence, the further lines, and a status line for each server.
+    /// Returns the full message: the sentence, the further lines, the guess, and a status line for each server.
     pub fn message(&self) -> String {
-        let further = self.further_lines().chain(self.servers.iter().map(String::as_str));
+        let guess = self.guess.as_ref().map(|guess| format!("guess: {guess}"));
+        let further = self.further_lines().chain(guess.as_deref()).chain(self.servers.iter().map(String::as_str));
         further.fold(self.sentence(), |message, line| message + "\n" + line)
     }
 

@@ -12,7 +12,7 @@
 //! | `check` | `what` | one of the test's checks passes |
 //! | `violation` | `rule`, `kind`, `message`, `moments_us`, `waited_since_us`, `sent_since_us`, `is_omission`, `code`, `class`; `finding`, which contains the whole [`Finding`](crate::check::Finding) | a finding ends the run |
 //! | `warning` | the fields of a `violation` | a warning is reported for the first time |
-//! | `remark` | `narration` | a test or a watcher calls [`narrate`] |
+//! | `remark` | `narration`, and `waker` as in a `flow` event | a test or a watcher calls [`narrate`] |
 //!
 //! In a `result` event, `outcome` is human-readable text. For a key-value clerk, `ending` is `done`, `failed`,
 //! `unknown` or `value`. In the last case, `returned` holds the value.
@@ -53,10 +53,14 @@ pub fn describe_message(observed: &ObservedMessage<'_>) {
     }
 }
 
+/// Omits the middle of a long text. Its start has the IDs, and values that grow by appending differ at their ends.
 fn clipped(mut text: String) -> String {
-    if let Some((end, _)) = text.char_indices().nth(SAYS_CHARS_MAX) {
-        text.truncate(end);
-        text += " ..";
+    let head = text.char_indices().nth(SAYS_CHARS_MAX / 2);
+    let tail = text.char_indices().nth_back(SAYS_CHARS_MAX / 2 - 1);
+    if let (Some((head_end, _)), Some((tail_start, _))) = (head, tail)
+        && head_end < tail_start
+    {
+        text.replace_range(head_end..tail_start, " .. ");
     }
     text
 }
@@ -143,6 +147,9 @@ pub fn narrate(text: impl FnOnce() -> String) -> Duration {
 /// shows the field `place` as a source line, and the story of a passing run includes the events with the field
 /// `is_highlight`. If an event has the field `is_exit`, no story mentions a crash that follows that event directly.
 pub fn narrate_as(kind: &'static str, text: impl FnOnce() -> String, fields: impl FnOnce() -> Vec<Field>) -> Duration {
-    record::emit_as(Class::Milestone, kind, || [fields(), vec![("narration", text().into())]].concat());
+    record::emit_as(Class::Milestone, kind, || {
+        let waker = record::sections().into_iter().filter(|(name, _)| *name == "waker");
+        fields().into_iter().chain(waker).chain([("narration", text().into())]).collect()
+    });
     labsim::elapsed()
 }

@@ -6,8 +6,8 @@
 //! The event for a Raft message contains the message's fields. For any other message, the `says` field holds its
 //! `Debug` output. A `send` event also includes `nth`, the number that a scenario file uses to refer to the call. The
 //! event for an AppendEntries request lists the `terms` of its entries and the `digest` of its first command, and its
-//! `send` event includes the `digests` of all commands. The event for an InstallSnapshot request includes the `digest`
-//! of its data.
+//! `send` event includes the `digests` of all commands, and `has_configuration` if one of them is a configuration. The
+//! event for an InstallSnapshot request includes the `digest` of its data.
 //!
 //! The following kinds of events are recorded in addition to those from [`labsim::record`], labrpc and the testbed:
 //!
@@ -21,6 +21,7 @@
 //! | `append` | `from`, `terms`, `digests` | entries were added |
 //! | `snapshot` | `index`, `term` | the last entry covered by the server's snapshot has changed |
 //! | `members` | `index`, `configuration` (as text), `stage`, `old`, `new` | the latest configuration in the log has changed |
+//! | `membership` | `server` (the group's first), `first_members` | a group is created in which only some servers are initial members |
 //! | `commit`, `applied` | `index` | the index has increased |
 //! | `progress` | `peers`, `next`, `matched` | a leader's knowledge of its peers has changed |
 //! | `saved` | `index`, `term`, `vote` | the server may have saved this term, this vote and its log up to `index` |

@@ -27,9 +27,9 @@ pub struct Recorder {
     /// For each server, the state that it last published (without entries), and a copy of its log.
     last: Vec<Option<(View, Log)>>,
     /// The mapping from the group's servers to simulator nodes. An event's `server` field holds the node's number.
-    pub(crate) group: GroupLayout,
+    group: GroupLayout,
     /// The number of servers in the first configuration.
-    pub(crate) first_members: usize,
+    first_members: usize,
     /// For each server, whether its disk was synced since it last published its state.
     synced: Vec<bool>,
     /// For each server, what was last recorded as saved on its disk: the last index, the term, and the vote.
@@ -49,6 +49,17 @@ impl Recorder {
             saved: vec![(0, 0, None); servers],
             states_at: 0,
         })
+    }
+
+    /// Assigns the recorder to `group`, whose first `first_members` servers are its initial members.
+    pub(crate) fn set_group(&mut self, group: &GroupLayout, first_members: usize) {
+        self.group = group.clone();
+        self.first_members = first_members;
+        // A `boot` event has this number too, but servers without a view have no such event.
+        if first_members < self.last.len() {
+            let fields = vec![("server", group.first.into()), ("first_members", first_members.into())];
+            record::emit_as(Class::Milestone, "membership", || fields);
+        }
     }
 
     /// Forgets a starting server's last published state, so that its next state is recorded as a `boot` event.
@@ -251,6 +262,9 @@ fn fields_of(contents: &Contents, is_leaving: bool) -> Vec<Field> {
             if is_leaving {
                 let digests = args.entries.iter().map(|entry| short_digest(Shown::of(entry).digest));
                 fields.push(("digests", Vec::from_iter(digests).into()));
+                if args.entries.iter().any(|entry| Configuration::from_command(&entry.command).is_some()) {
+                    fields.push(("has_configuration", true.into()));
+                }
             }
             fields
         }

@@ -163,7 +163,7 @@ impl Watchers {
         self.model.members = configuration_tracker::Members::new(first_members);
         self.witness = witness_of(self.model.count(), first_members);
         if let Some(recorder) = &mut self.recorder {
-            (recorder.group, recorder.first_members) = (group.clone(), first_members);
+            recorder.set_group(group, first_members);
         }
         self
     }

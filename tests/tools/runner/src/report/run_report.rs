@@ -147,7 +147,7 @@ fn render(
         Note::of("story", run_facts::steps(story), MOMENT_WIDTH),
         Note::of("note", run_facts::symptom(report), 0),
         Note::of("possible cause", further_causes(&report.run, leading), 2),
-        Note::of("help", &story.hint, 0),
+        Note::of("guess", story.hint.as_ref().or(finding.guess.as_ref()), 0),
         output.printed(style),
     ];
     let details_at = notes.len();
