@@ -122,9 +122,11 @@ pub(crate) struct ReduceCall {
 }
 
 /// Describes how the arguments to a reduce call differ from those in a sequential run.
+#[derive(Clone)]
 pub(crate) struct Flaw {
     pub(crate) message: String,
     pub(crate) origin: Origin,
+    pub(crate) guess: Option<&'static str>,
     pub(crate) evidence: Vec<Duration>,
 }
 

@@ -10,7 +10,7 @@ use mapreduce_interface::{decode, output_name, partition};
 use testbed::{CodeDefinition, Finding, WrongFact};
 
 use crate::codes::{KEY_LOST, MIXED_ATTEMPTS, OUTPUT_DAMAGED, WRONG_OUTPUT, WRONG_VALUES, WRONG_VALUES_UNUSED};
-use crate::file_table::Origin;
+
 use crate::ledger::{Flaw, Ledger, ReduceCall, Worker};
 
 /// The maximum number of characters that a message quotes from a string produced by the student's code.
@@ -22,7 +22,8 @@ pub(crate) struct Defect {
     code: Option<CodeDefinition>,
     pub(crate) message: String,
     pub(crate) evidence: Vec<Duration>,
-    origin: Option<Box<Origin>>,
+    /// The reduce call with wrong values that caused the defect, if there is one.
+    flaw: Option<Box<Flaw>>,
 }
 
 impl Ledger {
@@ -30,14 +31,14 @@ impl Ledger {
     /// event, and `too_early` is the code to report if a key has not been written yet.
     pub(crate) fn check_claim(&mut self, claim: &str, at: Duration, too_early: CodeDefinition) -> Option<Finding> {
         self.finished_at.get_or_insert(at);
-        let Defect { code, message, evidence, origin } = self.find_defect()?;
+        let Defect { code, message, evidence, flaw } = self.find_defect()?;
         let finding = match code {
             Some(code) => code.finding(message),
             None => self.with_unfinished_file(too_early.finding(format!("{claim}, but {message}"))),
         };
         // If reduce received wrong values, the report should end at that call rather than at the claim.
         let end = (code != Some(WRONG_VALUES)).then_some(at);
-        Some(with_origin(finding, origin).evidence(self.with_incidents(evidence.into_iter().chain(end))))
+        Some(with_origin(finding, flaw.as_deref()).evidence(self.with_incidents(evidence.into_iter().chain(end))))
     }
 
     /// If the result for a missing key was written to some other file, points `finding` at the last change
@@ -53,7 +54,7 @@ impl Ledger {
     /// Rechecks the outputs after the file operation at time `at`, if the job has already been declared done.
     pub(crate) fn check_change(&self, operation: &str, at: Duration) -> Option<Finding> {
         let finished_at = self.finished_at?;
-        let Defect { code, message, mut evidence, origin } = self.find_defect()?;
+        let Defect { code, message, mut evidence, flaw } = self.find_defect()?;
         let message = match code {
             Some(_) => message,
             None => {
@@ -63,7 +64,7 @@ impl Ledger {
         };
         let evidence = self.with_incidents(evidence.into_iter().chain([finished_at, at]));
         let finding = OUTPUT_DAMAGED.finding(format!("{operation} after the job had finished: {message}"));
-        Some(with_origin(finding.evidence(evidence), origin))
+        Some(with_origin(finding.evidence(evidence), flaw.as_deref()))
     }
 
     /// Returns a warning for the first reduce call that received wrong values while its result was still needed.
@@ -75,13 +76,9 @@ impl Ledger {
             calls().any(|other| other.key == call.key && other.at < call.at && other.flaw.is_none())
         };
         let call = calls().filter(|call| call.flaw.is_some() && !is_late(call)).min_by_key(|call| call.at)?;
-        let Flaw { message, evidence, origin: (at, label) } = call.flaw.as_ref()?;
-        Some(
-            WRONG_VALUES_UNUSED
-                .finding(format!("{message}; the result did not reach an output file"))
-                .evidence(evidence.clone())
-                .origin(*at, *label),
-        )
+        let flaw = call.flaw.as_ref()?;
+        let finding = WRONG_VALUES_UNUSED.finding(format!("{}; the result did not reach an output file", flaw.message));
+        Some(with_origin(finding.evidence(flaw.evidence.clone()), Some(flaw)))
     }
 
     pub(crate) fn find_defect(&self) -> Option<Defect> {
@@ -97,7 +94,7 @@ impl Ledger {
         for name in (0..self.scenario.workload.reduces).map(output_name) {
             let Some(file) = self.files.get(&name) else { continue };
             let wrong =
-                |message| Defect { code: Some(WRONG_OUTPUT), message, evidence: file.changes.clone(), origin: None };
+                |message| Defect { code: Some(WRONG_OUTPUT), message, evidence: file.changes.clone(), flaw: None };
             let pairs = decode(&file.bytes)
                 .map_err(|error| wrong(format!("the output file {name} cannot be decoded: {error}")))?;
 
@@ -130,13 +127,13 @@ impl Ledger {
         call: &ReduceCall,
         attempts: &mut BTreeMap<usize, Duration>,
     ) -> Result<(), Defect> {
-        if let Some(Flaw { message, evidence, origin }) = &call.flaw {
+        if let Some(flaw @ Flaw { message, evidence, .. }) = &call.flaw {
             let message = format!("{message}; the result is in {output}");
             return Err(Defect {
                 code: Some(WRONG_VALUES),
                 message,
                 evidence: evidence.clone(),
-                origin: Some(Box::new(*origin)),
+                flaw: Some(Box::new(flaw.clone())),
             });
         }
 
@@ -150,7 +147,7 @@ impl Ledger {
                     code: Some(MIXED_ATTEMPTS),
                     message,
                     evidence: vec![first, attempt, call.at],
-                    origin: None,
+                    flaw: None,
                 });
             }
         }
@@ -187,7 +184,7 @@ impl Ledger {
             code,
             message: format!("the key {key:?} is missing from the output; {progress}"),
             evidence,
-            origin: None,
+            flaw: None,
         }
     }
 
@@ -201,17 +198,20 @@ impl Ledger {
     }
 }
 
-fn with_origin(finding: Finding, origin: Option<Box<Origin>>) -> Finding {
-    match origin.as_deref() {
-        Some(&(at, label)) => finding.origin(at, label),
-        None => finding,
-    }
+fn with_origin(mut finding: Finding, flaw: Option<&Flaw>) -> Finding {
+    let Some(&Flaw { origin: (at, label), guess, .. }) = flaw else { return finding };
+    finding.guess = guess.map(str::to_owned);
+    finding.origin(at, label)
 }
 
-/// Quotes a string produced by the student's code, truncating it if it is too long.
+/// Quotes a string produced by the student's code. A long string keeps both ends, since it often begins like a correct one.
 pub(crate) fn quoted(text: &str) -> String {
-    match text.char_indices().nth(QUOTED_CHARS_MAX) {
-        Some((end, _)) => format!("{:?}..", &text[..end]),
-        None => format!("{text:?}"),
+    let head = text.char_indices().nth(QUOTED_CHARS_MAX / 2);
+    let tail = text.char_indices().nth_back(QUOTED_CHARS_MAX / 2 - 1);
+    match head.zip(tail) {
+        Some(((head_end, _), (tail_start, _))) if head_end < tail_start => {
+            format!("{:?}..{:?}", &text[..head_end], &text[tail_start..])
+        }
+        _ => format!("{text:?}"),
     }
 }

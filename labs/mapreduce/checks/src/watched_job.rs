@@ -206,17 +206,16 @@ impl Ledger {
 
     /// Checks that the reduce call at time `at` received exactly the values that map produces for `key`.
     fn find_flaw(&self, worker: usize, key: &str, values: &[String], at: Duration) -> Option<Flaw> {
-        let flaw = |words: String, mut evidence: Vec<Duration>, origin: Option<Origin>| {
-            let origin = origin.unwrap_or((
-                Some(at),
-                "the wrong values first appear here; check how they are encoded, read and grouped",
-            ));
+        let flaw = |words: String, mut evidence: Vec<Duration>, origin: Option<Origin>, guess| {
+            let origin = origin.unwrap_or((Some(at), "reduce receives the wrong values here"));
             evidence.push(at);
-            Some(Flaw { message: format!("W{worker} called reduce({}) {words}", quoted(key)), evidence, origin })
+            let message = format!("W{worker} called reduce({}) {words}", quoted(key));
+            Some(Flaw { message, evidence, origin, guess })
         };
+        let garbled = Some("the pairs are encoded, read or grouped incorrectly");
         let inputs = &self.scenario.workload.inputs;
         if inputs[0].count_of(key) == 0 {
-            return flaw("although map never returned that key".to_owned(), Vec::new(), None);
+            return flaw("although map never returned that key".to_owned(), Vec::new(), None, garbled);
         }
 
         // Each value identifies the map call that emitted it, so the values can be counted per input.
@@ -229,6 +228,7 @@ impl Ledger {
                     format!("with the value {}, which map never returned{example}", quoted(value)),
                     Vec::new(),
                     None,
+                    garbled,
                 );
             };
             counts[source.input] += 1;
@@ -236,25 +236,31 @@ impl Ledger {
 
         // Report the first input that contributed too many or too few values.
         let input = (0..inputs.len()).find(|input| counts[*input] != inputs[*input].count_of(key))?;
-        let (evidence, origin) = self.trace_values(worker, input, key, at);
+        let (evidence, origin, guess) = self.trace_values(worker, input, key);
         let values = if counts[input] == 1 { "1 value".to_owned() } else { format!("{} values", counts[input]) };
         let input = &inputs[input];
         flaw(
             format!("with {values} from {}, but map produces {} for that input", input.name, input.count_of(key)),
             evidence,
             origin,
+            guess,
         )
     }
 
-    /// Traces the values for `key` from `input` to the reduce call at time `at`. Returns the relevant events and, if
-    /// known, the origin of the error.
-    fn trace_values(&self, worker: usize, input: usize, key: &str, at: Duration) -> (Vec<Duration>, Option<Origin>) {
+    /// Traces the values for `key` from `input` to `worker`'s reduce call. Returns the relevant events and, if
+    /// known, the origin of the error or a guess at its cause.
+    fn trace_values(
+        &self,
+        worker: usize,
+        input: usize,
+        key: &str,
+    ) -> (Vec<Duration>, Option<Origin>, Option<&'static str>) {
         let reads = &self.workers[worker].reads;
         let suspects = Vec::from_iter(reads.iter().rev().filter(|read| read.input == Some(input)).take(2));
         if !suspects.is_empty() {
             // The report has room for four events, so divide them among the suspect reads.
             let evidence = suspects.iter().flat_map(|read| read.evidence.iter().rev().take(4 / suspects.len()));
-            return (evidence.copied().collect(), suspects.iter().find_map(|read| read.damage));
+            return (evidence.copied().collect(), suspects.iter().find_map(|read| read.damage), None);
         }
 
         // The worker has read nothing from this input, so look for the file that contains the values.
@@ -265,6 +271,7 @@ impl Ledger {
             return (
                 evidence,
                 Some((None, "check that every map task has written its files before a reduce task reads them")),
+                None,
             );
         };
 
@@ -272,14 +279,11 @@ impl Ledger {
         let changes = &self.files.files[inode].changes;
         evidence.extend(changes);
         if self.files.names.values().any(|named| *named == inode) {
-            return (
-                evidence,
-                Some((Some(at), "the task did not read the file with these values; check which files it is assigned")),
-            );
+            return (evidence, None, Some("the reduce task does not read the file with these values"));
         }
         let failed_read = reads.iter().find(|read| read.is_missing && read.evidence.first() == changes.last());
         evidence.extend(failed_read.and_then(|read| read.evidence.last()));
         let removal = self.files.files[inode].removed_at;
-        (evidence, Some((removal, "the file with these values was removed or replaced while a task still needed it")))
+        (evidence, Some((removal, "the file with these values was removed or replaced")), None)
     }
 }

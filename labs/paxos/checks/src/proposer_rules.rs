@@ -101,11 +101,8 @@ impl ProposerRules {
             let Some((earlier, late)) = self.late_promises.last().filter(|_| completes_majority) else {
                 return Some(finding.evidence(evidence()));
             };
-            let note = format!(
-                "S{}'s late promise for {} must not be counted toward the current round",
-                late.acceptor,
-                earlier.ballot_text()
-            );
+            let note = format!("S{}'s promise for {} arrived during this round", late.acceptor, earlier.ballot_text());
+            let finding = finding.guess("the clerk counts late promises for an earlier round");
             return Some(finding.evidence(evidence().chain([late.at])).notes(vec![note]));
         }
 

@@ -185,7 +185,7 @@ impl FindingLog {
             finding =
                 Finding::new(Code::ThreadLeftAfterKill).on_node(hazard.node).since(killed).place(Some(hazard.place));
             finding.thread = Some(hazard.thread.clone());
-            finding.notes.push("its condition became true, but `kill` did not notify the Condvar".to_owned());
+            finding.notes.push("its condition became true, but no thread notified the Condvar".to_owned());
         }
         let Err(fatal) = self.admit(finding) else { return true };
         self.entries.lock().fatal.get_or_insert(fatal);

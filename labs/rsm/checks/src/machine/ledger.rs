@@ -209,10 +209,17 @@ impl Ledger {
                     .evidence([next.at, at].into_iter().chain(previous))
                     .origin(Some(at), format!("S{server} applies {label} here"))
             }
-            _ => COMMAND_APPLIED_TWICE
-                .finding(format!("S{server} applied {label} more often than it was submitted"))
-                .evidence(earlier.map(|first| first.at).into_iter().chain([at]))
-                .origin(Some(at), format!("S{server} applies {label} again here")),
+            _ => {
+                // An equal command may come later in the order, so only the end of the order proves an excess.
+                let problem = match expected {
+                    Some(next) => format!("again, but the next command is {}", next.label),
+                    None => "more often than it was submitted".to_owned(),
+                };
+                COMMAND_APPLIED_TWICE
+                    .finding(format!("S{server} applied {label} {problem}"))
+                    .evidence(earlier.map(|first| first.at).into_iter().chain([at]))
+                    .origin(Some(at), format!("S{server} applies {label} again here"))
+            }
         }
     }
 
@@ -234,7 +241,7 @@ impl Ledger {
             let message = format!("S{server} restored {} bytes that no machine's `snapshot` returned", bytes.len());
             let at = narrate_at(place, || message.clone());
             let finding = WRONG_STATE_RESTORED.finding(message).evidence([at]);
-            return Err(Box::new(finding.origin(Some(at), "pass the machine exactly the bytes that it produced")));
+            return Err(Box::new(finding.origin(Some(at), format!("S{server} restores these bytes here"))));
         };
         let at =
             narrate_at(place, || format!("S{server} restores a snapshot in which the counter is {}", snapshot.value));

@@ -92,7 +92,7 @@ fn get(testbed: &Testbed) {
     let get = client.start(leader, |clerk| clerk.get("k"));
     cluster.run_for(100 * MS);
     cluster.check(!get.is_done(), || {
-        format!("a get returned although S{leader} was disconnected, so the get did not go through the log")
+        format!("a get returned although S{leader} was disconnected, and could not commit it")
     });
 }
 

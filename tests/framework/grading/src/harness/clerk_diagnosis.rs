@@ -126,9 +126,8 @@ fn silent_clerk(mut finding: Finding, clerk: Node, tries: &[Try], last_sent_at: 
         .push(format!("the clerk has sent no requests since {}, and no server is handling one", at(last_sent_at)));
     finding.moments.extend(tries.last().map(|last| last.sent_at));
     let threads = waiting_thread_infos(clerk.id());
-    if threads.is_empty() {
-        finding.notes.push("none of the clerk's threads is blocked, so look for a sleep that is too long".to_owned());
-    }
+
     finding.notes.extend(threads.iter().map(ToString::to_string));
-    Some(finding.place(threads.first().map(|thread| thread.place)).detail(": it has stopped trying"))
+    let finding = finding.place(threads.first().map(|thread| thread.place));
+    Some(finding.guess_if(threads.is_empty(), "the clerk sleeps for too long"))
 }

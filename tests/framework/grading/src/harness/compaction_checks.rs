@@ -48,8 +48,11 @@ impl RaftGroup {
     pub fn check_snapshot_installed(&self, server: usize) {
         let has_received = self.shared.snapshot_receivers.lock().contains(&server);
         if !has_received || self.snapshot_bytes(server) == 0 {
-            let seen =
-                if has_received { "its disk has no `snapshot` file" } else { "it never answered an InstallSnapshot" };
+            let seen = if has_received {
+                "its `snapshot` file is missing or empty"
+            } else {
+                "it never answered an InstallSnapshot"
+            };
             let finding = Finding::of(Code::SnapshotNotInstalled, server_id(server), labsim::elapsed());
             self.end(finding.subject(seen).by_omission());
         }
@@ -73,7 +76,7 @@ impl RaftGroup {
         let ((bytes, server), allowed) = (logs.max().unwrap_or_default(), (SLACK * max) as u64);
         if bytes > allowed && self.snapshot_bytes(server) == 0 {
             let mut finding = Finding::of(Code::NoSnapshotMade, server_id(server), labsim::elapsed());
-            finding.notes.push(format!("its disk has no `snapshot` file, although `max_raft_state` is {max}"));
+            finding.notes.push(format!("its `snapshot` file is missing or empty, although `max_raft_state` is {max}"));
             finding.notes.push(format!("the tests allow a log of {SLACK} times that size"));
             self.end(finding.actual(bytes).expected(allowed).by_omission());
         }

@@ -78,8 +78,9 @@ impl RaftGroup {
         self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
         // The watchers have warned of a long batch, with its line.
         if most > usual && what != EXCESS {
-            let finding = Finding::new(Code::Thrift).figure(what).actual(most).expected(usual).by_omission();
-            self.report(finding.detail(advice().map_or(String::new(), |advice| format!(": {advice}"))));
+            let mut finding = Finding::new(Code::Thrift).figure(what).actual(most).expected(usual).by_omission();
+            finding.guess = advice();
+            self.report(finding);
         }
     }
 
@@ -135,7 +136,7 @@ impl RaftGroup {
 /// `warnings` explains the elections, and the timeout can expire during the `silence` that this network may cause.
 fn leader_advice(warnings: &[Finding], timeout: Range<Duration>, silence: Duration) -> Option<String> {
     if let Some(cause) = warnings.iter().find(|warning| DEPOSING_BUGS.contains(&warning.code)) {
-        return Some(format!("fix the `{}` warning first, because that bug causes extra elections", cause.code));
+        return Some(format!("fix the `{}` warning first, because that bug can cause extra elections", cause.code));
     }
     if timeout.start > silence {
         return advice(measurement_labels::LEADERS);

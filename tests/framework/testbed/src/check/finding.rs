@@ -261,6 +261,12 @@ impl Finding {
         Self { guess: Some(guess.into()), ..self }
     }
 
+    /// Makes a [guess](Self::guess) only if the run `supports` it.
+    #[must_use]
+    pub fn guess_if(self, supports: bool, guess: impl Into<String>) -> Self {
+        if supports { self.guess(guess) } else { self }
+    }
+
     /// Blames the calling thread, and the source line of its last critical section. A finding that has a place already,
     /// or is about something not done in time, stays unchanged.
     #[must_use]

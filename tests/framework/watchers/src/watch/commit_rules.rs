@@ -33,7 +33,14 @@ impl Watcher for Committed {
             let finding = finding.actual(commit_index).expected(last.index).evidence([moment]);
             return Err(match role {
                 RoleName::Leader => finding.rule(Rule::Leaders4),
-                _ => finding.detail(": commit only up to the last new entry, even if the leader has committed more"),
+                _ => {
+                    let has_risen = diff.before.is_some_and(|before| before.commit_index < commit_index);
+                    let is_append = |asked| matches!(asked, RequestSummary::Append { .. });
+                    finding.guess_if(
+                        has_risen && model.server(me).open.iter().any(|open| is_append(open.asked)),
+                        "the follower adopts `leader_commit` without limiting it to the last new entry",
+                    )
+                }
             });
         }
         // After a restart the first view starts with the snapshot, which was committed earlier.
@@ -90,7 +97,7 @@ fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
             continue;
         };
         let lacks = of_term(lacks);
-        let why = format!("; the AppendEntries it was handling {what} entry {lacks}, which is not in its log");
+        let why = format!("; an AppendEntries that it was handling {what} entry {lacks}, which is not in its log");
         return (code, why);
     }
     (Code::CommitOfOtherEntry, String::new())
@@ -137,15 +144,17 @@ fn judge_by(
         }
         let mut confirmed: Vec<(Index, ServerId)> = model.peers(me).map(|peer| (stored(peer), peer)).collect();
         shared_sort::by_key(&mut confirmed, |pair| std::cmp::Reverse(*pair));
-        let (code, why) = why_no_majority(model, me, term, index);
+        let (code, guess) = why_no_majority(model, me, term, index);
         let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} up to {stored}")).collect();
         let copies = 1 + confirmed.iter().filter(|(stored, _)| *stored >= index).count();
         let voters = members.configuration.old_and_new().0.len();
         let needed = voters / 2 + 1;
         let is_half = copies * 2 == voters && !model.has_changes();
         let half = if is_half { "; exactly half of the servers is not a majority" } else { "" };
-        let detail = format!("; acknowledged in this term: {}{half}{why}", list.join(", "));
-        return Err(finding(code).actual(copies as u64).expected(needed as u64).detail(detail));
+        let detail = format!("; acknowledged in this term: {}{half}", list.join(", "));
+        let mut finding = finding(code).actual(copies as u64).expected(needed as u64).detail(detail);
+        finding.guess = guess.map(str::to_owned);
+        return Err(finding);
     }
     let majority = majority.min(server.log.last().index);
     let term_there = server.log.term_at(majority).unwrap_or_default();
@@ -176,8 +185,8 @@ fn known_otherwise(model: &ClusterModel, me: ServerId, peer: ServerId, commit_in
     believed.filter(is_stored).unwrap_or(0)
 }
 
-/// Guesses which counting bug made a leader commit without a majority, and returns its code and an explanation.
-fn why_no_majority(model: &ClusterModel, me: ServerId, term: Term, index: Index) -> (Code, &'static str) {
+/// Guesses which counting bug made a leader commit without a majority, and returns its code and the guess.
+fn why_no_majority(model: &ClusterModel, me: ServerId, term: Term, index: Index) -> (Code, Option<&'static str>) {
     let server = model.server(me);
     let would_do = |counts: &dyn Fn(&PeerProgress) -> bool| {
         let counts = |of: &&PeerProgress| of.server != me && (server.confirmed(term, of.server) >= index || counts(of));
@@ -190,14 +199,11 @@ fn why_no_majority(model: &ClusterModel, me: ServerId, term: Term, index: Index)
         progress.matched >= index && other.is_some_and(|(_, other)| other >= index)
     };
     if would_do(&otherwise) {
-        (Code::CommitByStaleReplies, "; it may have counted replies from another term")
+        (Code::CommitByStaleReplies, Some("the leader counts replies from another term"))
     } else if would_do(&|progress| progress.next > index) {
-        (
-            Code::CommitByNextIndex,
-            "; it may have counted replicas using the next index (only a guess) instead of the match index",
-        )
+        (Code::CommitByNextIndex, Some("the leader counts replicas by their next index instead of their match index"))
     } else {
-        (Code::CommitWithoutMajority, "")
+        (Code::CommitWithoutMajority, None)
     }
 }
 

@@ -273,19 +273,16 @@ impl ServerState {
     }
 
     /// Looks for an event after `since` at which a server that shows no timer may have restarted it without a reason, so
-    /// that its election began at `moment`. Returns a clause for the report, and the source line of that event.
-    fn suspected_reset(&self, since: Duration, moment: Duration) -> (String, Section) {
+    /// that its election began at `moment`. Returns a guess for the report, and the source line of that event.
+    fn suspected_reset(&self, since: Duration, moment: Duration) -> Option<(String, Section)> {
         // A timer that was restarted later than this would not have expired yet.
         let latest = (moment + EARLY).saturating_sub(student().election_timeout().start);
         let suspects =
             [(self.adopted, "adopted a higher term"), (self.rejected_leader, "rejected a leader from an earlier term")];
         let suspects = suspects.into_iter().filter_map(|(reset, what)| Some((reset?, what)));
-        match suspects.filter(|((when, _), _)| since < *when && *when <= latest).max_by_key(|((when, _), _)| *when) {
-            Some(((when, place), what)) => {
-                (format!("; it {what} at {}, which should not reset the timer", at(when)), place)
-            }
-            None => (String::new(), None),
-        }
+        let suspects = suspects.filter(|((when, _), _)| since < *when && *when <= latest);
+        let ((when, place), what) = suspects.max_by_key(|((when, _), _)| *when)?;
+        Some((format!("the server reset its timer when it {what} at {}, which is no reason to do so", at(when)), place))
     }
 
     #[cold]
@@ -332,24 +329,30 @@ impl ServerState {
         let was_set = moved.is_some_and(|(moved, _)| moved + EARLY >= reported.since);
         // The record of that moment shows why it set its deadline.
         let again = moved.filter(|(moved, _)| is_late && *moved > until + EARLY);
+        let mut guess = None;
         let (seen, place) = match (again, due) {
             (Some((moved, place)), _) => {
                 (format!("; it reset its timer at {} without a valid reason", at(moved)), place)
             }
             (None, Some(due)) if is_late && due + LATE < moment => {
-                (format!("; its timer expired at {}, but no thread reacted in time", at(due)), candidacy)
+                (format!("; its timer had expired at {}", at(due)), candidacy)
             }
             (None, Some(_)) if !is_late && !was_set => {
                 ("; it did not reset its timer at that point".to_owned(), section)
             }
             (None, Some(_)) => (String::new(), moved.and_then(|(_, place)| place)),
-            (None, None) if is_late => self.suspected_reset(until + EARLY, moment),
+            (None, None) if is_late => {
+                let (suspicion, place) = self.suspected_reset(until + EARLY, moment).unzip();
+                guess = suspicion;
+                (String::new(), place.flatten())
+            }
             (None, None) => (String::new(), section),
         };
         let (start, end) = (timeout.start.as_millis(), timeout.end.as_millis());
         let finding = Finding::of(code, me, moment).term(term).actual(millis(waited)).expected(millis(limit));
-        let finding =
+        let mut finding =
             finding.subject(what).since(last.since).place(place.or(candidacy)).evidence(again.map(|(moved, _)| moved));
+        finding.guess = guess;
         Err(finding.detail(format!(" (raft::ELECTION_TIMEOUT is {start} to {end} ms){seen}")))
     }
 }

@@ -62,8 +62,8 @@ fn silent(
     } else {
         let timeout = student().election_timeout().start.as_millis();
         Finding::of(Code::HeartbeatLate, leader, moment).detail(format!(
-            "; {peer} may start an election after {timeout} ms of silence, so send heartbeats even while earlier \
-             calls are pending"
+            "; {peer} may start an election after {timeout} ms of silence, so a leader must \
+                  send heartbeats more often, whether or not earlier calls have returned"
         ))
     };
     finding.peer(peer).term(term).since(sent).evidence([sent]).by_omission()

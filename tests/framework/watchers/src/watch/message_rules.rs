@@ -84,14 +84,14 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     }
     let vote = last_view.voted_for.map_or("had not voted".to_owned(), |candidate| format!("had voted for {candidate}"));
     let own = last_view.term;
-    let advice = if role == RoleName::Candidate {
-        "only a candidate may send RequestVote: build the request in the critical section that starts the \
-         election, and use a separate RPC for pre-votes"
+    let guess = if role == RoleName::Candidate {
+        "the request is built outside the critical section that starts the election, or it is a pre-vote, which needs a \
+         separate RPC"
     } else {
-        "build each message in the critical section that checks the role and the term"
+        "the message is built outside the critical section that checks the role and the term"
     };
     let finding = finding(code).actual(term).expected(own).detail(format!(": it was in term {own} and {vote}"));
-    Err(finding.notes(vec![advice.to_owned()]))
+    Err(finding.guess(guess))
 }
 
 /// Reports a request that misdescribes its sender's log, such as a RequestVote with a wrong last entry. The check is

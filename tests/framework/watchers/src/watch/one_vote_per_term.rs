@@ -158,8 +158,8 @@ fn left_over(moment: Duration, model: &ClusterModel, before: Option<LastView>, v
         return Ok(());
     }
     let finding = Finding::of(Code::VoteLeftOver, voter, moment).peer(candidate).term(term).actual(before.term);
-    let why = format!(": {candidate} did not request a vote in term {term}; clear the vote when the term changes");
-    Err(finding.detail(why).evidence([before.at, moment]))
+    let why = format!(": {candidate} did not request a vote in term {term}");
+    Err(finding.detail(why).guess("the vote is not cleared when the term changes").evidence([before.at, moment]))
 }
 
 #[cfg(test)]

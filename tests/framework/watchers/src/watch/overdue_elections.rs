@@ -101,7 +101,7 @@ fn overdue(
             finding.place(timer).detail(format!("; its timer was set to expire at {}", at(due)))
         }
         Some(Some(due)) => {
-            let passed = format!("; its timer expired at {}, but no thread reacted", at(due));
+            let passed = format!("; its timer had expired at {}", at(due));
             with_threads(finding.place(timer).detail(passed))
         }
     }

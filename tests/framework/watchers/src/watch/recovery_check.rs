@@ -250,7 +250,7 @@ impl RecoveryCheck {
     /// Directs the report to the code that saves or loads the state, unless that code is known to work.
     fn with_origin(&self, finding: Finding, model: &ClusterModel, server: ServerId, promise: Promise) -> Finding {
         if let Some(line) = self.overwriting_line(model, server) {
-            return finding.origin_line(line, "saved but not restored: a restart overwrites the saved state here");
+            return finding.origin_line(line, "a restart overwrites the saved state here");
         }
         let has_saved = super::has_past(&disk::image_of(model.group.node(server)));
         let Some(field) = self.restored.missing(promise).filter(|_| has_saved) else { return finding };

@@ -243,16 +243,17 @@ impl SendDeadline {
         // A reply to a snapshot does not count as a rejection, even if an earlier request was rejected.
         if sent.may_be_rejection && model.server(leader).answers.get(&peer) == Some(&(term, false)) {
             let finding = finding(Code::RetryLate, sent.heard).place(sent.section);
-            return finding.detail(": retry with an earlier entry immediately, not with the next heartbeat");
+            return finding.detail(": a leader must retry with an earlier entry immediately");
         }
         let confirmed = model.server(leader).confirmed(term, peer);
         let lost = sent.unanswered.iter().filter(|(_, first, _)| sent.term == term && *first > confirmed);
         if let Some(&(_, first, left)) = lost.min_by_key(|(_, first, _)| *first) {
             return finding(Code::LostRequestNotResent, left).index(first).place(sent.section);
         }
-        finding(Code::CommandSentLate, since).index(entry).place(section).detail(format!(
-            ", although no call to {peer} was pending: send new commands immediately, not with the next heartbeat"
-        ))
+        finding(Code::CommandSentLate, since)
+            .index(entry)
+            .place(section)
+            .detail(format!(", although no call to {peer} was pending: a leader must send new commands immediately"))
     }
 }
 

@@ -51,17 +51,16 @@ impl Applies {
         self.offered.insert(index);
     }
 
-    /// Returns a hint to append to a failure message if no client's command was accepted at `index`, and otherwise an
-    /// empty string. The hint says that a leader has added an entry of its own there, such as a no-op, which these labs
-    /// do not allow.
+    /// The guess about an index that `start` has never returned.
+    pub const NO_OP_GUESS: &str = "a new leader appends a no-op entry, which these labs do not allow";
+
+    /// Returns a clause to append to a failure message if `start` has never returned `index`, and otherwise an empty
+    /// string. [`NO_OP_GUESS`](Self::NO_OP_GUESS) is the usual cause.
     pub fn explain(&self, index: Index) -> String {
         if self.offered.contains(&index) {
             return String::new();
         }
-        format!(
-            "; no client submitted the entry at index {index}, so a leader must have added it: in these labs, a \
-             new leader must not append a no-op entry"
-        )
+        format!("; no call to `start` returned index {index}")
     }
 
     /// Records that a service receives `command`, and checks that `index` is the next one and that other services got
@@ -80,6 +79,7 @@ impl Applies {
                 .index(index)
                 .actual(index)
                 .expected(due)
+                .guess_if(!own.is_empty(), Self::NO_OP_GUESS)
                 .detail(own));
         }
         self.last[slot(server)] = index;
@@ -116,7 +116,8 @@ impl Applies {
         if first == command {
             return Ok(());
         }
-        let (first, then, second, now) = (show(first), at(*since), show(command), at(moment));
+        let [first, second] = show_both(first, command);
+        let (then, now) = (at(*since), at(moment));
         let finding = Finding::of(Code::CommandsAppliedDiffer, server, moment).peer(*by).index(index).since(*since);
         Err(finding.detail(format!(": {by} applied {first} at {then}, but {server} applied {second} at {now}")))
     }
@@ -155,7 +156,7 @@ impl Applies {
         for (at_index, (command, agreed)) in (1..).zip(commands.iter().zip(&self.agreed)) {
             let (first, by, since) = agreed;
             if command != first {
-                let (has, was) = (show(command), show(first));
+                let [has, was] = show_both(command, first);
                 return wrong(format!(
                     "contained {has} at index {at_index}, where {by} applied {was} at {}",
                     at(*since)
@@ -226,6 +227,18 @@ pub fn show(command: &Bytes) -> String {
     }
 }
 
+/// Formats two different commands. If [`show`] omits all the bytes in which they differ, adds the first such byte.
+fn show_both(one: &Bytes, other: &Bytes) -> [String; 2] {
+    let commands = [one, other];
+    let shown = commands.map(|command| show(command));
+    match one.iter().zip(other).position(|(one, other)| one != other) {
+        Some(offset) if shown[0] == shown[1] => {
+            commands.map(|command| format!("{} with {:02x} at offset {offset}", shown[0], command[offset]))
+        }
+        _ => shown,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -233,6 +246,13 @@ mod tests {
 
     const A: ServerId = ServerId(0);
     const B: ServerId = ServerId(1);
+
+    #[test]
+    fn long_commands_are_shown_with_the_byte_in_which_they_differ() {
+        let [one, other] = ["a", "b"].map(|end| command(&("x".repeat(30) + end)));
+        let [one, other] = show_both(&one, &other);
+        assert!(one.ends_with("with 61 at offset 30") && other.ends_with("with 62 at offset 30"), "{one}, {other}");
+    }
 
     fn command(text: &str) -> Bytes {
         Bytes::copy_from_slice(text.as_bytes())
@@ -290,7 +310,7 @@ mod tests {
             applies.command(Duration::ZERO, A, 2, &command("x")).unwrap_err().message
         };
         assert_eq!(message(&[1, 2]), "S0 applied index 2 at 0.000s, but index 1 was next");
-        assert!(message(&[2]).contains("the entry at index 1, so a leader must have added it"));
+        assert!(message(&[2]).contains("returned index 1\nguess: a new leader appends a no-op"));
     }
 
     #[test]

@@ -496,7 +496,7 @@ fn a_late_election_without_a_deadline_leads_back_to_the_step_down() {
         play.travel(1, S0, S1, RaftMessage::RequestVote(&request_vote(2, S0, id(0, 0))))
     });
     let late = warnings.iter().find(|warning| warning.code == Code::ElectionTooLate).expect("it is late");
-    assert!(late.detail.contains("it adopted a higher term at 0.200s"), "{}", late.detail);
+    assert!(late.guess.as_ref().is_some_and(|guess| guess.contains("it adopted a higher term at 0.200s")), "{late:?}");
 }
 
 #[test]

@@ -236,8 +236,8 @@ impl Liveness {
                 )
             } else {
                 format!(
-                    "a majority has stored entry {majority} from term {of}, but no entry from term {term} has reached \
-                     a majority (Leaders.4)"
+                    "a majority has stored entry {majority} from term {of}, but no majority has acknowledged an entry from \
+                     term {term} (Leaders.4)"
                 )
             });
         } else if commit_index == end.index && found.facts.len() == 1 {
@@ -249,15 +249,10 @@ impl Liveness {
                 found.add(peer, fact, self.sent.get((leader, peer)).copied());
             } else if let Some(peer) = followers().find(|peer| model.server(*peer).log.last().index > end.index) {
                 let lost = of_term(model.server(peer).log.last());
-                found.facts.push(format!(
-                    "it lacks entry {lost}, which {peer} received from an earlier leader; that entry was never \
-                     committed"
-                ));
+                found.facts.push(format!("it lacks entry {lost}, which is in {peer}'s log"));
             } else {
                 let since = at(own.last.1);
-                found.facts.push(format!(
-                    "its whole log is committed on every server, and it has appended nothing since {since}"
-                ));
+                found.facts.push(format!("it has committed its whole log, and has appended nothing since {since}"));
                 found.moments.push(own.last.1);
             }
         }
@@ -354,7 +349,7 @@ impl CatchUp {
         // The leader no longer has any entry before that one.
         let lacks_snapshot = last.index > 0 && last == log.base && !other.contains(last);
         let helps = if lacks_snapshot {
-            format!("{peer} needs entries that exist only in {leader}'s snapshot, so send it an InstallSnapshot")
+            format!("{peer} needs entries that exist only in {leader}'s snapshot, which requires an InstallSnapshot")
         } else {
             format!("{next} (Leaders.3)")
         };
@@ -565,11 +560,10 @@ mod tests {
             &["S0 leads term 3", "S1 has the whole log, but its commit index is 0, while S0's is 2"],
         );
         [S1, S2].into_iter().for_each(|peer| run.shows(&view(peer, 3, &[1, 1]).commits(2).applied(2)));
-        let idle = "its whole log is committed on every server, and it has appended nothing since 0.004s";
+        let idle = "it has committed its whole log, and has appended nothing since 0.004s";
         run.expect_reason("NoProgress", &["S0 leads term 3", idle]);
         run.shows(&view(S2, 3, &[1, 1, 2]).commits(2).applied(2));
-        let lost =
-            "it lacks entry 3 of term 2, which S2 received from an earlier leader; that entry was never committed";
+        let lost = "it lacks entry 3 of term 2, which is in S2's log";
         run.expect_reason("NoProgress", &["S0 leads term 3", lost]);
         run.shows(&view(S1, 3, &[1, 1]).commits(2).applied(1));
         assert_eq!(run.why().0, "NoProgress", "its applier may be at work");

@@ -151,7 +151,7 @@ impl Quorum {
         let count = own.configuration.members().count();
         let finding = |code| finding(code).expected(count as u64 / 2 + 1).subject(count);
         Err(if own.by_majority(|server| voters.contains(&server)) {
-            finding(Code::StaleVotesCounted).detail("; it may have counted late votes from another term")
+            finding(Code::StaleVotesCounted).guess("the candidate counts late votes from another term")
         } else {
             finding(Code::TooFewVotes)
         })

@@ -3,10 +3,11 @@
 use super::part_2a::IDLE_CALLS_MAX;
 use grading::harness::{ELECTION_TIME, Lab, Retry, command};
 use grading::suites::{LabTest, PART_2B, Setup, test};
-use grading::watch::Goal;
+use grading::watch::{Applies, Goal};
 use labsim::thread;
 use labsim::time::Duration;
 use raft_interface::Bytes;
+use testbed::check::{Code, Finding, Rule};
 
 const THREE: Setup = Setup::reliable(3).volatile();
 const FIVE: Setup = Setup::reliable(5).volatile();
@@ -35,12 +36,13 @@ pub(crate) const TESTS: &[LabTest] = &[
 
 /// Fails unless `index`, where a command was committed, is the expected index `due`.
 fn expect_index(lab: &Lab, index: u64, due: u64) {
-    lab.expect(index == due, "Leaders.2", || {
-        format!(
-            "a command was committed at index {index}, but the next index should be {due}{}",
-            lab.explain_index(due)
-        )
-    });
+    if index != due {
+        let unoffered = lab.explain_index(due);
+        let message =
+            format!("a command was committed at index {index}, but the next index should be {due}{unoffered}");
+        let finding = Finding::quoting(Code::ExpectationMissed, message).rule(Rule::Leaders2);
+        lab.end(finding.guess_if(index > due && !unoffered.is_empty(), Applies::NO_OP_GUESS));
+    }
 }
 
 /// Returns the number of the server that is `steps` positions after `server`, wrapping around at the end.

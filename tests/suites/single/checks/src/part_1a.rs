@@ -169,7 +169,7 @@ fn lossy_put(lab: &Lab) {
 pub(crate) fn lost_requests(client: &Client, clerk: &mut RecordedClerk) {
     let loss = lose_first(Leg::Request).lasting(Duration::from_secs(2));
     client.disturb_next_put(loss.clone());
-    clerk.expect_put("a", "one", 0, &Stored, "only requests were lost, so the server saw only the last attempt");
+    clerk.expect_put("a", "one", 0, &Stored, "only requests were lost");
     for loss in [loss, lose_first(Leg::Reply)] {
         client.disturb_next_get(loss.clone());
         clerk.expect_get("a", Some(("one", 1)));

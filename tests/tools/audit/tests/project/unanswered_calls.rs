@@ -77,7 +77,7 @@ fn a_clerk_that_stays_with_a_leader_that_is_cut_off_is_blamed() {
 fn a_clerk_that_sleeps_or_is_blocked_is_blamed() {
     let [sleeps, is_blocked] = [Some(60_000), None].map(|pause_ms| waited(&[0, 1, 2], pause_ms).0);
     assert_eq!([sleeps.code, is_blocked.code], [Code::ClerkStuck; 2]);
-    assert!(sleeps.message().contains("a sleep that is too long"), "{}", sleeps.message());
+    assert!(sleeps.message().contains("guess: the clerk sleeps for too long"), "{}", sleeps.message());
     assert!(is_blocked.place.is_some_and(|place| place.starts_with(file!())));
 }
 

@@ -325,6 +325,13 @@ impl Cluster<'_> {
         }
     }
 
+    /// Like [`check_call`](Self::check_call), with a [guess](Finding::guess) at the bug.
+    pub(super) fn check_call_with_guess(&self, call: &Call, holds: bool, what: &str, guess: &str) {
+        if !holds {
+            fail(self.lab, missed(what, "", Some(call)).guess(guess));
+        }
+    }
+
     /// Fails the step if `server` publishes a view for which `holds` is false. The report shows `call`.
     ///
     /// The bug may be in `State::view` alone, so a student can skip this failure, as with a watcher's finding that
@@ -333,7 +340,7 @@ impl Cluster<'_> {
         if self.view(server).is_none_or(holds) || self.lab.findings().goes_on_until_harm() {
             return;
         }
-        let seen = format!("S{server}'s `State::view` does not show this, so check both the state and its view");
+        let seen = format!("S{server}'s `State::view` does not show this");
         let mut finding = missed(what, &seen, call);
         finding.rests_on_view = true;
         fail(self.lab, finding);

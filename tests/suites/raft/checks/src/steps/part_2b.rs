@@ -546,8 +546,8 @@ fn applies(lab: &Lab) {
     let last = cluster.offer(S0);
     let call = cluster.stores(S0, S1, &last);
     let is_prompt = call.replies[0].sent_at < busy_until || told.sent_at + heartbeats(4) > busy_until;
-    let what = "S1 to answer requests while its service is busy; release the lock before sending on `apply`";
-    cluster.check_call(&call, is_prompt, what);
+    let what = "S1 to answer requests while its service is busy";
+    cluster.check_call_with_guess(&call, is_prompt, what, "the server holds its lock while it sends on `apply`");
     cluster.applies(&[S0, S1, S2], &last);
 }
 

@@ -44,7 +44,7 @@ impl WatchedLock {
             }
             None if has_written => return,
             None => {
-                let message = format!("C{client} acquired the lock {name:?} without storing anything on the server");
+                let message = format!("C{client} acquired the lock {name:?} without a put that returned Ok or Maybe");
                 (Finding::quoting(Code::LockNotStored, message), None)
             }
         };
