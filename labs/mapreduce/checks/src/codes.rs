@@ -12,7 +12,7 @@ pub(crate) const READ_TOO_EARLY: Code =
 pub(crate) const UNUSABLE_FILE: Code = Code::failure(
     "unusable-file",
     "WholeInput",
-    "The reduce task cannot read its values, no matter how often it is retried.",
+    "If every attempt at a task fails after a read, the job never finishes.",
 );
 pub(crate) const KEY_LOST: Code = Code::safety("key-lost", "WholeInput", "Part of the job's result is missing.");
 pub(crate) const WRONG_VALUES: Code =
@@ -52,7 +52,7 @@ pub(crate) const WORKER_FAILS: Code = Code::failure(
     "The test injected no faults, so the error points to a bug in the program.",
 );
 pub(crate) const ENDLESS_WORK: Code =
-    Code::failure("endless-work", "JobEnds", "The program appears to be stuck in an infinite loop.");
+    Code::failure("endless-work", "JobEnds", "A small job needs far less work, so the run is stopped.");
 pub(crate) const JOB_NEVER_ENDS: Code =
     Code::failure("job-never-ends", "JobEnds", "The user would wait forever for the result.");
 pub(crate) const WORKER_NEVER_RETURNS: Code =

@@ -46,7 +46,7 @@ pub(crate) const PUT_CLAIMED_TWICE: Code = Code::safety(
 pub(crate) const GROUNDLESS_MAYBE: Code = Code::failure(
     "groundless-maybe",
     "PutInDoubt",
-    "The clerk knew that the put had no effect, but left the caller to find that out.",
+    "`Maybe` leaves the caller to find out the outcome, so it is only for puts whose outcome the clerk cannot learn.",
 );
 pub(crate) const UNKNOWN_MESSAGE: Code =
     Code::failure("unknown-message", "Replies", "The tests can check only the provided message types.");

@@ -22,11 +22,8 @@ pub(crate) const WRONG_RESULT: Code = Code::safety(
     "OwnResult",
     "The caller believes that its command took effect, although the command may have been lost.",
 );
-pub(crate) const RESULT_LOST: Code = Code::failure(
-    "result-lost",
-    "OwnResult",
-    "The caller cannot tell whether its command took effect, although nothing has gone wrong.",
-);
+pub(crate) const RESULT_LOST: Code =
+    Code::failure("result-lost", "OwnResult", "The caller cannot tell whether its command took effect.");
 pub(crate) const SUBMIT_NEVER_RETURNS: Code =
     Code::failure("submit-never-returns", "SubmitReturns", "A client that is stuck here never tries another server.");
 pub(crate) const NO_SUBMIT_SUCCEEDS: Code = Code::failure(
@@ -49,7 +46,7 @@ pub(crate) const APPLIED_PUT_DENIED: Code = Code::safety(
 pub(crate) const MAYBE_WITHOUT_RETRY: Code = Code::failure(
     "maybe-without-retry",
     "FirstAttempt",
-    "The clerk knew that the put had no effect, but left the caller to find that out.",
+    "`Maybe` leaves the caller to find out the outcome, so it is only for puts whose outcome the clerk cannot learn.",
 );
 pub(crate) const CLERK_NEVER_RETURNS: Code = Code::failure(
     "clerk-never-returns",

@@ -344,7 +344,7 @@ codes! {
         "{node} acknowledged entry {index} of term {expected}[ at {since}]|, but |it restarted[ at {at}] with \
          {subject}";
     OwnUnsavedEntryCounted = "own-unsaved-entry-counted", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} committed index {index}[ at {at}] by counting itself and {actual} of its followers|, but |entry \
+        "{node} committed index {index}[ at {at}] with acknowledgments from {actual} of its followers|, but |entry \
          {index} was not on its own disk";
     CommitNotDurable = "commit-not-durable", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
         "{node} committed entry {index} of term {expected}[ at {at}]|, but |it was on only {actual} of {subject} disks";
@@ -393,7 +393,7 @@ codes! {
     SnapshotNotAskedFor = "snapshot-not-asked-for", Some(Rule::Economy), Failure, Limit,
         "a server saved a snapshot of {actual} bytes|, but |snapshots are disabled in this test";
     NoSnapshotMade = "no-snapshot-made", Some(Rule::Economy), Failure, Limit,
-        "{node} had not taken a snapshot[ by {at}]|, although |its log used {actual} bytes and the limit is {expected}";
+        "{node} had not saved a snapshot[ by {at}]|, although |its log used {actual} bytes and the limit is {expected}";
     SnapshotNotInstalled = "snapshot-not-installed", Some(Rule::Economy), Failure, Limit,
         "{node} needed entries that the other servers had discarded|, but |{subject}";
     MessageStorm = "message-storm", Some(Rule::Economy), Failure, Limit,
@@ -447,15 +447,15 @@ codes! {
     CallNeverReturns = "call-never-returns", Some(Rule::Retry), Failure, Liveness,
         "a clerk's call never returned";
     RefusedPutTookEffect = "refused-put-took-effect", Some(Rule::Maybe), Safety, NotLinearizable,
-        "a put was reported as rejected but took effect";
+        "a put was reported as rejected, but no other put explains the key's state";
     NeedlessMaybe = "needless-maybe", Some(Rule::Maybe), Failure, Safety,
         "a put returned Maybe, although its outcome was certain";
     MaybeMissing = "maybe-missing", Some(Rule::Maybe), Failure, Safety,
         "a put reported a definite outcome after its reply was lost";
     ServerGrows = "server-grows", Some(Rule::NoClientState), Failure, Limit,
-        "the server's state grows with the number of clients";
+        "the server's state grew while clients overwrote one key";
     ServerStateHidden = "server-state-hidden", Some(Rule::NoClientState), Failure, Limit,
-        "the server's `Debug` output does not show its keys";
+        "the server's `Debug` output did not grow with a stored value";
     TwoHolders = "two-holders", Some(Rule::MutualExclusion), Safety, Safety,
         "two clients held the same lock at the same time";
     LockNotStored = "lock-not-stored", Some(Rule::MutualExclusion), Failure, Safety,
@@ -469,15 +469,15 @@ codes! {
     OwnShardRefused = "own-shard-refused", Some(Rule::ShardOwner), Failure, Liveness,
         "a group refused to serve a shard that it holds";
     InstalledDataDiffers = "installed-data-differs", Some(Rule::ShardMove), Safety, Safety,
-        "a controller installed data that differs from the frozen shard";
+        "a controller sent an Install without the frozen shard's data";
     DeletedBeforeInstalled = "deleted-before-installed", Some(Rule::ShardMove), Safety, Safety,
-        "a controller deleted a shard before it was installed on its new group";
+        "a controller sent a Delete before the shard's Install was confirmed";
     MovedShardKept = "moved-shard-kept", Some(Rule::ShardMove), Failure, Limit,
         "a group kept the data of shards that had moved away";
     OutdatedStepAccepted = "outdated-step-accepted", Some(Rule::Fencing), Warning, Safety,
         "a group replied Ok to a request from an earlier shard move";
     OutdatedStepExecuted = "outdated-step-executed", Some(Rule::Fencing), Safety, Safety,
-        "a request from an earlier shard move changed a shard";
+        "a group served or refused a shard wrongly after accepting an outdated request";
     NewStepRefused = "new-step-refused", Some(Rule::Fencing), Failure, Liveness,
         "a group rejected a new shard move request as outdated";
     WrongStepNumber = "wrong-step-number", Some(Rule::Fencing), Failure, Safety,
@@ -493,11 +493,11 @@ codes! {
     ChangeNotMade = "change-not-made", Some(Rule::CompleteChange), Failure, Liveness,
         "a controller returned without making its change, although no other controller was competing";
     ChangeNotRecovered = "change-not-recovered", Some(Rule::CompleteChange), Failure, Liveness,
-        "an interrupted configuration change was never completed";
+        "a shard move or configuration change was left unfinished";
     ChangeStuck = "change-stuck", Some(Rule::CompleteChange), Failure, Liveness,
         "a controller operation never returned";
     CallsRemovedGroup = "calls-removed-group", Some(Rule::Routing), Failure, Liveness,
-        "calls to a removed group were retried forever";
+        "a group that had been shut down was still being called";
     CallsFormerOwner = "calls-former-owner", Some(Rule::Routing), Failure, Liveness,
         "a clerk kept calling a group that does not own the shard";
     GivenMessageMissing = "given-message-missing", None, Failure, Safety,
@@ -533,9 +533,9 @@ codes! {
         "{node} voted for S{expected} in term {term}[ at {since}], after the election was decided|, but |it then \
          {subject}[ at {at}]";
     ClerkStuck = "clerk-stuck", Some(Rule::FindLeader), Failure, Liveness,
-        "a clerk never got its result from the leader";
+        "a clerk's call did not return";
     ChangeWithTakenNumber = "change-with-taken-number", Some(Rule::OneConfiguration), Failure, Safety,
-        "a controller moved shards for a configuration whose number was already taken";
+        "a controller tried to move shards for a configuration whose number was already taken";
     ImpossibleView = "impossible-view", None, Warning, Safety,
         "a `View` contains an impossible value: {subject}";
     MajorityWithoutLeader = "majority-without-leader", Some(Rule::NoLeader), Warning, Liveness,

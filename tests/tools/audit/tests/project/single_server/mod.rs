@@ -75,8 +75,8 @@ fn each_flaw_is_named_by_a_test_and_told_in_its_story() {
     use Flaw::*;
     let rows = [
         (ServerWithoutMethods, "reliable_put_1a", Code::UnknownMethod, "the server does not provide"),
-        (ServerHidesState, "memory_1a", Code::ServerStateHidden, "does not show its keys"),
-        (ServerCountsClerks, "memory_1a", Code::ServerGrows, "grows with the number of clients"),
+        (ServerHidesState, "memory_1a", Code::ServerStateHidden, "did not grow with a stored value"),
+        (ServerCountsClerks, "memory_1a", Code::ServerGrows, "grew while clients overwrote one key"),
         (ClerkConfuses(NoKey, WrongVersion), "reliable_put_1a", Code::WrongAnswer, "\"one\", 1) returns WrongVersion"),
         (ClerkConfuses(WrongVersion, Maybe), "adversary_1a", Code::NeedlessMaybe, "returns Maybe"),
         (
