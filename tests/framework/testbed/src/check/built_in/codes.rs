@@ -479,9 +479,9 @@ codes! {
     OutdatedStepExecuted = "outdated-step-executed", Some(Rule::Fencing), Safety, Safety,
         "a group served or refused a shard wrongly after accepting an outdated request";
     NewStepRefused = "new-step-refused", Some(Rule::Fencing), Failure, Liveness,
-        "a group rejected a new shard move request as outdated";
+        "a shard move request got the reply `Outdated` on its first arrival";
     WrongStepNumber = "wrong-step-number", Some(Rule::Fencing), Failure, Safety,
-        "a shard move request did not carry the new configuration's number";
+        "a shard move request does not match the configuration whose number it carries";
     TwoConfigurations = "two-configurations", Some(Rule::OneConfiguration), Safety, Safety,
         "two configurations have the same number";
     ConfigurationGoesBack = "configuration-goes-back", Some(Rule::OneConfiguration), Safety, Safety,

@@ -19,8 +19,10 @@ pub(super) struct Configurations {
     /// call.
     pub(super) proposed: BTreeMap<ConfigNumber, Vec<(ShardConfig, Duration)>>,
     /// The times of events related to claims: a controller stores a configuration under a key other than `current`, a
-    /// put returns `Maybe`, or a controller acts on that result.
+    /// put overwrites it or returns `Maybe`, or a controller acts on that result.
     pub(super) claims: Vec<(ConfigNumber, Duration)>,
+    /// The configuration number of the claim that each key holds.
+    claimed: BTreeMap<String, ConfigNumber>,
     /// The numbers of the configurations that controllers have tried to put under `current`.
     pub(super) sent: BTreeSet<ConfigNumber>,
     /// Every configuration that has been current, and the time at which the watcher first saw it become current.
@@ -28,9 +30,29 @@ pub(super) struct Configurations {
 }
 
 impl Configurations {
-    pub(super) fn claimed(&mut self, caller: &str, config: &ShardConfig) {
-        let at = remark(|| format!("{caller} stores its claim to configuration {}", config.number));
-        self.claims.push((config.number, at));
+    /// Records a successful put under a key other than `current`. `claim` is the number of the configuration in
+    /// `value`, if it contains one.
+    pub(super) fn stored(&mut self, caller: &str, key: &str, value: &str, claim: Option<ConfigNumber>) {
+        let before = match claim {
+            Some(number) => self.claimed.insert(key.to_owned(), number),
+            None => self.claimed.remove(key),
+        };
+        // Each claim normally replaces the one for the previous number.
+        let erased = before.filter(|before| claim.is_none_or(|number| number <= *before));
+        if claim.is_none() && erased.is_none() {
+            return;
+        }
+        let at = remark(|| {
+            let put = match claim {
+                Some(number) => format!("{caller} stores its claim to configuration {number}"),
+                None => format!("{caller} puts {} under the key {key:?}", linear::quoted(value)),
+            };
+            match erased {
+                Some(number) => format!("{put}, overwriting a claim to configuration {number}"),
+                None => put,
+            }
+        });
+        self.claims.extend(claim.into_iter().chain(erased).map(|number| (number, at)));
     }
 
     /// Returns the times at which the configurations with this number were proposed and claimed.
@@ -54,7 +76,7 @@ impl Configurations {
         }
         let last = installs.last()?;
         let text = format!(
-            "g{} executed {}, but a different configuration already had the number {number}",
+            "g{} answered Ok to {}, but a different configuration already had the number {number}",
             last.group, last.step
         );
         let first = published.map_or(installs[0].at, |(_, at)| *at);

@@ -122,7 +122,7 @@ impl Watcher {
     ) -> (Code, String, Vec<Duration>) {
         let history = &self.shards[shard];
         if let Some(frozen) = history.frozen_at(owner) {
-            let fact = format!("no controller completed the change to configuration {}", frozen.step.number);
+            let fact = format!("g{owner} had answered Ok to {}, and has received no Install since", frozen.step);
             return (Code::ChangeNotRecovered, fact, history.moments_of(frozen.step.number).collect());
         }
         let installed =
@@ -147,7 +147,7 @@ impl Watcher {
                     fact += " and has served it to other clerks meanwhile";
                 }
                 if rejected.is_some_and(|first| first.sent_at < installed_at) {
-                    fact += ", but has refused this call since before the Install";
+                    fact += ", and it first refused a request that was sent before it answered the Install";
                 }
                 (Code::OwnShardRefused, fact, moments.collect())
             }
@@ -175,27 +175,23 @@ impl Watcher {
         let mut again = steps.clone().filter(|done| done.turn != Turn::First && done.step.kind == StepKind::Install);
         let again = again.rfind(|install| install.at >= begin).filter(|_| finding.code != Code::ExecutedTwice);
 
-        let (number, note) = match (again, overlapping) {
+        let (number, guess) = match (again, overlapping) {
             (Some(again), _) => {
                 finding.moments.push(again.at);
-                (
-                    Some(again.step.number),
-                    "a repeated Install arrived between the two calls; a duplicate must not overwrite the shard",
-                )
+                (Some(again.step.number), Some("a repeated Install overwrites the shard"))
             }
             (None, Some(freeze)) if finding.code == Code::ExecutedTwice => {
-                (Some(freeze.step.number), "the shard moved during the write")
+                (Some(freeze.step.number), Some("the shard's new owner does not recognize the retry of a write"))
             }
-            (None, Some(freeze)) => (
-                Some(freeze.step.number),
-                "the shard was frozen during the earlier call; commands that follow the Freeze in the log must be \
-                 rejected",
-            ),
-            (None, None) => (freezes.rfind(|freeze| freeze.at >= begin).map(|freeze| freeze.step.number), ""),
+            (None, Some(freeze)) => {
+                (Some(freeze.step.number), Some("the group executes commands that follow the Freeze in its log"))
+            }
+            (None, None) => (freezes.rfind(|freeze| freeze.at >= begin).map(|freeze| freeze.step.number), None),
         };
         let of_move = steps.filter(|done| done.turn == Turn::First && Some(done.step.number) == number);
         finding.moments.extend(of_move.take(2).map(|done| done.at));
-        finding.notes.extend((!note.is_empty()).then(|| format!("the key is in shard {shard}; {note}")));
+        finding.notes.extend(number.map(|_| format!("the key is in shard {shard}")));
+        finding.guess = guess.map(str::to_owned).or(finding.guess);
         finding
     }
 }

@@ -1,5 +1,5 @@
-//! Records an event whenever a controller's put returns `Maybe`, and another if that put was a claim and the controller
-//! proceeds without checking the outcome.
+//! Records an event whenever a controller's put of a configuration returns `Maybe`, and another if that put was a
+//! claim and the controller proceeds without reading the store.
 //!
 //! The configuration store's clerk is provided to students. It returns `Maybe` if and only if one attempt gets no reply
 //! and a later attempt is rejected with a version mismatch. This module reports no findings itself. Other modules cite
@@ -16,23 +16,24 @@ impl Watcher {
         let Some(rpc) = self.rpcs.get_mut(&number) else { return };
         rpc.is_answered = true;
         let rpc = &self.rpcs[&number];
-        let (Purpose::Claim(config) | Purpose::Publish(config), Some(Reply::WrongVersion)) = (&rpc.purpose, rpc.reply)
+        let (Purpose::Claim(Some(config)) | Purpose::Publish(Some(config)), Some(Reply::WrongVersion)) =
+            (&rpc.purpose, rpc.reply)
         else {
             return;
         };
         let caller = &rpc.route.caller;
         let own = self.rpcs.range(..number).rev().map(|(_, own)| own).filter(|own| own.route.caller == *caller);
-        let tries = Vec::from_iter(own.take_while(|own| own.purpose == rpc.purpose && !own.is_answered));
+        let tries =
+            Vec::from_iter(own.take_while(|own| own.purpose == rpc.purpose && own.put == rpc.put && !own.is_answered));
         if tries.is_empty() {
             return;
         }
-        let of_call = self.calls.get(caller).and_then(|call| call.number);
-        let configuration = config.as_ref().map(|config| config.number).or(of_call).unwrap_or(rpc.current_before + 1);
+        let configuration = config.number;
         let is_claim = matches!(rpc.purpose, Purpose::Claim(_));
         let what = if is_claim { "claim to" } else { "put to publish" };
         let why = match tries.iter().any(|earlier| earlier.was_done) {
             true => "it took effect, but the reply was lost and the store rejected the retry",
-            false => "the first attempt was lost, and the retry was rejected because another put had changed the key",
+            false => "an attempt got no reply, and the store rejected the retry",
         };
         let at = remark(|| format!("{caller}'s {what} configuration {configuration} returns `Maybe`: {why}"));
         self.configurations.claims.push((configuration, at));
@@ -52,7 +53,7 @@ impl Watcher {
     /// time.
     pub(super) fn acts_in_doubt(&mut self, caller: &str, act: impl FnOnce() -> String) -> Option<Duration> {
         let configuration = self.calls.get_mut(caller)?.doubt.take()?;
-        let at = remark(|| format!("{} without checking whose claim was stored after the `Maybe`", act()));
+        let at = remark(|| format!("{}, and it has not read the store since the `Maybe`", act()));
         self.configurations.claims.push((configuration, at));
         Some(at)
     }

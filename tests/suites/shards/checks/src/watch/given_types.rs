@@ -8,9 +8,9 @@ use testbed::check::{Code, Finding};
 
 use super::shard_history::{ShardHistory, found};
 use super::{OpenCall, Purpose, Watcher};
-use crate::student::StepKind;
+use crate::student::{Reply, StepKind};
 
-const ADVICE: &str = "use a separate RPC method for each request, and do not wrap the provided request and reply types";
+const GUESS: &str = "the provided request and reply types are wrapped, or several requests share one RPC method";
 
 impl Watcher {
     /// Checks, when a clerk's call returns, that a group actually answered it.
@@ -24,7 +24,8 @@ impl Watcher {
                 "{caller}'s {} returned, but no group had answered its `{args}` with an Ok `{reply}`",
                 call.method
             );
-            self.findings.push(with_advice(found(Code::GivenMessageMissing, text, [call.since])));
+            let finding = found(Code::GivenMessageMissing, text, [call.since]);
+            self.findings.push(finding.guess_if(self.has_unknown_message(), GUESS));
         }
     }
 
@@ -54,11 +55,15 @@ impl Watcher {
         let kind = kinds.into_iter().find(|kind| answers().all(|answered| answered.step.kind != *kind))?;
         let reply = if kind == StepKind::Freeze { "FreezeReply" } else { "StepReply" };
         let text = format!("shards changed owners, but no group answered a `{kind:?}Args` with an Ok `{reply}`");
-        Some(with_advice(found(Code::GivenMessageMissing, text, self.moments_of_change(2))))
+        Some(
+            found(Code::GivenMessageMissing, text, self.moments_of_change(2))
+                .guess_if(self.has_unknown_message(), GUESS),
+        )
     }
-}
 
-fn with_advice(mut finding: Finding) -> Finding {
-    finding.notes.push(ADVICE.to_owned());
-    finding
+    /// Returns true if a group has received a request, or sent a reply, of a type that the watcher cannot read.
+    fn has_unknown_message(&self) -> bool {
+        let mut at_groups = self.rpcs.values().filter(|rpc| rpc.route.group.is_some());
+        at_groups.any(|rpc| rpc.purpose == Purpose::Other || rpc.reply == Some(Reply::Unknown))
+    }
 }

@@ -8,7 +8,7 @@
 //! |---|---|---|
 //! | `shard_history.rs` | Detects wrongly served shards and out-of-order move phases | ShardOwner, ShardMove, Fencing |
 //! | `configurations.rs` | Detects premature, stale or conflicting configurations | OneConfiguration, CompleteChange |
-//! | `step_numbers.rs` | Detects wrong or reused configuration numbers | Fencing, OneConfiguration |
+//! | `step_numbers.rs` | Detects wrong or reused numbers, and explains rejected phases | Fencing, OneConfiguration |
 //! | `abandoned_moves.rs` | Detects frozen shards left behind by a recovered change | CompleteChange |
 //! | `doubtful_puts.rs` | Records puts that return `Maybe`, for other findings to cite | |
 //! | `given_types.rs` | Detects calls and moves that do not use the provided message types | |
@@ -22,8 +22,8 @@
 //!   `turn` is `first`, `repeated` or `outdated`. For a rejection, `turn` is `refused`.
 //! - `configuration`: a configuration becomes current. The fields are `configuration` (its number), `owners` (a group
 //!   ID for each shard) and `group_ids`.
-//! - `remark`: a controller's call starts or returns, a claim is stored, a put returns `Maybe`, or a finding adds the
-//!   final line of its story.
+//! - `remark`: a controller's call starts or returns, a claim is stored or overwritten, a put returns `Maybe`, a
+//!   controller sends a phase whose number is already published, or a finding adds the final line of its story.
 //!
 //! The watcher also adds a `shard` field to the `send` event of each request that concerns a shard.
 
@@ -76,6 +76,8 @@ pub(crate) struct Watcher {
 struct ControllerCall {
     /// The number of the configuration that was given to `change_to`.
     number: Option<ConfigNumber>,
+    /// The time of the event that narrates the start of the call.
+    begun_at: Duration,
     /// The highest configuration number that was current when the call began.
     current_before: ConfigNumber,
     /// The configuration number of a claim that returned `Maybe`. It is cleared when the controller reads the
@@ -101,7 +103,8 @@ pub(crate) enum Purpose {
     Step(Step),
     /// A put of the current configuration. Contains `None` if the value does not use the provided encoding.
     Publish(Option<ShardConfig>),
-    /// Any other put into the configuration store.
+    /// Any other put into the configuration store. It is a claim only if it contains a configuration, but faults are
+    /// aimed at all of these puts, since a controller may use its own encoding.
     Claim(Option<ShardConfig>),
     /// A get from the configuration store.
     Lookup,
@@ -112,7 +115,11 @@ pub(crate) enum Purpose {
 struct Rpc {
     route: Route,
     purpose: Purpose,
+    /// The key and the value of a [`Purpose::Claim`].
+    put: Option<Box<(String, String)>>,
     sent_at: Duration,
+    /// The time at which the sender's call of `change_to` or `recover` began.
+    called_at: Option<Duration>,
     /// The earliest tick at which the request could have taken effect. For a write, this is the tick of its first
     /// attempt.
     begun: u64,
@@ -165,15 +172,16 @@ impl Watcher {
 
     /// Records that a controller calls `change_to` with `next`, or `recover` if `next` is `None`.
     pub(crate) fn call_begins(&mut self, caller: &Arc<str>, next: Option<&ShardConfig>) {
-        match next {
-            Some(next) => {
-                self.propose(next, remark(|| format!("{caller} calls change_to with configuration {}", next.number)));
-            }
-            None => _ = remark(|| format!("{caller} calls recover")),
-        }
         let number = next.map(|next| next.number);
-        self.calls
-            .insert(Arc::clone(caller), ControllerCall { number, current_before: self.current_number(), doubt: None });
+        let begun_at = remark(|| match number {
+            Some(number) => format!("{caller} calls change_to with configuration {number}"),
+            None => format!("{caller} calls recover"),
+        });
+        if let Some(next) = next {
+            self.propose(next, begun_at);
+        }
+        let call = ControllerCall { number, begun_at, current_before: self.current_number(), doubt: None };
+        self.calls.insert(Arc::clone(caller), call);
     }
 
     /// Records that a controller's call to `method` has returned. Returns the event's timestamp for use in findings.
@@ -187,6 +195,7 @@ impl Watcher {
     /// Checks a request as it leaves a clerk or a controller.
     pub(crate) fn request_leaves(&mut self, number: u64, route: Route, request: Option<Request<'_>>) {
         let mut begun = self.next_tick();
+        let mut put = None;
         let purpose = match (request, route.group) {
             (Some(Request::Get { key }), Some(_)) => Purpose::Read(shard_of(key)),
             (Some(Request::Write { key, value }), Some(_)) => {
@@ -203,7 +212,10 @@ impl Watcher {
                 self.configurations.sent.extend(config.as_ref().map(|config| config.number));
                 Purpose::Publish(config)
             }
-            (Some(Request::Store { value, .. }), None) => Purpose::Claim(ShardConfig::decode(value)),
+            (Some(Request::Store { key, value }), None) => {
+                put = Some(Box::new((key.to_owned(), value.to_owned())));
+                Purpose::Claim(ShardConfig::decode(value))
+            }
             (_, None) => Purpose::Lookup,
             _ => Purpose::Other,
         };
@@ -211,10 +223,13 @@ impl Watcher {
         if purpose == Purpose::Lookup {
             self.reads_the_store(&route.caller);
         }
+        let called_at = self.calls.get(&route.caller).map(|call| call.begun_at);
         let rpc = Rpc {
             route,
             purpose,
+            put,
             sent_at,
+            called_at,
             begun,
             current_before,
             open: (0, 0),
@@ -227,6 +242,10 @@ impl Watcher {
 
     fn step_leaves(&mut self, caller: &str, group: GroupId, step: Step, data: &[u8]) {
         self.acts_in_doubt(caller, || format!("{caller} sends {step}"));
+        let current = self.current_number();
+        if step.number <= current && self.calls.contains_key(caller) {
+            remark(|| format!("{caller} sends {step} to g{group} while configuration {current} is current"));
+        }
         let history = &self.shards[step.shard];
         let finding = self.check_number(caller, group, step).or_else(|| match step.kind {
             StepKind::Install => history.check_install(caller, step, digest(data)),
@@ -277,14 +296,21 @@ impl Watcher {
                 }
             }
             (Purpose::Step(step), Some(group), rejection) => {
-                let finding = self.shards[step.shard].step_is_rejected(&route, group, step, rejection);
-                self.add(finding);
+                if self.shards[step.shard].is_refused_on_first_arrival(group, step, rejection) {
+                    self.add(Some(self.explain_refusal(&self.rpcs[&number], group, step)));
+                } else {
+                    self.shards[step.shard].step_is_rejected(&route, group, step, rejection);
+                }
             }
             (Purpose::Publish(Some(config)), _, Reply::Done(_)) => {
                 let text = format!("{} makes configuration {} current", route.caller, config.number);
                 self.is_current(&config, floor, &text);
             }
-            (Purpose::Claim(Some(config)), _, Reply::Done(_)) => self.configurations.claimed(&route.caller, &config),
+            (Purpose::Claim(config), _, Reply::Done(_)) => {
+                if let Some((key, value)) = self.rpcs[&number].put.as_deref() {
+                    self.configurations.stored(&route.caller, key, value, config.map(|config| config.number));
+                }
+            }
             _ => {}
         }
     }

@@ -180,31 +180,15 @@ impl ShardHistory {
         })
     }
 
-    /// Records a reply other than `Ok` to a phase. If the reply is `Outdated`, checks that the phase could really have
-    /// been outdated.
-    pub(super) fn step_is_rejected(
-        &mut self,
-        route: &Route,
-        group: GroupId,
-        step: Step,
-        reply: Reply<'_>,
-    ) -> Option<Finding> {
+    /// Returns true if `reply` is `Outdated`, although neither another copy of `step` nor a later phase for this shard
+    /// has reached `group`.
+    pub(super) fn is_refused_on_first_arrival(&self, group: GroupId, step: Step, reply: Reply<'_>) -> bool {
         let arrivals = self.groups.get(&group).into_iter().flat_map(|known| known.arrivals.range(step..));
-        if reply == Reply::Outdated && arrivals.map(|(_, count)| count).sum::<u32>() == 1 {
-            let text =
-                format!("{} rejected {step} as outdated, but it is the latest phase for that shard", route.server);
-            let moments = self.moments_of(self.installed).chain(self.moments_of(step.number));
-            let mut finding = found(Code::NewStepRefused, text, moments);
-            finding.notes.extend((step.kind == StepKind::Freeze).then(|| match group == self.holder {
-                true => {
-                    format!("g{group} holds the shard, according to the replies so far")
-                }
-                false => {
-                    format!("g{} holds the shard, so the controller must have used an old configuration", self.holder)
-                }
-            }));
-            return Some(finding);
-        }
+        reply == Reply::Outdated && arrivals.map(|(_, count)| count).sum::<u32>() == 1
+    }
+
+    /// Records a reply other than `Ok` to a phase.
+    pub(super) fn step_is_rejected(&mut self, route: &Route, group: GroupId, step: Step, reply: Reply<'_>) {
         if reply == Reply::Outdated {
             let text = || format!("{} rejects the outdated {step} from {}", route.server, route.caller);
             record_step(group, step, "refused", text);
@@ -216,7 +200,6 @@ impl ShardHistory {
             (StepKind::Freeze, Reply::Unknown) => _ = self.frozen_data.insert((step.number, None)),
             _ => {}
         }
-        None
     }
 
     fn may_be_installed(&mut self, group: GroupId, number: ConfigNumber) {

@@ -4,8 +4,8 @@
 use shard_config::{GroupId, ShardConfig};
 use testbed::check::{Code, Finding};
 
-use super::Watcher;
 use super::shard_history::found;
+use super::{Purpose, Rpc, Watcher, remark};
 use crate::student::{Step, StepKind};
 
 impl Watcher {
@@ -42,14 +42,23 @@ impl Watcher {
         };
         // The first configuration does not move any shards.
         let is_unknown = step.number <= 1 || !proposed.contains_key(&step.number);
+        let given = self.calls.get(caller).and_then(|call| call.number);
         let wanted = if is_unknown {
-            let given = self.calls.get(caller).and_then(|call| call.number);
             given.unwrap_or((self.current_number() + 1).min(*latest))
         } else if step.kind == StepKind::Freeze && !fits(step.number) && fits(step.number + 1) {
             step.number + 1
         } else {
             return None;
         };
+        // Only the caller's own `change_to` proves which number it should have sent.
+        if given != Some(wanted) {
+            let text =
+                format!("{caller} sent {step} to g{group}, but no configuration with that number requires that phase");
+            let called_at = self.calls.get(caller).map(|call| call.begun_at);
+            let finding =
+                found(Code::WrongStepNumber, text, self.configurations.moments_of(step.number).chain(called_at));
+            return Some(finding.guess_if(given != Some(step.number), "the phase does not carry `next.number`"));
+        }
         let text = format!("{caller} sent {step}, but the number should be {wanted}");
         let mut finding = found(Code::WrongStepNumber, text, self.configurations.moments_of(wanted));
         finding.notes.push(
@@ -58,6 +67,41 @@ impl Watcher {
                 .to_owned(),
         );
         Some(finding)
+    }
+
+    /// Builds the finding for a phase that `group` has rejected as outdated on its first arrival. The fault may be the
+    /// group's or the controller's, so the finding names the controller and says what is known about the phase.
+    pub(super) fn explain_refusal(&self, refused: &Rpc, group: GroupId, step: Step) -> Finding {
+        // The test replays requests from a node of its own, and a replay can overtake the original.
+        let is_original = |rpc: &&Rpc| {
+            rpc.called_at.is_some() && rpc.purpose == Purpose::Step(step) && rpc.route.group == Some(group)
+        };
+        let sent = [refused].into_iter().chain(self.rpcs.values()).find(is_original).unwrap_or(refused);
+        let (caller, server) = (&sent.route.caller, &refused.route.server);
+        let Step { shard, number, .. } = step;
+        let history = &self.shards[shard];
+        let current = self.current_number();
+        let published = self.configurations.published.get(&number);
+
+        let (fact, guess) = match published {
+            Some((config, _)) if !self.is_part_of(config, group, step) => (
+                format!("but the published configuration {number} does not require that phase"),
+                Some("the controller moves shards for a configuration whose number is already taken"),
+            ),
+            _ if number < current => (format!("but configuration {current} is already current"), None),
+            _ if step.kind == StepKind::Freeze && group != history.holder => (
+                format!("but the shard is at g{}", history.holder),
+                Some("the controller computes its moves from the wrong configuration"),
+            ),
+            _ => (format!("and {server} rejected it as outdated, although g{group} had received no later phase"), None),
+        };
+        let rejected_at = remark(|| format!("{server} answers Outdated to {step} from {caller}"));
+        let mut moments = Vec::from_iter(history.moments_of(history.installed).chain(history.moments_of(number)));
+        moments.extend(published.map(|(_, at)| *at));
+        moments.extend(sent.called_at.into_iter().chain([sent.sent_at, rejected_at]));
+        let mut finding = Finding::quoting(Code::NewStepRefused, format!("{caller} sent {step} to g{group}, {fact}"));
+        finding.guess = guess.map(str::to_owned);
+        finding.evidence(moments)
     }
 
     /// Returns true if the change to `next` requires sending this kind of phase for this shard to `group`.

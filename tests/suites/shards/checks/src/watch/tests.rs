@@ -280,6 +280,18 @@ fn a_step_with_the_number_of_the_old_configuration_is_told_its_number() {
 }
 
 #[test]
+fn a_stale_controller_that_sends_its_own_number_is_not_told_another_number() {
+    let found = stories(|run| {
+        run.watcher.call_begins(&"controller0".into(), Some(&config(2, 3)));
+        run.change(2);
+        run.step_with(2, (Freeze, 2), &[], Reply::NotLeader);
+    });
+    let (finding, _) = &found[0];
+    assert_eq!((finding.code, &finding.guess), (WrongStepNumber, &None));
+    assert!(finding.sentence().ends_with("no configuration with that number requires that phase"));
+}
+
+#[test]
 fn a_change_whose_number_is_taken_is_named_as_such() {
     let with_number = |number: ConfigNumber, group: GroupId| {
         findings(move |run| {
@@ -315,7 +327,7 @@ fn a_claim_that_ends_in_maybe_is_in_the_story() {
             run.step_with(3, (Install, 2), DATA, OK);
         });
         let story = found[0].1.join("\n");
-        ["`Maybe`: the first attempt was lost", "`Maybe`: it took effect", "without checking whose claim"]
+        ["`Maybe`: an attempt got no reply", "`Maybe`: it took effect", "has not read the store"]
             .map(|part| story.contains(part))
     };
     assert_eq!(story(None, false, false), [true, false, true]);
@@ -344,4 +356,69 @@ fn a_frozen_shard_is_left_only_if_its_delete_is_missing_after_a_recovery_and_at_
     assert!(matches!(&left[..], [(finding, _)] if finding.definition() == super::FROZEN_SHARD_LEFT), "{left:?}");
     assert!(left[0].0.sentence().starts_with("g2 froze shard"), "{left:?}");
     assert!(warnings(true, true).is_empty() && warnings(false, false).is_empty());
+}
+
+#[test]
+fn a_put_that_erases_a_claim_is_shown_and_is_not_called_a_claim() {
+    let found = stories(|run| {
+        run.watcher.call_begins(&"controller0".into(), Some(&config(2, 2)));
+        let claim = run.send(None, Some(Request::Store { key: "next", value: &config(2, 2).encode() }));
+        run.watcher.reply_leaves(claim, OK);
+        run.change(2);
+
+        // The put that empties the key takes effect, but its reply is lost.
+        let [_, retry] = [OK, Reply::WrongVersion].map(|reply| {
+            let rpc = run.send(None, Some(Request::Store { key: "next", value: "" }));
+            run.watcher.reply_leaves(rpc, reply);
+            rpc
+        });
+
+        run.watcher.reply_arrives(retry);
+        run.watcher.call_ends("controller0", "change_to");
+
+        run.watcher.propose(&config(2, 3), Duration::ZERO);
+        run.step_with(3, (Install, 2), DATA, OK);
+    });
+    let (finding, story) = &found[0];
+    assert_eq!(finding.code, TwoConfigurations);
+    assert_eq!(
+        Vec::from_iter(story.iter().filter(|line| line.contains("claim") || line.contains("Maybe"))),
+        [
+            "controller0 stores its claim to configuration 2",
+            "controller0 puts \"\" under the key \"next\", overwriting a claim to configuration 2"
+        ]
+    );
+}
+
+#[test]
+fn an_outdated_phase_is_attributed_to_its_controller_and_not_to_the_group_that_refuses_it() {
+    let mut found = stories(|run| {
+        labsim::thread::sleep(Duration::from_millis(1));
+        run.watcher.call_begins(&"controller0".into(), Some(&config(2, 3)));
+        (2..=3).for_each(|number| run.change(number));
+        run.step_with(3, (Install, 2), DATA, Reply::Outdated);
+    });
+    let (finding, story) = found.remove(0);
+    let step = Step::new(Install, shard_of(KEY), 2);
+    assert_eq!(finding.code, NewStepRefused);
+    assert_eq!(
+        finding.sentence(),
+        format!("controller0 sent {step} to g3, but the published configuration 2 does not require that phase")
+    );
+    assert!(!finding.headline().contains("group"), "{}", finding.headline());
+    for line in [
+        "controller0 calls change_to with configuration 2".to_owned(),
+        format!("controller0 sends {step} to g3 while configuration 3 is current"),
+        format!("server answers Outdated to {step} from controller0"),
+    ] {
+        assert!(story.contains(&line), "{line}: {story:#?}");
+    }
+}
+
+#[test]
+fn a_refusal_of_a_phase_that_is_due_does_not_blame_the_controller() {
+    let found = stories(|run| run.step_with(1, (Freeze, 2), &[], Reply::Outdated));
+    let (finding, _) = &found[0];
+    assert!(finding.sentence().ends_with("rejected it as outdated, although g1 had received no later phase"));
+    assert_eq!(finding.guess, None);
 }
