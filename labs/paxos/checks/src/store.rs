@@ -163,14 +163,15 @@ impl Store {
             history[other].call == history[breach.bad].call
                 && [other, breach.bad].iter().all(|put| history[*put].answer() == Some(&Answer::Stored))
         };
+        let cited = breach.cited(denied).into_iter();
         let finding = match denied {
-            Some(put) => DENIED_PUT.finding(format!("{}, although its own proposal took effect", history[put])),
+            Some(put) => DENIED_PUT.finding(breach.about_refused(&history, put)),
             None if breach.other.is_some_and(is_same_successful_put) => PUT_CLAIMED_TWICE.finding(breach.message),
             None => Finding::quoting(Code::NotLinearizable, breach.message),
         };
 
         // Cite the conflicting calls, along with the events in which their changes were proposed and chosen.
-        let cited = [Some(breach.bad), denied.or(breach.other)].into_iter().flatten();
+
         let chosen_at = |call: usize| match &calls[call].call {
             Call::Put { key, version, .. } => self.watcher.lock().chosen_at.get(&(key.clone(), version + 1)).copied(),
             Call::Get { .. } => None,

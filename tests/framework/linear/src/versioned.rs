@@ -16,7 +16,7 @@
 //! reported violation is therefore real, and none is missed as long as puts specify only versions that have been
 //! observed.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::history::quoted;
@@ -71,8 +71,31 @@ pub struct Breach {
     pub other: Option<usize>,
     /// The puts that would explain `bad`, had they not been rejected.
     pub refused_writers: Vec<usize>,
+    /// The get that found the value that each of `refused_writers` would have written, if there is such a get.
+    pub reader: Option<usize>,
     /// A sentence that describes the violation.
     pub message: String,
+}
+
+impl Breach {
+    /// Describes the violation in terms of `put`, one of the `refused_writers`. The sentence says that the put took
+    /// effect only if a get found its value and no other put wrote the same.
+    pub fn about_refused(&self, history: &[Operation], put: usize) -> String {
+        match self.reader {
+            Some(get) if self.refused_writers == [put] => {
+                format!("{}, although it took effect: {}", history[put], history[get])
+            }
+            _ if put == self.bad => self.message.clone(),
+            _ => format!("{}; {}", self.message, history[put]),
+        }
+    }
+
+    /// Returns the operations that show the violation, without repetitions. `refused` is the one of the
+    /// `refused_writers` that the report is about, if any.
+    pub fn cited(&self, refused: Option<usize>) -> BTreeSet<usize> {
+        let others = if refused.is_some() { [refused, self.reader] } else { [self.other, None] };
+        others.into_iter().flatten().chain([self.bad]).collect()
+    }
 }
 
 impl Call {
@@ -153,6 +176,17 @@ pub fn check(history: &[Operation]) -> Option<Breach> {
     keys.into_values().flat_map(of_key).flatten().min_by_key(|breach| history[breach.bad].end())
 }
 
+/// Returns true if a get that began after `put` had returned found an older version than that put would have written.
+pub fn is_missed(history: &[Operation], put: usize) -> bool {
+    let put = &history[put];
+    let Some((written, _)) = put.contents() else { return false };
+    let mut later = history.iter().filter(|get| get.call.key() == put.call.key() && get.called_at > put.end());
+    later.any(|get| match get.answer() {
+        Some(Answer::Found(_, version)) => *version < written,
+        answer => answer == Some(&Answer::Missing),
+    })
+}
+
 /// The operations on one key.
 struct KeyHistory<'a> {
     history: &'a [Operation],
@@ -164,7 +198,13 @@ struct KeyHistory<'a> {
 
 impl KeyHistory<'_> {
     fn breach(&self, bad: usize, other: Option<usize>, reason: impl fmt::Display) -> Breach {
-        Breach { bad, other, refused_writers: Vec::new(), message: format!("{}, {reason}", self.history[bad]) }
+        Breach {
+            bad,
+            other,
+            refused_writers: Vec::new(),
+            reader: None,
+            message: format!("{}, {reason}", self.history[bad]),
+        }
     }
 
     /// Fills `records`, up to the first operation that finds a version which the key had left before that operation began.
@@ -263,6 +303,7 @@ impl KeyHistory<'_> {
                 self.breach(witness, source.filter(|source| *source != witness), reason)
             }
         };
-        Some(Breach { refused_writers: refused.collect(), ..breach })
+        let reader = source.filter(|_| success.is_none());
+        Some(Breach { refused_writers: refused.collect(), reader, ..breach })
     }
 }

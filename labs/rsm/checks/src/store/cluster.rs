@@ -98,25 +98,36 @@ impl Cluster {
 
     /// Ends the run unless the calls so far are linearizable.
     pub(super) fn judge_history(&self) {
-        let history = Vec::from_iter(self.clients.history().iter().map(for_checker));
-        let Some(breach) = versioned::check(&history) else {
-            return testbed::events::checks(|| format!("{} calls are linearizable", history.len()));
-        };
-
-        // If a retried put reported failure but took effect, blame the clerk rather than the store.
-        let denied = breach.refused_writers.iter().copied().find(|put| self.retried_calls.lock().contains_key(put));
-        let moment = |call: usize| self.clients.history()[call].moment();
-        let finding = match denied {
-            Some(put) => APPLIED_PUT_DENIED
-                .finding(format!("{}, although an earlier attempt of that put took effect", history[put]))
-                .wrong(WrongFact::Result(moment(put))),
-            None => STORE_NOT_LINEARIZABLE.finding(breach.message).wrong(WrongFact::Reply(moment(breach.bad))),
-        };
-        let cited = [Some(breach.bad), denied.or(breach.other)].into_iter().flatten();
-        let mut moments = Vec::from_iter(cited.map(moment));
-        moments.extend(denied.map(|put| self.retried_calls.lock()[&put]));
-        self.end_in_any_case(finding.evidence(moments));
+        let calls = self.clients.history();
+        let finding = violation(&calls, &self.retried_calls.lock());
+        let count = calls.len();
+        drop(calls);
+        match finding {
+            Some(finding) => self.end_in_any_case(finding),
+            None => testbed::events::checks(|| format!("{count} calls are linearizable")),
+        }
     }
+}
+
+/// Returns a finding unless `calls` are linearizable. `retried` has the time of each retried call's last retry.
+fn violation(calls: &[Operation<Call, Answer>], retried: &BTreeMap<usize, Duration>) -> Option<Finding> {
+    let history = Vec::from_iter(calls.iter().map(for_checker));
+    let breach = versioned::check(&history)?;
+
+    // If a retried put reported failure but explains the key's state, suspect the clerk rather than the store.
+    let denied = breach.refused_writers.iter().copied().find(|put| retried.contains_key(put));
+    let cited = breach.cited(denied).into_iter().map(|call| calls[call].moment());
+    let finding = match denied {
+        Some(put) => APPLIED_PUT_DENIED
+            .finding(breach.about_refused(&history, put))
+            .guess_if(
+                !versioned::is_missed(&history, put),
+                "an earlier attempt took effect, and the clerk returns the rejection of its retry instead of `Maybe`",
+            )
+            .wrong(WrongFact::Result(calls[put].moment())),
+        None => STORE_NOT_LINEARIZABLE.finding(breach.message).wrong(WrongFact::Reply(calls[breach.bad].moment())),
+    };
+    Some(finding.evidence(cited.chain(denied.map(|put| retried[&put]))))
 }
 
 fn for_checker(operation: &Operation<Call, Answer>) -> versioned::Operation {
@@ -135,5 +146,44 @@ fn check_method(testbed: &Testbed, message: &ObservedMessage<'_>, methods: &[&st
         let text =
             format!("the clerk called the method `{}`, but the servers provide only `{provided}`", message.method);
         testbed.end_in_any_case(Finding::quoting(Code::UnknownMethod, text));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use testbed::History;
+
+    use super::*;
+
+    /// Judges a retried put that is rejected, followed by a get if `is_read`. Returns the moments of the calls too.
+    fn judge(is_read: bool) -> (Finding, Vec<Duration>) {
+        let outcome = labsim::simulate(labsim::Config::seed(1), move || {
+            let put = (Call::Put { key: "k".to_owned(), value: "one".to_owned(), version: 0 }, Answer::WrongVersion);
+            let get = (Call::Get { key: "k".to_owned() }, Answer::Found("one".to_owned(), 1));
+            let mut calls = History::default();
+            for (call, answer) in [put].into_iter().chain(is_read.then_some(get)) {
+                let index = calls.begin(0, call);
+                labsim::thread::sleep(Duration::from_millis(1));
+                calls.end(index, answer);
+            }
+            (
+                violation(&calls, &[(0, Duration::ZERO)].into()).unwrap(),
+                Vec::from_iter(calls.iter().map(Operation::moment)),
+            )
+        });
+        outcome.result.unwrap()
+    }
+
+    #[test]
+    fn a_rejected_put_that_took_effect_is_cited_with_the_get_that_proves_it() {
+        let (finding, moments) = judge(true);
+        assert!(moments.iter().all(|moment| finding.moments.contains(moment)), "{moments:?}: {:?}", finding.moments);
+        assert!(finding.sentence().ends_with(r#"it took effect: C0's get("k") returned "one" at version 1"#));
+    }
+
+    #[test]
+    fn a_rejected_put_is_not_said_to_have_taken_effect_without_a_get() {
+        let (finding, _) = judge(false);
+        assert!(!finding.sentence().contains("took effect"), "{}", finding.sentence());
     }
 }

@@ -104,7 +104,8 @@ pub(super) fn read_all(cluster: &Cluster, client: &Client) {
 pub(super) fn put_during_election(cluster: &Cluster, client: &Client, key: String) {
     cluster.restart_all();
     cluster.set_faults([FaultRule::on(Leg::Request).then(Fault::Duplicate(50 * MS..300 * MS))]);
-    client.run(0, move |clerk| clerk.put(&key, "one", 0));
+    // The history is judged only after the read, which shows whether a rejected put took effect.
+    cluster.finish(client.start(0, move |clerk| clerk.put(&key, "one", 0)));
     cluster.set_faults([]);
     cluster.run_for(SECOND / 2);
     read_all(cluster, client);

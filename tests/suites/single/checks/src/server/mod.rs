@@ -26,12 +26,12 @@ use std::sync::{Arc, OnceLock};
 
 use labrpc::{CallPhase, ObservedMessage};
 use labsim::time::Duration;
-use linear::versioned::{self, Answer, Call};
+use linear::versioned::{Answer, Call};
 use parking_lot::Mutex;
 
 pub(crate) use self::clerks::{Client, RecordedClerk};
 pub(crate) use self::faults::lose_first;
-use self::history::{for_checker, last_puts, may_write};
+use self::history::{for_checker, last_puts, may_write, violation};
 use self::ledger::Ledger;
 pub(crate) use self::locks::WatchedLock;
 use crate::student::{Programs, programs};
@@ -123,22 +123,14 @@ impl SingleServer {
 
     /// Fails the run unless the calls so far are linearizable.
     pub(crate) fn judge_history(&self) {
-        let history = Vec::from_iter(self.clerks.history().iter().map(for_checker));
-        let Some(breach) = versioned::check(&history) else {
-            return events::checks(|| format!("{} calls are linearizable", history.len()));
-        };
-        let concealed =
-            breach.refused_writers.iter().copied().find(|put| self.ledger.lock().repeated_calls.contains(put));
-        let moment = |call: usize| self.clerks.history()[call].moment();
-        let finding = match concealed {
-            Some(put) => {
-                let message = format!("{}, although an earlier attempt of that put took effect", history[put]);
-                Finding::quoting(Code::RefusedPutTookEffect, message).wrong(WrongFact::Result(moment(put)))
-            }
-            None => Finding::quoting(Code::NotLinearizable, breach.message).wrong(WrongFact::Reply(moment(breach.bad))),
-        };
-        let cited = [Some(breach.bad), concealed.or(breach.other)].into_iter().flatten();
-        self.end_in_any_case(finding.evidence(cited.map(moment)));
+        let calls = self.clerks.history();
+        let finding = violation(&calls, |put| self.ledger.lock().repeated_calls.contains(&put));
+        let count = calls.len();
+        drop(calls);
+        match finding {
+            Some(finding) => self.end_in_any_case(finding),
+            None => events::checks(|| format!("{count} calls are linearizable")),
+        }
     }
 
     /// Fails the run with a finding about the last call of a clerk, in a test that makes one call at a time.
