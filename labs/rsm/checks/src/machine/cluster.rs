@@ -15,16 +15,11 @@ use testbed::{Testbed, narrate};
 
 use super::counter::{Counter, Increment, end_run};
 use super::ledger::{Call, Label, Ledger};
-use crate::codes::{NO_SUBMIT_SUCCEEDS, REPLICA_BEHIND, RESULT_LOST, SUBMIT_NEVER_RETURNS};
+use crate::codes::{NO_SUBMIT_SUCCEEDS, REPLICA_BEHIND, SUBMIT_NEVER_RETURNS};
 use crate::servers::{MS, SECOND, at_blocked_thread, call_timeout, leader, start_raft, wait_until};
 
 /// The name of the threads on which the test calls `submit`.
 pub(super) const SUBMIT_THREAD: &str = "submit";
-
-/// How long a leader's `submit` must wait before it may give up. The handout asks for a little more.
-const WAIT_MIN: Duration = Duration::from_millis(400);
-/// How long an applied command's result may take to reach the call that waits for it.
-const DELIVERY_MAX: Duration = Duration::from_millis(150);
 
 /// The servers of one run. Clones refer to the same servers.
 #[derive(Clone)]
@@ -164,19 +159,8 @@ impl Cluster {
         if call.at < self.state.lock().may_give_up_until {
             return;
         }
-        let Call { server, label, at, .. } = *call;
-        let applied_at = self.ledger.lock().applied_at(call);
-        let waited = now - at;
-        let reason = match applied_at {
-            Some(applied_at) if applied_at + DELIVERY_MAX < now => {
-                format!("S{server} had applied the command {} ms earlier", (now - applied_at).as_millis())
-            }
-            _ if waited < WAIT_MIN => format!("S{server} was still the leader of term {term}"),
-            _ => return,
-        };
-        let message = format!("submit({label}) returned NoResult after {} ms, although {reason}", waited.as_millis());
-        let finding = RESULT_LOST.finding(message).evidence([at, now].into_iter().chain(applied_at));
-        end_run(finding.origin(None, "check how `submit` waits for the result of its command"));
+        let checked = self.ledger.lock().check_no_result(call, term, now);
+        checked.unwrap_or_else(|finding| end_run(*finding));
     }
 
     /// Returns true if a call has returned or its server has crashed.

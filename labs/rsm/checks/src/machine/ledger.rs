@@ -12,7 +12,14 @@ use labsim::time::Duration;
 use serde::{Deserialize, Serialize};
 use testbed::{Finding, WrongFact, narrate, narrate_as};
 
-use crate::codes::{COMMAND_APPLIED_TWICE, REPLICAS_DIVERGE, WRONG_RESULT, WRONG_STATE_RESTORED};
+use crate::codes::{COMMAND_APPLIED_TWICE, REPLICAS_DIVERGE, RESULT_LOST, WRONG_RESULT, WRONG_STATE_RESTORED};
+
+/// How long a leader's `submit` must wait before it may give up. The handout asks for a little more.
+const WAIT_MIN: Duration = Duration::from_millis(400);
+/// How long an applied command's result may take to reach the call that waits for it.
+const DELIVERY_MAX: Duration = Duration::from_millis(150);
+/// The most commands that a finding cites of those that were applied during a call.
+const APPLIED_CITED_MAX: usize = 4;
 
 /// The name of a command. Several calls may submit commands with the same label, and those commands are equal.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
@@ -145,6 +152,34 @@ impl Ledger {
         Err(Box::new(finding.evidence(evidence).wrong(WrongFact::Result(now))))
     }
 
+    /// Checks a call that returned `NoResult`, although its server was the leader of `term` throughout. `now` is the
+    /// time at which the calling thread narrated that result.
+    pub(super) fn check_no_result(&self, call: &Call, term: u64, now: Duration) -> Result<(), Box<Finding>> {
+        let Call { server, label, at, .. } = *call;
+        let applied_at = self.applied_at(call);
+        let waited = now - at;
+        let reason = match applied_at {
+            Some(applied_at) if applied_at + DELIVERY_MAX < now => {
+                format!("S{server} had applied the command {} ms earlier", (now - applied_at).as_millis())
+            }
+            _ if waited < WAIT_MIN => format!("S{server} was still the leader of term {term}"),
+            _ => return Ok(()),
+        };
+        let message = format!("submit({label}) returned NoResult after {} ms, although {reason}", waited.as_millis());
+
+        let machine = &self.machines[&server];
+        let is_during_call = |moment: &Duration| (at..=now).contains(moment);
+        let applied = Vec::from_iter(machine.applied_at.values().copied().filter(is_during_call));
+        let restored = machine.restored.map(|(_, restored_at)| restored_at).filter(is_during_call);
+        let mut evidence = vec![at, now];
+        evidence.extend(applied.iter().rev().take(APPLIED_CITED_MAX).copied().chain(applied_at).chain(restored));
+        let mut finding = RESULT_LOST.finding(message).evidence(evidence).wrong(WrongFact::Result(now));
+        if applied.len() > APPLIED_CITED_MAX {
+            finding.notes.push(format!("S{server} applied {} commands during the call", applied.len()));
+        }
+        Err(Box::new(finding))
+    }
+
     /// Applies a command to the state machine on `server`. `place` is the source location of the caller.
     pub(super) fn apply(
         &mut self,
@@ -264,4 +299,40 @@ impl Ledger {
 /// Records a call to the machine from the source line `place`, and returns its time.
 fn narrate_at(place: &'static Location<'static>, text: impl FnOnce() -> String) -> Duration {
     narrate_as("machine", text, || vec![("place", record::place(place))])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lost_result_cites_what_its_server_applied_during_the_call() {
+        let outcome = labsim::simulate(labsim::Config::seed(1).record(true), || {
+            let pause = || labsim::thread::sleep(Duration::from_millis(1));
+            let mut ledger = Ledger::default();
+            (0..2).for_each(|server| ledger.start_machine(server));
+            for label in [Label(1), Label(2)] {
+                ledger.begin_call(1, label);
+            }
+            pause();
+            ledger.apply(0, Label(1), Location::caller()).unwrap();
+            pause();
+            let call = ledger.begin_call(0, Label(3));
+            for (server, label) in [(1, Label(1)), (0, Label(2))] {
+                pause();
+                ledger.apply(server, label, Location::caller()).unwrap();
+            }
+            pause();
+            let now = narrate(|| "NoResult".to_owned());
+            (ledger.check_no_result(&call, 1, now).unwrap_err(), now)
+        });
+        let (finding, now) = outcome.result.unwrap();
+        let cited = outcome.record.events.iter().filter(|event| finding.moments.contains(&event.at));
+        assert_eq!(
+            Vec::from_iter(cited.filter_map(|event| event.text_of("narration"))),
+            ["the test calls submit(#3) on S0", "S0 applies #2, so its counter is 2", "NoResult"]
+        );
+        assert_eq!(finding.wrong_fact.as_deref(), Some(&WrongFact::Result(now)));
+        assert_eq!((finding.blame, finding.guess), (None, None));
+    }
 }
