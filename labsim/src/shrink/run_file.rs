@@ -50,7 +50,7 @@ pub struct RunFile {
     /// A decision, such as a fault or preemption, whose removal alone makes the run pass. It is stored as
     /// `passes without:` in the file.
     pub neighbour: Option<Name>,
-    /// Describes the first difference between this run and the passing run that omits `neighbour`. May be empty.
+    /// Describes a difference between this run and the passing run that omits `neighbour`. May be empty.
     pub difference: String,
     /// The faults, preemptions and other events that a replay of this run keeps. An individual event is written to the
     /// file only if it is also in `story`, which supplies its line.

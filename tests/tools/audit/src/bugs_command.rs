@@ -12,8 +12,8 @@ use tests::run::{Job, SeedRange, parse_seed};
 use tests::suites::{HandoutStep, LabTest, Registry};
 
 use course::catalog::{
-    self, Accuracy, Assertions, Bug, Edit, HEADING, Harm, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial, TestYield,
-    block_line, block_seeds, first_finding, run_block,
+    self, Assertions, Bug, Edit, HEADING, Harm, MeasuredReport, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial,
+    TestYield, block_line, block_seeds, first_finding, run_block,
 };
 
 /// Inject known bugs into a copy of the solution, one at a time, and show which tests detect them
@@ -95,10 +95,10 @@ impl Bugs {
         let rows = self.measure_all(registry, &root, &bugs)?;
         let missed: Vec<&str> = rows.iter().filter(|row| !row.is_found()).map(|row| row.bug.name.as_str()).collect();
         if !self.json {
-            let all = Vec::from_iter(rows.iter().filter_map(Row::accuracy));
-            let of_safety = Vec::from_iter(rows.iter().filter(|row| row.is_safety_bug()).filter_map(Row::accuracy));
-            print(&format!("report locations for all bugs: {}\n", Accuracy::summary(&all)));
-            print(&format!("report locations for safety bugs: {}\n", Accuracy::summary(&of_safety)));
+            let all = Vec::from_iter(rows.iter().filter_map(Row::report));
+            let of_safety = Vec::from_iter(rows.iter().filter(|row| row.is_safety_bug()).filter_map(Row::report));
+            print(&format!("report locations for all bugs: {}\n", MeasuredReport::summary(&all)));
+            print(&format!("report locations for safety bugs: {}\n", MeasuredReport::summary(&of_safety)));
             print(&format!("{} of {} bugs found\n", rows.len() - missed.len(), rows.len()));
         }
         if !missed.is_empty() {
@@ -113,6 +113,10 @@ impl Bugs {
         for row in &rows {
             for line in row.blocks.iter().flat_map(|block| &block.report).flat_map(|report| &report.false_lines) {
                 eprintln!("the story for {} contradicts the recorded run: {line}", row.bug.name);
+                are_stories_true = false;
+            }
+            if row.blocks.iter().flat_map(|block| &block.report).any(MeasuredReport::has_false_proof) {
+                eprintln!("the report for {} calls innocent code the proven origin", row.bug.name);
                 are_stories_true = false;
             }
         }

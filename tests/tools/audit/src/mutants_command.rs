@@ -8,7 +8,7 @@ use clap::Args;
 use grading::check::Kind;
 use runner::cli::{print, processors, with_own_code, workspace};
 
-use course::catalog::{Accuracy, ScratchCopy};
+use course::catalog::{MeasuredReport, ScratchCopy};
 use course::mutants::{FILE, Grader, Mutant, MutantList, Verdict};
 
 /// Run the 2A to 2D tests on randomly sampled mutants of a correct Raft, stopping at each mutant's first failure
@@ -44,13 +44,13 @@ impl Mutants {
         let grader = Grader::new(ScratchCopy::open(&root)?, self.seeds, workers);
 
         let (mut verdicts, mut is_as_listed) = (Vec::new(), true);
-        let mut accuracies = Vec::new();
+        let mut reports = Vec::new();
         for mutant in list.mutants.iter().filter(|mutant| self.selects(mutant)) {
-            let (verdict, result, accuracy) = grader.grade(mutant)?;
+            let (verdict, result, report) = grader.grade(mutant)?;
             print(&format!("{:>3}  {}\n     {result}\n", mutant.number, mutant.title));
-            if let Some(accuracy) = accuracy {
-                print(&format!("     location: {}\n", accuracy.name()));
-                accuracies.push(accuracy);
+            if let Some(report) = report {
+                print(&format!("     location: {}\n", report.accuracy.name()));
+                reports.push(report);
             }
             if self.record {
                 list.record(mutant.number, &result)?;
@@ -61,7 +61,7 @@ impl Mutants {
             }
             verdicts.push(verdict);
         }
-        print(&format!("report locations: {}\n", Accuracy::summary(&accuracies)));
+        print(&format!("report locations: {}\n", MeasuredReport::summary(&Vec::from_iter(&reports))));
         for verdict in Verdict::ALL {
             let count = verdicts.iter().filter(|other| **other == verdict).count();
             print(&format!("{}: {count} of {}\n", verdict.words(), verdicts.len()));

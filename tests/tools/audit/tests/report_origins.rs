@@ -102,14 +102,14 @@ fn a_mixed_snapshot_is_traced_to_its_sender() {
 fn a_state_that_is_overwritten_at_a_restart_is_traced_to_the_constructor() {
     Report::of("saved-before-loaded", "run persist1_2c --seed 0")
         .marks("save_blank(&disk)")
-        .says("saved but not restored");
+        .says("a restart overwrites the saved state here");
 }
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn the_story_follows_the_file_that_was_not_read() {
     let report =
-        Report::of("input-skipped", "run word_count_mr --seed 0").says("to map-1-").says("did not read the file");
+        Report::of("input-skipped", "run word_count_mr --seed 0").says("to map-1-").says("does not read the file");
     assert!(!report.text.contains("reads map-"));
 }
 
@@ -123,7 +123,8 @@ fn a_missing_file_is_traced_to_its_removal() {
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_late_promise_is_named() {
     let report = Report::of("late-promise-counted", "run adversary_px --seeds 10")
-        .says("late promise for ballot")
+        .says("arrived during this round")
+        .says("= guess: the clerk counts late promises")
         .says("= origin: unknown")
         .says("= inputs: ");
     assert_eq!(report.marked, "");
@@ -145,17 +146,17 @@ fn a_stale_read_is_traced_to_the_handler() {
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_repeated_write_shows_the_line_of_the_clerk_if_its_retry_differs() {
     Report::of("61", "run unreliable_3a --seed 0")
-        .says("the two requests differ")
+        .says("the call's requests in the log differ")
         .says("number: 2, key")
         .says("number: 5, key")
         .says("(kvraft/src/clerk.rs:")
-        .omits("= help:");
+        .omits("--> ");
 }
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_vote_that_is_not_loaded_is_not_blamed_on_the_election() {
-    let report = Report::of("vote-not-loaded", "run persist1_2c --seed 0").says("`Raft::new` restores it");
+    let report = Report::of("vote-not-loaded", "run persist1_2c --seed 0").says("`Raft::new` does not restore it");
     assert_eq!(report.marked, "");
 }
 
@@ -171,7 +172,7 @@ fn an_old_entry_with_a_new_term_is_not_called_a_no_op() {
 fn a_wrong_request_shows_the_loop_that_built_it() {
     Report::of("last-index-sent-as-commit", "run basic_agree_2b --seed 0")
         .says("let requests = state.requests();")
-        .says("sends commit index 1, although its view shows 0");
+        .says("it sent this commit index to S0 before reporting the index in its view");
 }
 
 #[test]
@@ -256,7 +257,7 @@ fn a_mislabeled_snapshot_is_traced_to_its_sender() {
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_stale_vote_is_shown_without_a_view() {
-    Report::of("old-vote-without-view", "run adversary_2a --seed 2").says("reply arrives");
+    Report::of("old-vote-without-view", "run adversary_2a --seed 2").says("S2 receives S0's vote for term 2");
 }
 
 #[test]
@@ -303,7 +304,7 @@ fn a_write_that_a_snapshot_lacks_is_traced_to_the_making_of_that_snapshot() {
 fn a_reply_after_a_timeout_is_traced_to_its_section() {
     Report::of("get-answered-after-timeout", "run one_partition_3a --seed 0")
         .marks("let local")
-        .says("was never committed")
+        .says("no service has received the call's entry")
         .says("its wait has timed out");
 }
 
@@ -311,10 +312,10 @@ fn a_reply_after_a_timeout_is_traced_to_its_section() {
 #[ignore = "builds the workspace a second time, with a bug"]
 fn a_write_in_two_sessions_shows_both_requests_and_the_reply_between_them() {
     Report::of("write-resent-in-new-session", "run swarm_3a --seeds 40")
-        .says("the two requests differ")
-        .says("answers Ok(SessionExpired) to")
-        .says("sends Request {")
-        .omits("= help:")
+        .says("the call's requests in the log differ")
+        .says("answers Ok(SessionExpired)")
+        .says("sends Write(Request {")
+        .omits("--> ")
         .omits(" crashes ");
 }
 
@@ -323,7 +324,7 @@ fn a_write_in_two_sessions_shows_both_requests_and_the_reply_between_them() {
 fn a_rejection_that_is_repeated_is_traced_to_the_call() {
     Report::of("refusal-remembered", "run concurrent_3_4a --seed 0")
         .marks(".call")
-        .says("has refused this call since before the Install")
+        .says("first refused a request that was sent before it answered the Install")
         .omits("may have lost");
     // Shrinking removes the calls of the other clerks.
     Report::of("refusal-remembered", "run concurrent_3_4a --seed 0 --no-shrink").says("has served it to other clerks");
@@ -333,7 +334,7 @@ fn a_rejection_that_is_repeated_is_traced_to_the_call() {
 #[ignore = "builds the workspace a second time, with a bug"]
 fn provided_code_is_never_the_origin() {
     Report::of("retry-executed-on-replica", "run adversary_4a --seeds 3")
-        .says("check how the service executes its commands")
+        .says("= origin: unknown")
         .omits("kvraft/replica");
 }
 
@@ -356,7 +357,7 @@ fn a_command_before_the_first_heartbeat_is_not_called_a_no_op() {
 fn a_lost_entry_is_traced_to_the_request_whose_save_lost_it() {
     Report::of("log-cut-by-snapshot", "run adversary_2d --seed 0")
         .says("fn install_snapshot")
-        .says("InstallSnapshot loses entry")
+        .says("the disk fails its check after this InstallSnapshot")
         .omits("was not saved");
 }
 
@@ -365,7 +366,7 @@ fn a_lost_entry_is_traced_to_the_request_whose_save_lost_it() {
 fn entries_that_are_skipped_after_a_restart_are_traced_to_that_restart() {
     Report::of("commit-restored-as-applied", "run persist1_2c --seed 0")
         .marks("disk.load()")
-        .says("counted as applied");
+        .says("the server restarts here, and then first delivers entry 2");
 }
 
 #[test]
@@ -374,7 +375,7 @@ fn different_commands_are_traced_to_a_request_without_a_view() {
     Report::of("conflict-kept-without-view", "run fail_no_agree_2b --seed 0 --strict")
         .marks("handle_append_entries")
         .says("error[commands-applied-differ]")
-        .says("differs from the leader's");
+        .says("but then applies another entry 2");
 }
 
 #[test]
@@ -422,7 +423,7 @@ fn a_commit_by_a_rejected_request_is_traced_to_its_handler() {
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
 fn an_answer_in_a_minority_is_traced_to_its_handler() {
-    Report::of("alt11", "run one_partition_3a --seed 0 --strict").says("was never committed");
+    Report::of("alt11", "run one_partition_3a --seed 0 --strict").says("no service has received the call's entry");
 }
 
 #[test]

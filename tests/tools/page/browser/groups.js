@@ -5,7 +5,7 @@ const { band, click, count, goTo, names, openParties, press, text, texts } = req
 
 const theGroupOfTheFindingIsOpen = async (page, file, address) => {
   // A crash would not open the group by itself.
-  await goTo(page, address, "step=5");
+  await goTo(page, address, "step=8");
   assert.match(await text(page, "#steps .now"), /S1 crashes/);
   assert.deepEqual([await openParties(page), await names(page)], [["shard"], ["S0", "S1", "S2", "S3", "S4"]]);
   assert.match(await text(page, "#headline"), /^Group shard: S1 /);

@@ -5,10 +5,8 @@ use labsim::record::{Event, Record};
 use raft_interface::{EntryId, PeerProgress, ServerId};
 
 use crate::Story;
-use crate::events::event_descriptions::seconds;
-use crate::events::finding_of;
-use crate::events::state_replay::{ClusterState, ServerState};
-use crate::events::typed::{TypedEvent, node_of, role_name, role_of, server_id};
+use crate::events::descriptions::{role_name, seconds};
+use crate::events::{ClusterState, ServerState, TypedEvent, finding_of, node_of, role_of, server_id};
 use grading::check::Violation;
 use grading::model::{Log, item_after};
 
@@ -158,27 +156,4 @@ impl Fold {
 
 fn number(server: ServerId) -> u64 {
     server.0.into()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::events::testing::Written;
-
-    /// A crashed server has no state until it restarts, although the periodic `state` events still include it.
-    #[test]
-    fn a_server_that_is_down_has_no_state() {
-        let mut written = Written::default();
-        written.boots(1, 1, 0);
-        written.add(0, "crash", 0, &[("target", 1_u64.into())]);
-        let state = [("server", 1_u64.into()), ("role", "leader".into())];
-        written.add(0, "state", 0, &state);
-        let mut fold = Fold::new(3);
-        written.0.iter().for_each(|event| fold.step(event));
-        assert_eq!((&fold.servers[1], fold.down[1]), (&None, true));
-        written.add(0, "restart", 0, &[("target", 1_u64.into())]);
-        written.add(0, "state", 0, &state);
-        written.0[3..].iter().for_each(|event| fold.step(event));
-        assert_eq!(fold.servers[1].as_ref().map(|state| state.role.as_str()), Some("leader"));
-    }
 }

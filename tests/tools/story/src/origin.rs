@@ -1,11 +1,10 @@
-//! Defines the origin of a failure, which is the source line at which a value first went wrong.
+//! Defines the origin of a failure, which is the source line that a report marks.
 
 use grading::check::Finding;
 use labsim::record::Record;
 use serde::{Deserialize, Serialize};
 
-use crate::events::Trace;
-use crate::walk::Walk;
+use crate::Story;
 
 /// The main location of a report. It replaces the location of the finding, which becomes secondary.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -13,20 +12,34 @@ use crate::walk::Walk;
 pub struct Origin {
     /// The location as `file:line` or `file:line:column`, or `None` if it is unknown.
     pub place: Option<String>,
-    /// What has happened there, or where to look if the location is unknown.
+    /// What has happened there. If the location is unknown, the label says so, and may say why.
     pub label: String,
     /// The number of the event that has this location.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<u64>,
+    /// True if the record proves that this step's input was right and its output was wrong. Any other location is only a
+    /// place to start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_proven: bool,
 }
 
 impl Origin {
-    /// Traces `finding` back through the record of its run. Returns `None` if its own location is the best one.
+    /// The label of a line that takes a lock.
+    #[doc(hidden)]
+    pub const SECTION: &str = "in the critical section that begins here";
+
+    /// Traces `finding` back through the record of its run. Returns `None` if its own location is the best place to start.
     pub fn of(record: &Record, servers: usize, finding: &Finding) -> Option<Self> {
-        Walk::run(&Trace::new(record), servers, finding).origin
+        Story::with_origin(record, servers, finding).1
     }
 
-    pub(crate) fn unknown(advice: &str) -> Self {
-        Self { place: None, label: format!("unknown; {advice}"), event: None }
+    pub(crate) fn start(place: &str, label: impl Into<String>, event: Option<u64>) -> Self {
+        Self { place: Some(place.to_owned()), label: label.into(), event, is_proven: false }
+    }
+
+    /// `why` is a fact about the record.
+    pub(crate) fn unknown(why: Option<&str>) -> Self {
+        let label = why.map_or("unknown".to_owned(), |why| format!("unknown; {why}"));
+        Self { place: None, label, event: None, is_proven: false }
     }
 }

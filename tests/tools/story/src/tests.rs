@@ -1,20 +1,27 @@
 //! Tests failure explanations using hand-written lists of events.
 
 mod of_calls;
+mod of_commits;
+mod of_elections;
 mod of_faults;
+mod of_files;
 mod of_origins;
 mod of_other_labs;
 mod of_servers;
 mod of_threads;
 mod of_timers;
 mod of_waits;
+mod service_run;
+mod written;
 
-use labsim::record::Value;
+use std::time::Duration;
+
+use labsim::record::{Event, Record, Value};
 use raft_interface::ServerId;
 
+use self::written::Written;
 use super::*;
-use crate::events::testing::Written;
-use grading::check::Violation;
+use grading::check::{Code, Finding, Kind, Violation};
 use grading::measurement_labels;
 
 const S1: ServerId = ServerId(1);
@@ -68,83 +75,61 @@ fn facts(story: &Story) -> Vec<&str> {
 }
 
 #[test]
-fn an_entry_of_an_older_term_is_followed_from_its_client_to_its_commit() {
-    let written = |entry_term: u64, before: bool| {
-        let mut written = begun();
-        becomes(&mut written, 0, "leader", entry_term);
-        written.appends(0, 0, 1, &[entry_term]);
-        written.add(0, "crash", 0, &[]);
-        let mut rounds = [true, false];
-        rounds.rotate_left(usize::from(!before));
-        for is_entry in rounds {
-            if is_entry {
-                written.appends(1, 0, 1, &[entry_term]);
-            } else {
-                becomes(&mut written, 1, "leader", 4);
-            }
-        }
-        let confirmed = written.message(
-            "deliver",
-            (2, 1),
-            ("AppendEntries", "reply", 1),
-            0,
-            &[("term", 4_u64.into()), ("success", true.into())],
-        );
-        written.add(1, "commit", confirmed, &[("index", 1_u64.into()), ("place", "raft/src/a.rs:7:3".into())]);
-        end(written, 1, 0, &finding(Code::CommitOfOldTerm, 1).term(4).index(1))
-    };
-    let story = written(2, true);
-    assert_eq!(story.headline, "S1 leads term 4 and commits an entry from term 2");
+fn an_entry_of_an_older_term_is_followed_from_its_author_to_its_commit() {
+    let mut written = begun();
+    becomes(&mut written, 0, "leader", 2);
+    written.appends(0, 0, 1, &[2]);
+    written.add(0, "crash", 0, &[]);
+    written.appends(1, 0, 1, &[2]);
+    becomes(&mut written, 1, "leader", 4);
+    let request = [("term", 4_u64.into()), ("terms", vec![2].into())];
+    written.message("send", (1, 2), ("AppendEntries", "request", 1), 0, &request);
+    let reply = [("term", 4_u64.into()), ("success", true.into())];
+    let confirmed = written.message("deliver", (2, 1), ("AppendEntries", "reply", 1), 0, &reply);
+    written.add(1, "commit", confirmed, &numbers([("index", 1)]));
+    let story = end(written, 1, 0, &finding(Code::CommitOfOldTerm, 1).term(4).index(1).subject(1).actual(2));
     assert_eq!(
-        texts(&story),
+        lead_up(&story),
         [
-            "S0 receives entry 1 in term 2",
+            "S0 adds entry 1 of term 2 to its log",
             "S0 crashes",
-            "S1 becomes the leader of term 4 with entry 1 in its log",
-            "S2 confirms entry 1, so a majority now has it",
-            "S1 commits entry 1, though it is from term 2",
+            "S1 adds entry 1 of term 2 to its log",
+            "S1 becomes the leader of term 4",
+            "S1 receives S2's \"yes\" to its request of term 4 (sent at 0.011, up to entry 1)",
         ]
     );
-    assert_eq!(story.steps[4].place.as_deref(), Some("raft/src/a.rs:7"));
-    assert_eq!(facts(&story), ["S1 leads term 4", "entry 1 is from term 2"]);
-    assert_eq!(story.hint, None, "nothing was checked that a hint could rest on");
-    // What is not so is not said.
-    assert_eq!(texts(&written(2, false))[2], "S1 becomes the leader of term 4");
+    assert_eq!((story.facts[1].field, story.facts[1].index), (Field::Entry, Some(1)));
+    assert_eq!(story.hint, None);
 }
 
 #[test]
 fn two_votes_of_a_term_contradict_each_other() {
-    let written = |second: u64| {
-        let mut written = begun();
-        let vote = |candidate: u64| [("candidate", candidate.into()), ("term", 5_u64.into())];
-        written.add(0, "vote", 0, &vote(1));
-        written.add(0, "crash", 0, &[]);
-        written.add(0, "vote", 0, &vote(second));
-        end(written, 0, 0, &finding(Code::SecondVote, 0))
-    };
-    let story = written(2);
-    assert_eq!(story.headline, "S0 votes twice in term 5");
-    assert_eq!(texts(&story), ["S0 votes for S1 in term 5", "S0 crashes", "S0 votes for S2 too"]);
-    assert_ne!(written(1).headline, story.headline, "one vote, said twice");
+    let mut written = begun();
+    let vote = |candidate: u64| [("candidate", candidate.into()), ("term", 5_u64.into())];
+    written.add(0, "vote", 0, &vote(1));
+    written.add(0, "crash", 0, &[]);
+    written.add(0, "vote", 0, &vote(2));
+    let story = end(written, 0, 0, &finding(Code::SecondVote, 0));
+    assert_eq!(lead_up(&story), ["S0 votes for S1 in term 5", "S0 crashes", "S0 votes for S2 in term 5"]);
+    assert_eq!(facts(&story), ["S0 votes for S1 in term 5", "S0 votes for S2 in term 5"]);
 }
 
 #[test]
-fn an_answer_of_an_earlier_term_is_late() {
+fn a_stale_reply_is_shown_with_its_request_and_the_election_in_between() {
     let mut written = begun();
     becomes(&mut written, 0, "leader", 2);
-    let (asks, answers, of) = (("Ask", "request", 9), ("Ask", "reply", 9), [("term", 2_u64.into())]);
-    written.message("send", (0, 1), asks, 0, &of);
+    let fields = [("term", 2_u64.into()), ("success", true.into())];
+    written.message("send", (0, 1), ("AppendEntries", "request", 9), 0, &fields);
     becomes(&mut written, 0, "follower", 3);
     becomes(&mut written, 0, "leader", 4);
-    written.message("deliver", (1, 0), answers, 0, &of);
+    written.message("deliver", (1, 0), ("AppendEntries", "reply", 9), 0, &fields);
     assert_eq!(
-        texts(&end(written, 0, 0, &finding(Code::StaleMatchIndex, 0).peer(S1))),
+        lead_up(&end(written, 0, 0, &finding(Code::StaleMatchIndex, 0).peer(S1))),
         [
-            "S0 calls Ask on S1 in term 2",
-            "S0 steps down from term 2",
+            "S0 sends S1 a request of term 2: a heartbeat",
+            "S0 becomes a follower in term 3",
             "S0 becomes the leader of term 4",
-            "S1's reply arrives",
-            "S0 counts it in term 4",
+            "S0 receives S1's \"yes\" to its request of term 2 (sent at 0.006, up to entry 0)",
         ]
     );
 }
@@ -165,12 +150,15 @@ fn an_unsaved_promise_is_reported_with_its_causes_2c() {
     let sent = written.message("send", (0, 1), ("RequestVote", "reply", 1), 0, &term(4));
     assert_eq!(
         lead_up(&end(written, 0, sent, &finding(Code::VoteNotSaved, 0))),
-        ["S1 asks S0 for its vote in term 4, reporting an empty log", "S0 votes for S1 in term 4, in memory only"]
+        [
+            "S0 receives S1's vote request for term 4, which reports an empty log",
+            "S0 votes for S1 in term 4; no write follows"
+        ]
     );
 }
 
 #[test]
-fn a_wrong_snapshot_has_what_its_server_did_2d() {
+fn a_wrong_snapshot_is_shown_with_the_snapshots_and_restarts_of_its_server() {
     let mut written = begun();
     let index = [("index", 9_u64.into())];
     written.add(2, "snapshot", 0, &index);
@@ -182,7 +170,7 @@ fn a_wrong_snapshot_has_what_its_server_did_2d() {
     assert_eq!(
         texts(&end(written, 2, 0, &found)),
         [
-            "S2's snapshot covers its log up to entry 9",
+            "S2's snapshot now ends with entry 9 of term 0",
             "S2 crashes",
             "S2 restarts",
             "S2's snapshot up to index 9 is none",
@@ -215,7 +203,7 @@ fn too_many_messages_are_summed_up_2b() {
 
 /// The explanation of a missing heartbeat to S2 names the RPC to S1 whose reply the leader still waits for.
 #[test]
-fn a_silent_leader_has_the_call_that_it_waits_for_2a() {
+fn a_silent_leader_is_shown_with_its_unanswered_call() {
     let mut written = begun();
     becomes(&mut written, 0, "leader", 2);
     for (peer, call) in [(2, 1), (1, 2), (2, 3), (1, 4)] {
@@ -237,7 +225,7 @@ fn a_silent_leader_has_the_call_that_it_waits_for_2a() {
 }
 
 #[test]
-fn other_failures_have_their_causes_and_their_whole_message() {
+fn any_other_failure_is_shown_with_its_causes() {
     let mut written = begun();
     let crash = written.add(1, "crash", 0, &[]);
     let vote = written.add(1, "vote", crash, &[("candidate", 0_u64.into()), ("term", 3_u64.into())]);
@@ -257,12 +245,16 @@ fn a_message_that_has_arrived_is_one_step() {
     let added = written.appends(1, arrived, 1, &[1]);
     assert_eq!(
         texts(&end(written, 1, added, &Finding::quoting(Code::TestFails, "it is wrong"))),
-        ["S0 sends S1 entry 1", "S1 adds entry 1 to its log", "It is wrong"]
+        [
+            "S1 receives S0's request of term 1: entry 1 of term 1",
+            "S1 adds entry 1 of term 1 to its log",
+            "It is wrong"
+        ]
     );
 }
 
 #[test]
-fn a_run_that_passed_has_chapters() {
+fn a_passing_run_is_summarized_by_its_highlights() {
     let mut written = begun();
     for server in [0_u32, 1] {
         campaigns(&mut written, server, 1);
@@ -324,7 +316,7 @@ fn a_finding_and_a_warning_are_read_back_and_each_has_its_own_story() {
 }
 
 fn labels(event: &Event) -> Vec<String> {
-    TypedEvent::decode(event).structure("labels").unwrap_or_default()
+    serde_json::from_value(serde_json::json!(event.field("labels"))).unwrap_or_default()
 }
 
 #[test]
@@ -340,6 +332,33 @@ fn a_mark_has_the_changes_of_one_critical_section_in_several_lengths() {
     assert_eq!(all[0], ["stores 1\u{2013}2, commits 1", "stores 1\u{2013}2", "1\u{2013}2"]);
     assert_eq!(all[2], ["leads term 2", "leads 2", "leads"]);
     assert_eq!(all[3..], [["receives 1\u{2013}3", "1\u{2013}3"]]);
+}
+
+#[test]
+fn every_code_of_a_rule_of_raft_has_a_story() {
+    let has_story = |code: Code| !explain::explainers(code).is_empty() || walk::is_about_raft(&Finding::new(code));
+    let is_of_raft = |code: &&Code| code.rule().is_some() && !is_above_raft(&Finding::new(**code));
+    let without = Vec::from_iter(Code::ALL.iter().filter(is_of_raft).filter(|code| !has_story(**code)));
+    assert!(without.is_empty(), "add these to `subjects.rs` or to `explainers`: {without:?}");
+}
+
+#[test]
+fn only_the_decoder_looks_up_fields_by_name() {
+    let mut folders = vec![std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src")];
+    while let Some(folder) = folders.pop() {
+        for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
+            if ["decode", "tests", "tests.rs"].iter().any(|name| path.ends_with(name)) {
+                continue;
+            } else if path.is_dir() {
+                folders.push(path);
+                continue;
+            }
+            let source = std::fs::read_to_string(&path).unwrap();
+            for lookup in [".field(", ".text_of(", ".number_of(", ".fields.iter"] {
+                assert!(!source.contains(lookup), "{} contains `{lookup}`", path.display());
+            }
+        }
+    }
 }
 
 /// Returns `finding` after `change` has modified its fields.

@@ -49,6 +49,22 @@ impl Accuracy {
     }
 }
 
+/// How far a report says that its main location can be trusted.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Mark {
+    Proven,
+    Start,
+}
+
+impl Mark {
+    fn of(report: &str) -> Option<Self> {
+        let words = Vec::from_iter(report.split_whitespace()).join(" ");
+        let labels = [("proven origin", Self::Proven), ("place to start", Self::Start)];
+        labels.into_iter().find(|(label, _)| words.contains(label) && words.contains("--> ")).map(|(_, mark)| mark)
+    }
+}
+
 /// A report, and the code that it should point to.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
@@ -57,11 +73,31 @@ pub struct MeasuredReport {
     pub accuracy: Accuracy,
     /// The lines of the story that the record of the run contradicts.
     pub false_lines: Vec<String>,
+    mark: Option<Mark>,
     faulty: Vec<Function>,
     text: String,
 }
 
 impl MeasuredReport {
+    /// Returns true if the report calls innocent code the proven origin.
+    pub fn has_false_proof(&self) -> bool {
+        self.mark == Some(Mark::Proven) && self.accuracy != Accuracy::Main
+    }
+
+    /// Counts the reports of each accuracy, and the correct marks of each kind.
+    pub fn summary(all: &[&Self]) -> String {
+        let [proven, start] = [Mark::Proven, Mark::Start].map(|mark| {
+            let marked = all.iter().filter(|report| report.mark == Some(mark));
+            format!(
+                "{} of {}",
+                marked.clone().filter(|report| report.accuracy == Accuracy::Main).count(),
+                marked.count()
+            )
+        });
+        let accuracies = Accuracy::summary(&Vec::from_iter(all.iter().map(|report| report.accuracy)));
+        format!("{accuracies}; correct marks: {proven} proven origins, {start} places to start")
+    }
+
     /// Measures the report of `lab run ARGUMENTS`. That program was built in `copy`, with `edits` applied to `workspace`.
     pub(super) fn of(
         lab: &Path,
@@ -88,7 +124,7 @@ impl MeasuredReport {
         // The copy may lack the solution's assertions, or have another solution in its place. Both move the lines.
         let built = functions_in(&collect(copy, folders.iter().map(|folder| replaced_by(folder).unwrap_or(folder)))?);
         let faulty = Vec::from_iter(built.into_iter().filter(|own| edited.iter().any(|other| own.is_copy_of(other))));
-        Ok(Self { accuracy: Accuracy::of(&text, &faulty), false_lines, faulty, text })
+        Ok(Self { accuracy: Accuracy::of(&text, &faulty), false_lines, mark: Mark::of(&text), faulty, text })
     }
 }
 
@@ -125,6 +161,26 @@ fn points_to(text: &str, faulty: &[Function]) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_proven_origin_outside_the_faulty_code_is_a_false_proof() {
+        let faulty = Function::all_in("a.rs", "fn a() {\n}\n");
+        let reports = [" --> a.rs:1 proven origin", " --> a.rs:9 proven\n origin", " --> a.rs:9 place to start", ""]
+            .map(|text| {
+                let accuracy = Accuracy::of(text, &faulty);
+                MeasuredReport {
+                    accuracy,
+                    false_lines: Vec::new(),
+                    mark: Mark::of(text),
+                    faulty: Vec::new(),
+                    text: text.into(),
+                }
+            });
+        assert_eq!(reports.each_ref().map(MeasuredReport::has_false_proof), [false, true, false, false]);
+        assert!(
+            MeasuredReport::summary(&reports.each_ref()).ends_with("1 of 2 proven origins, 0 of 1 places to start")
+        );
+    }
 
     #[test]
     fn only_the_first_arrow_is_the_main_location() {

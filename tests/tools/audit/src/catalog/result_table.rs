@@ -48,7 +48,12 @@ impl Row<'_> {
 
     /// Returns where the first report points to the bug.
     pub fn accuracy(&self) -> Option<Accuracy> {
-        self.blocks.iter().find_map(|block| Some(block.report.as_ref()?.accuracy))
+        Some(self.report()?.accuracy)
+    }
+
+    /// Returns the first report.
+    pub fn report(&self) -> Option<&MeasuredReport> {
+        self.blocks.iter().find_map(|block| block.report.as_ref())
     }
 
     /// Returns true if the first finding is a safety violation.

@@ -10,7 +10,7 @@ use story::Step;
 use story::events::node_of;
 
 /// The words between a server's name and a term, and the role that they claim.
-const ROLE_CLAIMS: [(&str, &str); 15] = [
+const ROLE_CLAIMS: [(&str, &str); 17] = [
     (" becomes a candidate in term ", "candidate"),
     (" become candidates in term ", "candidate"),
     (" is a candidate in term ", "candidate"),
@@ -23,7 +23,9 @@ const ROLE_CLAIMS: [(&str, &str); 15] = [
     (" became a candidate in term ", "candidate"),
     (" is a follower in term ", "follower"),
     (" is in term ", ""),
-    (" starts in term ", ""),
+    (" starts with term ", ""),
+    (" restarts with term ", ""),
+    (" becomes a follower in term ", "follower"),
     (" enters term ", ""),
     (" remains leader in term ", "leader"),
 ];

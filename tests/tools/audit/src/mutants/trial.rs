@@ -10,7 +10,7 @@ use runner::run::{FailFast, Jobs, Limits, Outcome, Pool, Report, SeedRange, Sett
 use starter::Files;
 
 use super::list::{Mutant, Verdict};
-use crate::catalog::{Accuracy, Edit, ScratchCopy, make_edits, substitute};
+use crate::catalog::{Edit, MeasuredReport, ScratchCopy, make_edits, substitute};
 use crate::habits::Program;
 
 /// The Raft that is mutated.
@@ -57,8 +57,8 @@ impl Grader {
 
     /// Returns the verdict on `mutant` and a description of the result. The description names the run with the first
     /// failure, or with the first warning if none failed. For a survivor, it gives the number of runs. For a failure,
-    /// this also returns the accuracy of the report.
-    pub fn grade(&self, mutant: &Mutant) -> Result<(Verdict, String, Option<Accuracy>), String> {
+    /// this also returns the measured report.
+    pub fn grade(&self, mutant: &Mutant) -> Result<(Verdict, String, Option<MeasuredReport>), String> {
         match self.copy.build_changed(|files| stand_in(&mutant.edits, files)) {
             Ok(lab) => self.run(&lab, mutant),
             Err(error) if error.contains(&format!("--> {}/", RAFT.replaces)) => {
@@ -68,7 +68,7 @@ impl Grader {
         }
     }
 
-    fn run(&self, lab: &Path, mutant: &Mutant) -> Result<(Verdict, String, Option<Accuracy>), String> {
+    fn run(&self, lab: &Path, mutant: &Mutant) -> Result<(Verdict, String, Option<MeasuredReport>), String> {
         let limits = Limits { wall: WALL_LIMIT, ..Limits::default() };
         let mut pool = Pool::new(&Setting { program: Some(lab.to_owned()), limits, ..Setting::of(self.workers) });
         let mut result = Ok((Verdict::Survives, format!("{} {} runs", Verdict::Survives.words(), self.jobs.len())));
@@ -90,7 +90,7 @@ impl Grader {
         pool.sweep(&self.jobs, &mut FailFast::default(), |_, _| {}, each)?;
         let (verdict, words) = result?;
         let report = failed.map(|job| self.copy.measure_report(lab, &job.to_string(), &mutant.edits)).transpose()?;
-        Ok((verdict, words, report.map(|report| report.accuracy)))
+        Ok((verdict, words, report))
     }
 }
 

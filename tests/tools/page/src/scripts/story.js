@@ -31,9 +31,9 @@ const storyOf = (run, choose) => {
   document.getElementById("again").replaceChildren(...(header.rerun ?? "").split(/ (?=--)/).flatMap((part) => [html("span", "", part), " "]));
   // The states are on the right already, and two facts say what the first line does.
   const states = run.events.findLast((event) => event.kind === "violation")?.finding?.servers ?? [];
-  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line));
-  put("details", story.lock_orders ? "" : details.join("\n"));
-  put("hint", story.hint ? `${story.hint[0].toUpperCase()}${story.hint.slice(1)}` : "");
+  const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line) && !(story.hint && line.startsWith("guess: ")));
+  put("details", story.lock_orders ? "" : [...details, ...story.beside ?? []].join("\n"));
+  put("hint", story.hint ? `Guess: ${story.hint}` : "");
   // A test that has waited in vain marks no line, and an earlier warning may be all that names the mistake.
   document.getElementById("causes").replaceChildren(...(header.possible_causes ?? []).map((cause) => {
     const button = html("button");

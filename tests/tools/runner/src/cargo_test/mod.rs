@@ -9,19 +9,19 @@ mod crash_reporter;
 mod output_labels;
 mod stub_notice;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::{LazyLock, Once};
 use std::time::Duration;
 
-use grading::check::{CodeDefinition, Signature};
+use grading::check::{Class, Signature};
 use grading::suites::{self, LabTest, Registry};
 use parking_lot::Mutex;
 use plumbing::process_status::ProcessStatus;
 
 use self::crash_reporter::CrashReporter;
 use crate::debug::latest_failure;
-use crate::report::{self, Style};
+use crate::report::{self, FullReports, Style};
 use crate::run::pool::AS_WORKER;
 use crate::run::pool::protocol::Task;
 use crate::run::sources::{self, Difference};
@@ -236,16 +236,17 @@ fn investigate(run: Run) -> Report {
     report
 }
 
-/// Returns the name of another test in this process that has already failed in the same way, so that this run's report
-/// can be short. Otherwise it records this run's test as the first with that failure.
-fn reported_by(run: &Run) -> Option<String> {
-    type Bug = (CodeDefinition, Option<String>);
-    static FIRST: Mutex<BTreeMap<Bug, String>> = Mutex::new(BTreeMap::new());
-    let (finding, own) = (run.finding()?, run.job.case.to_string());
-    // One rule may be broken at several lines for one reason, but each line panics for a reason of its own.
-    let place = finding.place.clone().filter(|_| finding.rule.is_none());
-    let first = FIRST.lock().entry((finding.definition(), place)).or_insert(own.clone()).clone();
-    (first != own).then_some(first)
+/// Returns the name of another test in this process that has already failed with the same diagnosis, so that this run's
+/// report can be short.
+fn reported_by(failed: &Report) -> Option<String> {
+    static REPORTED: Mutex<FullReports> = Mutex::new(FullReports::new());
+    // One safety rule can be broken by several bugs, which only a recorded run tells apart.
+    let is_safety = failed.run.finding()?.class() == Class::Safety;
+    let explained = (is_safety && failed.story.is_none()).then(|| {
+        let mut pool = worker_pool(failed.run.job).unwrap_or_else(|| worker::pool(&Setting::of(0)));
+        pool.explain(failed.run.clone())
+    });
+    REPORTED.lock().earlier_test(explained.as_ref().unwrap_or(failed))
 }
 
 fn fail(failed: Report, mut crash_reporter: CrashReporter) -> ! {
@@ -255,7 +256,7 @@ fn fail(failed: Report, mut crash_reporter: CrashReporter) -> ! {
     let may_be_brief = !style.is_verbose && !must_exit;
     let notice = if may_be_brief { stub_notice::notice(&failed.run, &mut crash_reporter) } else { None };
     let report = notice.unwrap_or_else(|| {
-        let first = reported_by(&failed.run).filter(|_| may_be_brief);
+        let first = may_be_brief.then(|| reported_by(&failed)).flatten();
         let is_replay = failed.saved.is_some();
         let reported = if first.is_some() || is_replay { failed } else { investigate(failed.run) };
         let is_shrunk = !is_replay && reported.saved.is_some();

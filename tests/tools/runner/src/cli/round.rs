@@ -271,7 +271,13 @@ fn add_warning(kept: &mut Vec<Finding>, warning: &Finding) {
 /// Says what was seen and where, and why that matters. The whole sentence is needed, since its end often names the fix.
 fn warning_line(warning: &Finding) -> String {
     let place = warning.place.as_ref().map_or(String::new(), |place| format!(" at {place}"));
-    format!("warning[{}]{place}: {}. {}", warning.definition(), warning.sentence(), warning.definition().reason())
+    let guess = warning.guess.as_ref().map_or(String::new(), |guess| format!(" Guess: {guess}."));
+    format!(
+        "warning[{}]{place}: {}. {}{guess}",
+        warning.definition(),
+        warning.sentence(),
+        warning.definition().reason()
+    )
 }
 
 fn failed(report: Report) -> Failed<Box<Report>> {

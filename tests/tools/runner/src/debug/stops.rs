@@ -4,7 +4,7 @@
 use std::str::FromStr;
 use std::time::Duration;
 
-use grading::check::{Code, Finding};
+use grading::check::{Class, Code, Finding};
 use labsim::moments::Moment;
 use labsim::record::{Event, Record};
 use serde::Serialize;
@@ -113,6 +113,17 @@ impl Timeline<'_> {
             let event = self.record.event(origin.event?)?;
             return self.stop(event, origin.place.as_deref(), node_of(event), title);
         }
+        // A history is judged in the test's own code, where there is nothing to inspect.
+        let is_unmarked = finding.class() == Class::Safety && self.report.marked_place().is_none();
+        if let Some(step) = story.steps.iter().rfind(|step| is_unmarked && step.place.is_some()) {
+            title = format!(
+                "{}: {}\nThe origin is unknown. This is the story's last line in your code: {}",
+                finding.definition(),
+                story.headline,
+                step.text
+            );
+            return self.at_event(self.record.event(step.event)?, title);
+        }
         if is_blocked || finding.place.is_none() || end.text_of("failure") == Some("Panic") {
             let lists_threads = is_blocked || finding.is_omission;
             return Some(Stop { lists_threads, ..self.stop(end, None, None, title)? });
@@ -170,6 +181,32 @@ mod tests {
     use proptest::test_runner::RngSeed;
 
     use super::*;
+
+    #[test]
+    fn without_an_origin_the_first_stop_is_the_last_line_of_the_story_in_the_students_code() {
+        let event = |number, kind| Event {
+            number,
+            at: Duration::ZERO,
+            node: None,
+            thread: 0,
+            kind,
+            causes: Vec::new(),
+            fields: Vec::new(),
+        };
+        let events =
+            Vec::from_iter((1..).zip(["send", "send", "result", "fail"]).map(|(number, kind)| event(number, kind)));
+        let visits =
+            Vec::from_iter(events.iter().map(|it| Visit { moment: Moment::Event(it.number), thread: 0, node: None }));
+        let mut steps = Vec::from_iter(events[..3].iter().map(|event| story::stepped(event, event.kind)));
+        steps[..2].iter_mut().for_each(|step| step.place = Some("kvraft/src/clerk.rs:7".to_owned()));
+
+        let mut report =
+            Report::from(crate::run::Run::sample("reelection_2a", 0, Some(Finding::new(Code::ExecutedTwice))));
+        report.story = Some(Story { steps, ..Story::default() });
+        let record = Record { events, ..Record::default() };
+        let stops = Timeline { report: &report, record: &record, visits: &visits }.stops(None).unwrap();
+        assert_eq!(stops.all[stops.first].moment, 1);
+    }
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(0), ..ProptestConfig::default() })]

@@ -1,4 +1,4 @@
-//! Deduplicates the reports printed by `lab run`, so that a bug found by ten tests is reported in full only once.
+//! Deduplicates the reports of `lab run` and `cargo test`, so that a bug found by ten tests is reported in full only once.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -6,7 +6,8 @@ use std::collections::btree_map::Entry;
 use super::diagnostic::{COLUMNS, Style, wrapped};
 use super::run_report::{full_report, repeated_report};
 use crate::run::{FailureSignature, Report, Run};
-use grading::check::{Kind, Signature};
+use grading::check::{Class, CodeDefinition, Kind, Signature};
+use grading::suites::handout_steps;
 
 /// Formats a run's remarks, which are informational messages that do not affect its verdict, as one `note:` line each.
 pub(crate) fn remarks(run: &Run) -> String {
@@ -68,6 +69,63 @@ impl ReportDeduplicator {
     }
 }
 
+/// Remembers which failures have had a full report under `cargo test`, where tests finish in any order.
+pub(crate) struct FullReports {
+    /// For each diagnosis, the earliest test with a full report: its position among the steps, and its name.
+    earliest: BTreeMap<(CodeDefinition, Diagnosis), (usize, String)>,
+}
+
+impl FullReports {
+    pub(crate) const fn new() -> Self {
+        Self { earliest: BTreeMap::new() }
+    }
+
+    /// Returns the test whose full report covers this failure. If there is none, notes that this test gets one. A student
+    /// works through the steps in order, so a step never refers to a later step or to a graded test.
+    pub(crate) fn earlier_test(&mut self, report: &Report) -> Option<String> {
+        let finding = report.run.finding()?;
+        let case = report.run.job.case;
+        let position = handout_steps().position(|step| step.test.name == case.test.name).unwrap_or(usize::MAX);
+        let diagnosis = match finding.class() {
+            Class::Safety => Diagnosis::of(report),
+            // One deadline may be missed at several lines for one reason, but each line panics for a reason of its own.
+            _ => Diagnosis { place: finding.place.clone().filter(|_| finding.rule.is_none()), ..Diagnosis::default() },
+        };
+        let own = (position, case.to_string());
+        let earliest = self.earliest.entry((finding.definition(), diagnosis)).or_insert_with(|| own.clone());
+        if position < earliest.0 {
+            *earliest = own.clone();
+        }
+        (*earliest != own).then(|| earliest.1.clone())
+    }
+}
+
+/// What a report says about the cause of a failure, without the numbers that differ between runs.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+struct Diagnosis {
+    place: Option<String>,
+    label: Option<String>,
+    guess: Option<String>,
+    mistake: Option<String>,
+}
+
+impl Diagnosis {
+    fn of(report: &Report) -> Self {
+        let story = report.story.as_ref();
+        Self {
+            place: report.marked_place().map(str::to_owned),
+            // Whether a mark is proven depends on the run, and not on the bug.
+            label: report
+                .origin
+                .as_ref()
+                .filter(|origin| !origin.is_proven)
+                .map(|origin| without_numbers(&origin.label)),
+            guess: story.and_then(|story| story.hint.as_deref()).map(without_numbers),
+            mistake: story.and_then(|story| story.mistake.clone()),
+        }
+    }
+}
+
 /// Removes the digits from a text, because two runs may differ in their numbers alone. A remark about a line of a
 /// scenario file stays whole, since its numbers say which line it is about.
 fn without_numbers(text: &str) -> String {
@@ -80,25 +138,29 @@ fn without_numbers(text: &str) -> String {
 /// The key by which two failed runs count as showing the same bug.
 #[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum BugKey {
-    /// Identifies a linearizability failure by the name of what the servers did wrong. What the clients saw is ignored,
+    /// Identifies a linearizability failure by what the servers did wrong. What the clients saw is ignored,
     /// because one such bug shows in many ways.
-    OfService(String),
+    OfService(Diagnosis),
     /// Identifies a failure such as a panic or a blocked thread by the signature of its finding, such as its code and
     /// source line. The thread that ran into it is ignored.
     Finding(Signature),
     /// Identifies a safety violation by the signature of its finding and by the thread that caused it. The thread
     /// matters, because one critical section may break a rule differently in each thread.
-    OfThread(FailureSignature),
+    OfThread(FailureSignature, Diagnosis),
 }
 
 /// Returns a key that identifies the bug behind a failed run, so that other runs with the same bug can get a short
 /// report. Returns `None` if the bug cannot be identified, as after a wait that timed out.
-fn bug_key(Report { run, story, .. }: &Report) -> Option<BugKey> {
+fn bug_key(report: &Report) -> Option<BugKey> {
+    let run = &report.run;
+    let diagnosis = Diagnosis::of(report);
     let finding = run.finding()?;
     match finding.kind {
-        Kind::NotLinearizable => story.as_ref()?.mistake.clone().map(BugKey::OfService),
+        Kind::NotLinearizable => {
+            (diagnosis.mistake.is_some() || diagnosis.place.is_some()).then_some(BugKey::OfService(diagnosis))
+        }
         _ if finding.waited_since.is_some() => None,
-        Kind::Safety | Kind::PromisedBeforePersisted => run.failure_signature().map(BugKey::OfThread),
+        Kind::Safety | Kind::PromisedBeforePersisted => Some(BugKey::OfThread(run.failure_signature()?, diagnosis)),
         _ => {
             // A message from elsewhere has no code of its own.
             let is_known = finding.place.is_some() || finding.quoted.is_none();
@@ -109,6 +171,8 @@ fn bug_key(Report { run, story, .. }: &Report) -> Option<BugKey> {
 
 #[cfg(test)]
 mod tests {
+    use std::panic::Location;
+
     use super::*;
     use grading::check::{Code, Finding, Violation};
     use story::Story;
@@ -147,6 +211,40 @@ mod tests {
         assert!(!is_short(Code::EntriesRemoved, "", "append to S2", "log.rs:5"));
         let figures = ["calls in a second", "bytes for a command", "calls in a second"];
         assert_eq!(figures.map(|figure| is_short(Code::LimitExceeded, figure, "main", "")), [false, false, true]);
+    }
+
+    fn lost_write(test: &str, marked: &str) -> Report {
+        let mut report = Report::from(Run::sample(test, 1, Some(Finding::new(Code::NotLinearizable))));
+        report.origin = serde_json::from_value(serde_json::json!({ "place": marked, "label": "entry 3" })).unwrap();
+        report
+    }
+
+    #[test]
+    fn only_failures_with_the_same_diagnosis_are_folded() {
+        let mut reports = FullReports::new();
+        assert_eq!(reports.earlier_test(&lost_write("reelection_2a", "a.rs:1")), None);
+        assert_eq!(reports.earlier_test(&lost_write("count_2b", "a.rs:2")), None);
+        assert_eq!(reports.earlier_test(&lost_write("backup_2b", "a.rs:2")).as_deref(), Some("count_2b"));
+    }
+
+    #[test]
+    fn the_earliest_failing_step_gets_a_full_report() {
+        let mut reports = FullReports::new();
+        let tests = ["count_2b", "step_leads_2a", "step_one_vote_2a", "step_follows_2a", "backup_2b"];
+        let earlier = tests.map(|test| reports.earlier_test(&lost_write(test, "a.rs:1")));
+        assert_eq!(earlier[..3], [None, None, None]);
+        assert_eq!(earlier[3..], ["step_one_vote_2a"; 2].map(|step| Some(step.to_owned())));
+    }
+
+    #[test]
+    fn a_folded_report_has_a_command_and_no_empty_gutter() {
+        for finding in [Finding::new(Code::NotLinearizable), Finding::new(Code::Panic).place(Some(Location::caller()))]
+        {
+            let text =
+                crate::report::repeated(&Run::sample("count_2b", 1, Some(finding)).into(), "a", Style::default());
+            assert!(text.lines().last().is_some_and(|line| line.contains("= report: ")), "{text}");
+            assert!(!text.lines().any(|line| line.trim() == "|"), "{text}");
+        }
     }
 
     /// Two linearizability failures count as the same bug if the servers mishandled a call in the same way in both,

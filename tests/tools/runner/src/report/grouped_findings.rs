@@ -83,6 +83,7 @@ struct Occurrence {
     /// warning.
     flags: String,
     sentence: String,
+    guess: Option<String>,
     place: Option<String>,
     figure: Option<String>,
 }
@@ -120,6 +121,7 @@ impl Bugs {
             arguments: file.map_or_else(|| format!("{} --seed {}", run.test, run.seed), str::to_owned),
             flags: flags + if is_real { " --real" } else { "" },
             sentence: title(finding, message).to_owned(),
+            guess: finding.guess.clone(),
             place: finding.place.clone(),
             figure: finding.figure.clone().filter(|_| finding.class == Some(Class::Warning)),
         };
@@ -309,7 +311,7 @@ fn after_errors(warnings: &[&Bug]) -> String {
 }
 
 /// Chooses the title of a finding's report: the first line of `message`, or the finding's short headline if that line
-/// is too long. A finding of wasted resources (`Thrift`) always uses the line, because that has the advice.
+/// is too long. A finding of wasted resources (`Thrift`) always uses the line, because that has the details.
 fn title<'a>(finding: &'a FindingFields, message: &'a str) -> &'a str {
     let (code, sentence) = (finding.code.as_deref().unwrap_or_default(), message.lines().next().unwrap_or_default());
     let is_kept = suits_as_title(code, sentence) || code == Code::Thrift.name();
@@ -390,6 +392,7 @@ impl Bug {
         let mut notes = vec![Note::of("noticed at", place.take_if(|_| self.class == Class::Safety), 0)];
         if self.class == Class::Warning {
             notes.push(Note::of("why", CodeDefinition::find(&self.name).map(CodeDefinition::reason), 0));
+            notes.push(Note::of("guess", &first.guess, 0));
         }
         notes.extend(self.elsewhere(None));
         notes.push(Note::verbatim("report", [command]));
@@ -451,12 +454,19 @@ pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(
 pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let title = format!("see {first_test}");
-    let (code, place) = (finding.definition().name(), finding.place.as_deref());
+    let code = finding.definition().name();
+    // Only a full report traces a violation to its origin, so this line may not be at fault.
+    let place = finding.place.as_deref().filter(|_| finding.class() != Class::Safety);
     let command =
         if style.is_cargo_test { test_command(report.run.job, runs_of(report), false) } else { command(report, style) };
     let notes = vec![Note::verbatim("report", [command])];
-    Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines: SourceLines::None, notes }
-        .render(style)
+    let source_lines = SourceLines::None;
+    let text =
+        Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines, notes }.render(style);
+    // The renderer draws an empty gutter above the note, even if there is no source to separate it from.
+    let mut lines = Vec::from_iter(text.split_inclusive('\n'));
+    lines.remove(lines.len() - 2);
+    lines.concat()
 }
 
 #[cfg(test)]

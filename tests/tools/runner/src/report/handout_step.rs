@@ -1,8 +1,10 @@
 //! Formats a handout step's task, test setup and hints for reports and for `lab explain`.
 
 use grading::suites::HandoutStep;
+use labsim::decision::{Kind, Taken};
 
 use super::diagnostic::{COLUMNS, Note, wrapped};
+use crate::run::Report;
 
 /// Formats the step's task and its place, such as `task 3 of raft/docs/2a.md:19`.
 fn task(step: &HandoutStep) -> String {
@@ -11,12 +13,22 @@ fn task(step: &HandoutStep) -> String {
 }
 
 /// Returns the notes that the report of a step's run has besides those of any run.
-pub(super) fn notes(step: &HandoutStep) -> [Note; 2] {
-    let about = format!("{} ({}). {}", step.test.title, task(step), step.situation);
+pub(super) fn notes(step: &HandoutStep, report: &Report) -> [Note; 2] {
+    let mut about = format!("{} ({}). {}", step.test.title, task(step), step.situation);
+    if lacks_faults(report) {
+        about += " Shrinking removed some of the step's faults from this run.";
+    }
     [
         Note::of("step", [about.trim_end()], 0),
         Note::verbatim("hints", [format!("cargo lab explain {}", step.test.name)]),
     ]
+}
+
+/// Returns true if the reported run omits a crash or a partition that the test asks for.
+fn lacks_faults(Report { run, original, .. }: &Report) -> bool {
+    let faults = |decisions: &Taken| decisions.count(|kind| kind == Kind::Fault);
+    run.stats.is_off_script
+        || original.as_ref().is_some_and(|original| faults(&run.decisions) < faults(&original.decisions))
 }
 
 /// Formats all that is known of a step, for `cargo lab explain`.

@@ -54,7 +54,7 @@ pub use self::card::{Card, Tally};
 pub(crate) use self::dependency_warnings::dependency_warnings;
 pub(crate) use self::diagnostic::Style;
 pub use self::duplicate_reports::ReportDeduplicator;
-pub(crate) use self::duplicate_reports::remarks;
+pub(crate) use self::duplicate_reports::{FullReports, remarks};
 pub(crate) use self::grouped_findings::{Bugs, repeated, warnings};
 pub(crate) use self::handout_step::explanation as step_explanation;
 pub(crate) use self::harm::{harm_line, harm_report};

@@ -77,7 +77,14 @@ fn disrupts(run: &Run, failure: &Finding, warning: &Finding) -> bool {
 /// True if the warning can make the test of `run` fail, whichever task that test is about.
 pub(super) fn blocks_test(run: &Run, warning: &Finding) -> bool {
     let is_about_elections = run.job.case.test.part.name == "2a";
-    holds_up_server(warning) || is_about_elections && warning.code == Code::VoteLeftOver
+    let is_current = run.finding().is_none_or(|failure| overlaps(failure, warning) || is_same_call(failure, warning));
+    holds_up_server(warning) && is_current || is_about_elections && warning.code == Code::VoteLeftOver
+}
+
+/// True unless the warning came before the test began to wait. Its server has long recovered from such a warning, except
+/// if a thread still waits at the same line.
+fn overlaps(failure: &Finding, warning: &Finding) -> bool {
+    failure.waited_since.is_none_or(|since| warning.at >= since)
 }
 
 /// True if the warning is about a thread that waits when it should not, which can make any test fail.
@@ -124,8 +131,7 @@ fn may_cause(run: &Run, warning: &Finding) -> bool {
     if is_same_call(failure, warning) {
         return true;
     }
-    // A server has long recovered from what it did wrong before the test began to wait, unless a thread still waits.
-    if !holds_up_server(warning) && failure.waited_since.is_some_and(|since| warning.at < since) {
+    if !overlaps(failure, warning) {
         return false;
     }
     // If a wait times out and no server is blamed, the test was waiting for all of them.
@@ -208,7 +214,8 @@ mod tests {
         wait.waited_since = Some(Duration::from_secs(5));
         assert!(is_offered(&wait, of(Code::HeartbeatLate, Some(2), 6)));
         assert!(!is_offered(&wait, of(Code::HeartbeatLate, Some(2), 1)));
-        assert!(is_offered(&wait, of(Code::WaitUnderLock, Some(2), 1)));
+        assert!(is_offered(&wait, of(Code::WaitUnderLock, Some(2), 6)));
+        assert!(!is_offered(&wait, of(Code::WaitUnderLock, Some(2), 1)), "that wait ended before this one began");
         wait.node = Some(0);
         assert!(!is_offered(&wait, of(Code::HeartbeatLate, Some(2), 6)));
         let mut under_lock = of(Code::WaitUnderLock, Some(2), 1);

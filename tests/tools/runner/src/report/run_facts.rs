@@ -3,7 +3,7 @@
 
 use grading::check::{Class, Code, Finding, Kind};
 use labsim::ThreadStack;
-use story::{Step, Story};
+use story::{Origin, Step, Story};
 
 use super::diagnostic::Style;
 use super::test_command::{Runs, test_command};
@@ -71,10 +71,10 @@ fn is_critical_section(run: &Run, finding: &Finding) -> bool {
 /// Returns the words beside the marked source line of a finding, if the line needs any.
 pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
     if is_critical_section(run, finding) {
-        return Some("in the critical section that begins here");
+        return Some(Origin::SECTION);
     }
     if finding.code == Code::Registered && finding.thread.is_some() {
-        return Some("the thread's last lock call or its start; the bug may be elsewhere");
+        return Some("the thread's last lock call, or its start");
     }
     is_of_restart(finding).then_some("the last sync before the crash")
 }
@@ -188,6 +188,6 @@ mod tests {
         let run = Run::sample("reelection_2a", 0, Some(finding.clone()));
         assert_eq!(label(&run, &finding), None);
         finding.thread = Some("Write".to_owned());
-        assert_eq!(label(&run, &finding), Some("the thread's last lock call or its start; the bug may be elsewhere"));
+        assert_eq!(label(&run, &finding), Some("the thread's last lock call, or its start"));
     }
 }

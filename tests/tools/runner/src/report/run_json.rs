@@ -128,6 +128,8 @@ pub(crate) struct FindingFields {
     pub(crate) code: Option<String>,
     pub(crate) class: Option<Class>,
     pub(crate) headline: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) guess: Option<String>,
     /// The name of the server group that the numbers `node` and `peer` refer to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     group: Option<String>,
@@ -162,6 +164,7 @@ impl FindingFields {
             code,
             class,
             headline: Some(finding.headline()),
+            guess: finding.guess.clone(),
             group: finding.group.clone(),
             node,
             peer,

@@ -68,6 +68,7 @@ fn leading_warning(warning: Option<&Finding>, style: Style) -> String {
     let facts = is_moved.then_some(&*sentence).into_iter().chain(warning.further_lines());
     let notes = vec![
         Note::of("note", facts.map(str::trim), 2).at_most(FACT_LINES_MAX),
+        Note::of("guess", &warning.guess, 0),
         Note::of("help", ["fix this warning first: it may cause the error below"], 0),
     ];
     let diagnostic = Diagnostic {
@@ -156,7 +157,8 @@ fn render(
     if is_step || style.is_verbose {
         notes.push(Note::of("also seen", other_warnings(&report.run, leading), 2));
     }
-    notes.extend(report.run.job.case.test.handout_step().into_iter().flat_map(handout_step::notes));
+    notes
+        .extend(report.run.job.case.test.handout_step().into_iter().flat_map(|step| handout_step::notes(step, report)));
     if style.is_verbose {
         notes.extend(extra_notes::about_run(report, finding, story));
     }
@@ -173,12 +175,13 @@ fn render(
     let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
     notes.push(Note::verbatim("again", [run_facts::command(report, style) + whole]));
 
+    let label = mark_label(report, finding);
     let mut diagnostic = Diagnostic {
         is_warning,
         code: finding.definition().name(),
         title: if is_moved { &headline } else { &sentence },
         place: traced.map_or(&finding.place, |traced| &traced.place).as_deref(),
-        label: traced.map(|traced| &*traced.label).or_else(|| run_facts::label(&report.run, finding)),
+        label: Some(&label),
         source_lines: SourceLines::Around { extra_rows: style.limit(SECTION_ROWS_MAX) },
         notes,
     };
@@ -193,6 +196,14 @@ fn render(
     diagnostic.notes.splice(details_at..details_at, fitted(&details, room, report, &output, style));
     diagnostic.notes.retain(is_shown);
     diagnostic.render(style)
+}
+
+/// Returns the words beside the marked line. They begin with how far the mark can be trusted.
+fn mark_label(report: &Report, finding: &Finding) -> String {
+    let origin = report.origin.as_ref();
+    let trust = if origin.is_some_and(|origin| origin.is_proven) { "proven origin" } else { "place to start" };
+    let words = origin.map(|origin| &*origin.label).or_else(|| run_facts::label(&report.run, finding));
+    words.map_or(trust.to_owned(), |words| format!("{trust}: {words}"))
 }
 
 /// Returns the `details` that fit into `room` lines, followed by a note that says what the report omits.
@@ -420,6 +431,39 @@ mod tests {
             let text = full_report(&report, Style::default());
             assert!(text.contains(expected) && text.contains("= noticed at: noticed.rs:2:1"), "{text}");
             assert!(!text.contains("--> noticed.rs"), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_mark_is_either_the_proven_origin_or_a_place_to_start() {
+        let mut report = timed_out("reelection_2a", Code::HeartbeatLate);
+        report.run.failure_mut().unwrap().finding.place = Some("a.rs:1:1".to_owned());
+        assert!(full_report(&report, Style::default()).contains(": place to start\n"));
+        for (is_proven, expected) in [(true, "proven origin: label"), (false, "place to start: label")] {
+            let origin = serde_json::json!({ "place": "a.rs:1:1", "label": "label", "is_proven": is_proven });
+            report.origin = serde_json::from_value(origin).unwrap();
+            let text = full_report(&report, Style::default());
+            assert!(text.contains(expected), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_report_has_one_guess() {
+        let finding = Finding::new(Code::NotLinearizable).guess("of the check");
+        let mut report = Report::from(Run::sample("reelection_2a", 0, Some(finding)));
+        assert!(full_report(&report, Style::default()).contains("= guess: of the check\n"));
+        report.story = Some(Story { hint: Some("of the walk".to_owned()), ..Story::default() });
+        let text = full_report(&report, Style::default());
+        assert!(text.contains("= guess: of the walk\n") && !text.contains("of the check"), "{text}");
+    }
+
+    #[test]
+    fn the_description_of_a_step_says_if_shrinking_removed_its_faults() {
+        for is_off_script in [true, false] {
+            let mut report = timed_out(STEP, Code::HeartbeatLate);
+            report.run.stats.is_off_script = is_off_script;
+            let text = Vec::from_iter(full_report(&report, Style::default()).split_whitespace()).join(" ");
+            assert_eq!(text.contains("Shrinking removed some of the step's faults"), is_off_script, "{text}");
         }
     }
 

@@ -156,6 +156,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         goals: artifacts.sights.lock().seen().clone(),
         usage: std::mem::take(&mut artifacts.spent.lock()),
         ends_in_recovery: log.is_in_recovery(),
+        is_off_script: artifacts.is_off_script.load(Ordering::Relaxed),
         election_timeout: STUDENTS.first().map_or(Duration::ZERO, |student| student.election_timeout().end),
         ..Stats::default()
     };

@@ -158,6 +158,9 @@ impl ProcessState {
 pub struct Stats {
     /// True if the test ran on OS threads, so that no seed reproduces the run.
     pub is_real: bool,
+    /// True if shrinking has left out a fault that the test's assertions rely on.
+    #[serde(default)]
+    pub(crate) is_off_script: bool,
     /// The number of servers.
     pub servers: usize,
     /// The simulated time that the run took, or the real time if it ran on OS threads.
@@ -327,6 +330,16 @@ pub struct Report<J = Job> {
     /// The scenario file that fails in the same way, if the run is of a swarm test.
     #[serde(skip)]
     pub scenario: Option<SwarmScenario>,
+}
+
+impl Report {
+    /// Returns the source location that the report marks.
+    pub(crate) fn marked_place(&self) -> Option<&str> {
+        match &self.origin {
+            Some(origin) => origin.place.as_deref(),
+            None => self.run.finding()?.place.as_deref(),
+        }
+    }
 }
 
 /// The size of a run before it was shrunk.

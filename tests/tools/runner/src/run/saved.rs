@@ -14,7 +14,7 @@ use story::{between_faults, first_effect, repairs, stepped};
 
 use super::job::{Job, TestCase};
 use super::once;
-use super::result::Report;
+use super::result::{Outcome, Report};
 use super::sources::root;
 use crate::units::seconds;
 
@@ -115,7 +115,8 @@ impl Saved {
         let (report, record) = self.record(job);
         let Report { run, story, .. } = &report;
         let neighbour = self.neighbour().map(|neighbour| neighbour.record(job));
-        let passing = neighbour.filter(|(neighbour, _)| neighbour.run.failure().is_none());
+        // A test that stops early, because it misses the omitted fault, has not passed.
+        let passing = neighbour.filter(|(neighbour, _)| matches!(neighbour.run.outcome, Outcome::Passed));
         let breaks = run.violation().map(|violation| {
             let headline = story.as_ref().map_or("", |story| &story.headline);
             format!("{} at {}: {headline}", violation.rule.unwrap_or(violation.kind.name()), seconds(run.stats.elapsed))

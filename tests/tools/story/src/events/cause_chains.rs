@@ -1,13 +1,13 @@
 //! Traces recorded events back to their causes, for example to explain each change to a field of a server's state.
 //!
-//! See `event_descriptions.rs` for how the events are formatted.
+//! See `descriptions.rs` for how the events are formatted.
 
 use std::iter::successors;
 
 use labsim::record::{Event, Record};
 
-use super::event_descriptions::line;
-use super::typed::node_of;
+use super::descriptions::line;
+use super::node_of;
 use grading::check::{Finding, Kind, Rule};
 
 /// The largest number of events that are visited when an event is traced back from cause to cause.

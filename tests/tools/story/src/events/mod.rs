@@ -5,13 +5,13 @@
 //!
 //! | File | Purpose |
 //! |---|---|
-//! | `derived_fields.rs` | Adds the fields that can be computed only after the run has finished |
-//! | `service_flow.rs` | Derives the fields that link a service's code to log entries and snapshots |
-//! | `typed.rs` | Decodes events into typed values |
-//! | `searches.rs`, `calls.rs` | Find the events related to a given event or client call |
+//! | `decode/` | Decodes events into typed values. No other module knows the name of a field |
+//! | `links/` | Derives the links that can be computed only after the run has finished |
+//! | `trace.rs` | Finds the events that are linked to a given event |
 //! | `server_groups.rs` | Finds the server groups and extracts each group's events |
 //! | `state_replay.rs` | Reconstructs the state of the servers from events |
-//! | `event_descriptions.rs` | Formats an event as a human-readable line |
+//! | `descriptions.rs` | Formats an event as a line of a log |
+//! | `sentences.rs` | Formats an event as a sentence of a story |
 //! | `cause_chains.rs` | Lists each change to a state field along with its cause |
 //! | `ndjson.rs`, `read.rs` | Write and read a recorded run as JSON lines |
 //! | `text_log.rs` | Writes a recorded run as a text log for other tools |
@@ -34,28 +34,27 @@
 //!
 //! Boundary: This module reads and writes events. It does not decide whether a run is correct.
 
-pub(crate) mod call_results;
-mod calls;
-pub(crate) mod cause_chains;
-pub(crate) mod derived_fields;
-mod disk_owners;
-mod elections;
-pub(crate) mod event_descriptions;
+mod cause_chains;
+mod decode;
+pub(crate) mod descriptions;
+mod links;
 mod ndjson;
 mod read;
-mod searches;
+pub(crate) mod sentences;
 mod server_groups;
-mod service_flow;
-pub(crate) mod state_replay;
-#[cfg(test)]
-pub(crate) mod testing;
-mod text_log;
-pub(crate) mod typed;
+mod state_replay;
+pub(crate) mod text_log;
+mod trace;
 
-pub(crate) use self::calls::ClientCall;
 pub use self::cause_chains::{chain, why};
-pub use self::derived_fields::complete;
-pub use self::event_descriptions::words;
+pub use self::decode::node_of;
+pub(crate) use self::decode::rewriting::add_fields;
+pub(crate) use self::decode::{
+    Action, Body, Ending, Held, Key, LossCause, Message, Promise, Thread, TypedEvent, Wait, What, role_of, server_id,
+};
+pub use self::descriptions::words;
+pub use self::links::derived_fields::complete;
+pub(crate) use self::links::derived_fields::{LinkChange, link_changes};
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub(crate) use self::read::finding_of;
 pub use self::read::{Recorded, read_ndjson};
@@ -63,7 +62,6 @@ pub(crate) use self::server_groups::GroupRecord;
 pub use self::server_groups::{find_server, topology};
 pub(crate) use self::state_replay::{ClusterState, ServerState};
 pub use self::text_log::{LogFormat, write_log};
-pub use self::typed::node_of;
-pub(crate) use self::typed::{Body, Message, RaftEvent, Trace, TypedEvent};
+pub(crate) use self::trace::{Event, Trace};
 #[doc(hidden)]
 pub use crate::compat::{Fold, Life};

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use grading::events::value_formatting::{from_json, intern};
 use labsim::node::NodeId;
-use labsim::record::{Event, Record, ThreadName, Value};
+use labsim::record::{Event, Record, ThreadName};
 use serde::Deserialize;
 use serde_json::Value as Json;
 
-use super::typed::{TypedEvent, from_micros, is, moment, numbers};
+use super::decode::rewriting::validated;
+use super::decode::{TypedEvent, from_micros};
 use super::{VERSION, complete};
 use grading::check::{Finding, Kind, RuleId, Violation};
 
@@ -70,7 +71,7 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
     let mut ends_at = None;
     for (line, number) in lines.zip(2..).filter(|(line, _)| !line.as_ref().is_ok_and(|line| line.trim().is_empty())) {
         let last = record.events.last().map_or((0, Duration::ZERO), |event| (event.number, event.at));
-        let event = line.map_err(|error| error.to_string()).and_then(|line| event(&line, last)).and_then(whole);
+        let event = line.map_err(|error| error.to_string()).and_then(|line| event(&line, last)).and_then(validated);
         match event {
             Ok(event) => record.events.push(event),
             Err(why) => {
@@ -117,21 +118,6 @@ fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> 
     })
 }
 
-/// Validates an event that was read from a file, and returns it unchanged. It fails if a list that the event needs is
-/// missing, or if parallel lists, such as the terms and the digests of entries, differ in length.
-fn whole(event: Event) -> Result<Event, String> {
-    let count = |name| numbers(&event, name).len();
-    let has_log = count("terms") == count("digests");
-    let has_peers = count("peers") == count("next") && count("peers") == count("matched");
-    let is_whole = match event.kind {
-        "append" => has_log && count("terms") > 0 && event.number_of("from").is_some(),
-        "boot" | "state" | "progress" => has_log && has_peers,
-        "order" => matches!(event.field("calls"), Some(Value::Numbers(_))),
-        _ => true,
-    };
-    if is_whole { Ok(event) } else { Err(format!("this `{}` event is missing a field", event.kind)) }
-}
-
 /// Returns the recorded finding that matches the violation `broken`, or else converts the violation to a finding.
 pub(crate) fn finding_of(record: &Record, broken: &Violation) -> Finding {
     findings(record, "violation").find(|finding| finding.message() == broken.message).unwrap_or_else(|| broken.into())
@@ -139,7 +125,7 @@ pub(crate) fn finding_of(record: &Record, broken: &Violation) -> Finding {
 
 fn findings<'a>(record: &'a Record, kind: &'a str) -> impl Iterator<Item = Finding> + 'a {
     let events = record.events.iter().filter(move |event| event.kind == kind);
-    events.filter_map(|event| TypedEvent::decode(event).structure("finding"))
+    events.filter_map(|event| TypedEvent::decode(event).finding())
 }
 
 impl Recorded {
@@ -167,102 +153,15 @@ impl Recorded {
         let evidence: Vec<u64> =
             self.header.get("evidence").and_then(|numbers| Vec::deserialize(numbers).ok()).unwrap_or_default();
         let violation = self.record.events.iter().rfind(|event| event.kind == "violation");
-        let since = |name| moment(violation?, name);
+        let timing = violation.map(|event| TypedEvent::decode(event).timing());
+        let (waited_since, sent_since, is_omission) = timing.unwrap_or_default();
         Some(Violation {
-            waited_since: since("waited_since_us"),
-            sent_since: since("sent_since_us"),
-            is_omission: violation.is_some_and(|event| is(event, "is_omission")),
+            waited_since,
+            sent_since,
+            is_omission,
             rule: text("rule").and_then(|rule| RuleId::find(rule).map(RuleId::as_str)),
             moments: evidence.iter().filter_map(|number| Some(self.record.event(*number)?.at)).collect(),
             ..Violation::unnamed(kind, text("message").unwrap_or_default())
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::events::testing::Written;
-    use crate::events::{Header, write_ndjson};
-
-    fn written(version: u32) -> (Record, Vec<u8>) {
-        let mut written = Written::default();
-        written.boots(0, 1, 0);
-        let fields = [("text", "\u{fc} \"</script>".into()), ("due_us", Value::Fraction(1.5)), ("on", true.into())];
-        written.add(1, "note", 1, &[&fields[..], &[("nested", vec![("a", Value::Nothing)].into())]].concat());
-        let mut record = written.record();
-        // An object has no order.
-        record.events.iter_mut().for_each(|event| event.fields.sort_by_key(|(name, _)| *name));
-        let mut header = Header { version, servers: 3, ..Header::default() };
-        header.take(&record, Some(&Violation::new(Kind::Safety, "Leaders.4", "it did").since([record.events[0].at])));
-        let mut bytes = Vec::new();
-        write_ndjson(&header, &record, &mut bytes).expect("memory takes it");
-        (record, bytes)
-    }
-
-    #[test]
-    fn an_index_that_no_run_has_is_no_index() {
-        let huge = u64::MAX;
-        let text = format!(
-            "{{\"version\":1,\"servers\":1,\"nodes\":[\"S0\"],\"kind\":\"safety\",\"rule\":\"AppendEntries.2\",\"message\":\"S0 x\"}}\n\
-             {{\"number\":1,\"at_us\":1,\"node\":0,\"kind\":\"boot\",\"fields\":{{\"server\":0,\"base\":{huge},\"from\":{huge},\"terms\":[{huge}]}}}}\n\
-             {{\"number\":2,\"at_us\":1,\"node\":0,\"kind\":\"deliver\",\"fields\":{{\"leg\":\"request\",\"method\":\"AppendEntries\",\
-             \"from\":0,\"to\":0,\"term\":{huge},\"prev\":{huge},\"prev_term\":1,\"terms\":[1]}}}}\n\
-             {{\"number\":3,\"at_us\":1,\"node\":0,\"kind\":\"violation\",\"causes\":[2]}}\n"
-        );
-        let read = read_ndjson(text.as_bytes()).expect("the first line is a header");
-        assert_eq!((read.record.events.len(), &read.ends_at), (3, &None));
-        assert_eq!(read.record.events[0].number_of("base"), None);
-        // Overflows would end it.
-        crate::Story::of(&read.record, read.servers(), read.broken().as_ref());
-    }
-
-    #[test]
-    fn a_record_is_read_as_it_was_written() {
-        for version in 1..=VERSION {
-            let (record, bytes) = written(version);
-            let read = read_ndjson(&bytes[..]).expect("it is one");
-            assert_eq!((&read.record, &read.ends_at, read.servers()), (&record, &None, 3));
-            let broken = read.broken().expect("it failed");
-            assert_eq!(
-                (broken.rule, &*broken.message, &broken.moments[..]),
-                (Some("Leaders.4"), "it did", &[record.events[0].at][..])
-            );
-        }
-    }
-
-    #[test]
-    fn missing_lines_and_fields_are_named_and_blank_lines_are_no_damage() {
-        let text = String::from_utf8(written(2).1).expect("it is text");
-        let ends_at = |text: &str| read_ndjson(text.as_bytes()).expect("it has a header").ends_at.unwrap_or_default();
-        assert_eq!(ends_at(&text.replace('\n', "\r\n\r\n")), "");
-        let cut: String = text.split_inclusive('\n').take(2).collect();
-        assert_eq!(ends_at(&cut), "event 2: the file ends there, but the run had 2 events");
-        assert_eq!(ends_at(&text.replace("\"note\"", "\"append\"")), "line 3: this `append` event is missing a field");
-    }
-
-    #[test]
-    fn a_damaged_record_is_read_up_to_there() {
-        let (record, mut bytes) = written(1);
-        bytes.truncate(bytes.len() - 9);
-        let read = read_ndjson(&bytes[..]).expect("it has a header");
-        assert_eq!(read.record.events, record.events[..1]);
-        assert!(read.ends_at.is_some_and(|why| why.starts_with("line 3: invalid event: EOF while parsing")));
-        let twice = [&written(1).1[..], b"{\"number\":1,\"at_us\":1,\"node\":null,\"kind\":\"note\"}"].concat();
-        let ends_at = read_ndjson(&twice[..]).expect("it has a header").ends_at;
-        assert_eq!(ends_at.as_deref(), Some("line 4: event 1 comes after event 2"));
-        let own_cause =
-            [&written(1).1[..], b"{\"number\":7,\"at_us\":1,\"node\":null,\"kind\":\"a\",\"causes\":[7]}"].concat();
-        let ends_at = read_ndjson(&own_cause[..]).expect("it has a header").ends_at;
-        assert_eq!(ends_at.as_deref(), Some("line 4: event 7 lists event 7 as a cause, but a cause must come earlier"));
-        for (text, expected) in [
-            ("", "line 1: not an event file"),
-            ("{\"version\":99}\n", "the file uses format version 99, but this program supports only versions up to"),
-            ("{}", "line 1: missing field `version`"),
-            ("{\"version\":1,\"servers\":9000000000}", "line 1: the header lists 9000000000 servers but only 0 nodes"),
-        ] {
-            let error = read_ndjson(text.as_bytes()).expect_err(text);
-            assert!(error.starts_with(expected), "{error}");
-        }
     }
 }

@@ -9,10 +9,10 @@ use std::borrow::Cow;
 use grading::check::Finding;
 use grading::topology::{GroupLayout, Topology};
 use labsim::node::NodeId;
-use labsim::record::{Event, Record, Value};
+use labsim::record::{Event, Record};
 use raft_interface::ServerId;
 
-use super::typed::{is, node_of, server_id};
+use super::decode::{TypedEvent, What, rewriting, server_id};
 
 /// Reads from a record which groups of servers the run had. The first group is the `servers` servers of the test's
 /// setup, and the test may have added more. A group with unknown nodes, or one that overlaps the previous group, can
@@ -21,12 +21,13 @@ pub fn topology(record: &Record, servers: usize) -> Topology {
     let mut topology = Topology::default();
     topology.groups.extend((servers > 0).then(|| GroupLayout::unnamed(servers)));
     for event in record.events.iter().filter(|event| event.kind == "group") {
-        let [first, count] = ["first", "servers"].map(|name| event.number_of(name).unwrap_or_default());
+        let What::Group { name, first, servers: count, is_raft } = TypedEvent::decode(event).what else { continue };
         let free = topology.groups.last().map_or(0, |last| last.first + last.servers);
         if first >= free.into() && first.saturating_add(count) <= record.nodes.len() as u64 {
             let mut group = GroupLayout::unnamed(count as usize);
-            group.name = event.text_of("name").map(str::to_owned);
-            (group.first, group.is_raft) = (first as u32, is(event, "is_raft"));
+            group.name = name.map(str::to_owned);
+            group.first = first as u32;
+            group.is_raft = is_raft;
             topology.groups.push(group);
         }
     }
@@ -110,24 +111,30 @@ impl<'a> GroupRecord<'a> {
         let is_foreign =
             |node: u64| topology.locate(NodeId(server_id(node).0)).is_some_and(|(group, _)| *group != layout);
         let is_own = |node: u64| layout.server(NodeId(server_id(node).0)).is_some();
-        let is_kept = |event: &&Event| match event.kind {
-            "fail" | "violation" | "warning" => true,
-            kind if has_ends(kind) => {
-                let ends = ["from", "to"].map(|end| event.number_of(end).unwrap_or_default());
-                ends.into_iter().any(is_own) || !ends.into_iter().any(is_foreign)
-            }
-            _ => !event.number_of("server").or(node_of(event)).is_some_and(is_foreign),
+        let is_kept = |event: &&Event| {
+            let mut nodes = rewriting::nodes(event).into_iter().flatten();
+            matches!(event.kind, "fail" | "violation" | "warning")
+                || nodes.clone().any(is_own)
+                || !nodes.any(is_foreign)
         };
         let event = |event: &Event| {
             let mut event = Event { node: renumber_node(event.node), ..event.clone() };
-            let has_ends = has_ends(event.kind);
-            event.fields.iter_mut().for_each(|(name, value)| renumber_field(name, value, has_ends, &renumber));
+            rewriting::renumber_fields(&mut event, &renumber);
             event
         };
         let mut threads = whole.threads.clone();
         threads.iter_mut().for_each(|thread| thread.node = renumber_node(thread.node));
         let events = whole.events.iter().filter(is_kept).map(event).collect();
         Self { record: Cow::Owned(Record { events, threads, nodes, dropped: whole.dropped }), layout }
+    }
+
+    /// Returns the topology of the renumbered record, in which this group is the only one.
+    pub(crate) fn topology(&self) -> Topology {
+        let mut own = self.layout.clone();
+        own.first = 0;
+        let mut topology = Topology::default();
+        topology.groups.push(own);
+        topology
     }
 
     /// The number of the group's servers.
@@ -154,24 +161,5 @@ impl<'a> GroupRecord<'a> {
             if is_own { format!("{group}/{piece}") } else { piece.to_owned() }
         };
         sentence.split_inclusive(is_outside_of_names).map(qualified).collect()
-    }
-}
-
-/// True if events of this kind concern a message or a link, so that their fields `from` and `to` are node numbers.
-fn has_ends(kind: &str) -> bool {
-    matches!(kind, "send" | "deliver" | "loss" | "duplicate" | "cut" | "heal" | "link")
-}
-
-fn renumber_field(name: &str, value: &mut Value, has_ends: bool, renumber: &impl Fn(u64) -> u64) {
-    match (name, value) {
-        ("server" | "target" | "holder_node" | "answered_by" | "node", Value::Number(node)) => *node = renumber(*node),
-        ("from" | "to", Value::Number(node)) if has_ends => *node = renumber(*node),
-        ("threads" | "cycle", Value::List(threads)) => {
-            for thread in threads {
-                let Value::Fields(fields) = thread else { continue };
-                fields.iter_mut().for_each(|(name, value)| renumber_field(name, value, false, renumber));
-            }
-        }
-        _ => {}
     }
 }

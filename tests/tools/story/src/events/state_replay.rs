@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use raft_config::Configuration;
 use raft_interface::{Index, PeerProgress, RoleName, ServerId, Term};
 
-use super::typed::{RaftEvent, TypedEvent};
+use super::decode::{TypedEvent, What};
 use grading::model::{Log, quorum};
 
 /// The state of all servers and their network links, after the events that have been replayed so far.
@@ -23,6 +23,8 @@ pub(crate) struct ClusterState {
     pub(crate) first_members: Option<usize>,
     /// The latest cluster configuration of each server whose log has, or once had, a configuration entry.
     pub(crate) configurations: BTreeMap<ServerId, Configuration>,
+    /// True if a leader has sent a configuration that its view does not show.
+    pub(crate) has_hidden_configuration: bool,
 }
 
 /// The state of a server since its last start.
@@ -42,21 +44,21 @@ pub(crate) struct ServerState {
 }
 
 impl ServerState {
-    fn step(&mut self, event: &RaftEvent<'_>) {
+    fn step(&mut self, event: &What<'_>) {
         match *event {
-            RaftEvent::Term { term, .. } => (self.term, self.vote) = (term, None),
-            RaftEvent::Role { role, .. } => self.role = role,
-            RaftEvent::Vote { candidate, .. } => self.vote = candidate,
-            RaftEvent::Snapshot(base) => self.log.compact(base),
-            RaftEvent::Truncate(ref indexes) => drop(self.log.truncate(indexes.start)),
-            RaftEvent::Append { from, ref entries } => {
+            What::Term { term, .. } => (self.term, self.vote) = (term, None),
+            What::Role { role, .. } => self.role = role,
+            What::Vote { candidate, .. } => self.vote = candidate,
+            What::Snapshot(base) => self.log.compact(base),
+            What::Truncate(ref indexes) => drop(self.log.truncate(indexes.start)),
+            What::Append { from, ref entries } => {
                 self.log.truncate(from);
                 self.log.extend(entries);
             }
-            RaftEvent::Commit { index, .. } => self.commit = index,
-            RaftEvent::Applied { index, .. } => self.applied = index,
-            RaftEvent::Saved { index, disk } => (self.saved, self.disk) = (index, disk),
-            RaftEvent::Progress(ref progress) => self.progress.clone_from(progress),
+            What::Commit { index, .. } => self.commit = index,
+            What::Applied { index, .. } => self.applied = index,
+            What::Saved { index, disk } => (self.saved, self.disk) = (index, disk),
+            What::Progress(ref progress) => self.progress.clone_from(progress),
             _ => {}
         }
     }
@@ -97,6 +99,12 @@ impl ClusterState {
         self.cut.iter().copied().filter(|(from, to)| self.is_server(*from) && self.is_server(*to)).collect()
     }
 
+    /// Returns whether the servers that `counts` accepts are a majority for `server`, or `None` if its configuration is
+    /// unknown.
+    pub(crate) fn is_majority(&self, server: ServerId, counts: impl Fn(ServerId) -> bool) -> Option<bool> {
+        (!self.has_hidden_configuration).then(|| quorum::by_majority(&self.configuration(server), counts))
+    }
+
     /// Returns the cluster configuration in which a server has to count its majorities.
     pub(crate) fn configuration(&self, server: ServerId) -> Cow<'_, Configuration> {
         let first = || Configuration::Stable(quorum::servers_of(0..self.first_members.unwrap_or(self.servers.len())));
@@ -109,12 +117,12 @@ impl ClusterState {
         self.ids().filter(|peer| *peer != server && is_joined(peer)).collect()
     }
 
-    /// The servers that are up, and reach no majority of their configuration.
+    /// The servers that are up, and are known to reach no majority of their configuration.
     pub(crate) fn isolated(&self) -> Vec<ServerId> {
         let reaches_majority = |server: ServerId| {
             let joined = self.joined_to(server);
             let is_reached = |peer| peer == server || joined.contains(&peer) && !self.is_down(peer);
-            quorum::by_majority(&self.configuration(server), is_reached)
+            self.is_majority(server, is_reached) != Some(false)
         };
         self.ids().filter(|server| !self.is_down(*server) && !reaches_majority(*server)).collect()
     }
@@ -134,31 +142,33 @@ impl ClusterState {
 
     /// Updates the cluster's state with the next recorded event.
     pub(crate) fn step(&mut self, event: &TypedEvent<'_>) {
-        if let RaftEvent::Link { from, to, is_cut, .. } = event.what {
+        if let What::Link { from, to, is_cut, .. } = event.what {
             self.cut.retain(|link| *link != (from, to));
             self.cut.extend(is_cut.then_some((from, to)));
         }
         let Some(server) = event.node.filter(|node| self.is_server(*node)) else { return };
-        if matches!(event.what, RaftEvent::Pause | RaftEvent::Resume | RaftEvent::Crash) {
+        if matches!(event.what, What::Pause | What::Resume | What::Crash) {
             self.paused.retain(|paused| *paused != server);
-            self.paused.extend(matches!(event.what, RaftEvent::Pause).then_some(server));
+            self.paused.extend(matches!(event.what, What::Pause).then_some(server));
         }
         let (state, is_down) = (&mut self.servers[server.0 as usize], &mut self.down[server.0 as usize]);
         match &event.what {
-            RaftEvent::Crash => (*state, *is_down) = (None, true),
-            RaftEvent::Restart => *is_down = false,
-            RaftEvent::Boot(whole) => {
+            What::Crash => (*state, *is_down) = (None, true),
+            What::Restart => *is_down = false,
+            What::Membership { first_members } => self.first_members = *first_members,
+            What::Send(_) => self.has_hidden_configuration |= state.is_none() && event.sends_configuration(),
+            What::Boot(whole) => {
                 // The server has read this state from its disk.
                 *state = Some(ServerState { disk: Some((whole.state.term, whole.state.vote)), ..whole.state.clone() });
                 self.first_members = whole.first_members;
             }
             // The last state of a server that is down no longer counts.
-            RaftEvent::State(whole) if !*is_down => {
+            What::State(whole) if !*is_down => {
                 let saved = whole.saved.or(state.as_ref().map(|known| known.saved)).unwrap_or(whole.state.saved);
                 let disk = whole.state.disk.or(state.as_ref().and_then(|known| known.disk));
                 *state = Some(ServerState { saved, disk, ..whole.state.clone() });
             }
-            RaftEvent::Members { configuration: Some(configuration), .. } => {
+            What::Members { configuration: Some(configuration), .. } => {
                 self.configurations.insert(server, configuration.clone());
             }
             change => state.iter_mut().for_each(|state| state.step(change)),

@@ -14,8 +14,8 @@ use grading::topology::Topology;
 use labsim::node::NodeId;
 use labsim::record::{Event, Record};
 
-use super::event_descriptions::{exactly, node, node_width, thread, words};
-use super::{node_of, topology};
+use super::descriptions::{exactly, node, node_width, thread, words};
+use super::{TypedEvent, node_of, topology};
 
 /// The format in which the events of a run are written as a text log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,7 +33,7 @@ pub enum LogFormat {
 ///
 /// Returns any error from writing to `to`.
 pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::Result<()> {
-    let events = record.events.iter().filter(|event| !super::typed::is_for_tracing(event));
+    let events = record.events.iter().filter(|event| !TypedEvent::decode(event).is_for_tracing());
     let leads_on = |event: &&Event| !matches!(event.kind, "timer" | "thread" | "thread_end" | "lock_wait" | "preempt");
     let led_on: BTreeSet<u64> = events.clone().filter(leads_on).flat_map(|event| &event.causes).copied().collect();
     let named_groups = topology(record, 0);
@@ -68,7 +68,7 @@ fn write_dslogs(record: &Record, named_groups: &Topology, event: &Event, to: &mu
 }
 
 /// Escapes the square brackets in `text` that the `dslogs` script would read as a color or a style.
-fn plain(text: &str) -> String {
+pub(crate) fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut backslashes = 0;
     for (at, char) in text.char_indices() {
@@ -86,7 +86,8 @@ fn plain(text: &str) -> String {
 
 /// Returns the four-letter `dslogs` topic of an event, as the course's handouts and scripts use it.
 fn topic(event: &Event) -> Option<&'static str> {
-    Some(match (event.kind, event.text_of("method").unwrap_or_default()) {
+    let typed = TypedEvent::decode(event);
+    Some(match (event.kind, typed.message().map_or("", |message| message.method)) {
         ("vote", _) | ("send" | "deliver", "RequestVote") => "VOTE",
         ("role", _) => "LEAD",
         ("term", _) => "TERM",
@@ -102,7 +103,7 @@ fn topic(event: &Event) -> Option<&'static str> {
         ("note" | "values", _) => "INFO",
         ("warning", _) => "WARN",
         ("violation", _) => "ERRO",
-        _ if event.field("narration").is_some() => "INFO",
+        _ if typed.narration().is_some() => "INFO",
         _ => return None,
     })
 }
@@ -119,43 +120,4 @@ fn write_short(record: &Record, event: &Event, to: &mut dyn Write) -> io::Result
     let name: String = thread(record, event).chars().take(20).collect();
     let what = words(record, event).replace('\n', " ");
     writeln!(to, "{number:>7} {at:>11} {node:<width$} {kind:<10} {name:<20} {what}", width = node_width(record))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::events::testing::Written;
-
-    #[test]
-    fn no_text_is_taken_for_a_colour() {
-        let rows = [
-            ("entries [1, 2] of [S0, S1]", "entries [1, 2] of [S0, S1]"),
-            ("[leader] [/] [#fff]", r"\[leader] \[/] \[#fff]"),
-            ("[open [x]", r"[open \[x]"),
-            (r"a\[x]", r"a\\\[x]"),
-            (r"ends in \", r"ends in \\"),
-            ("", ""),
-        ];
-        for (text, expected) in rows {
-            assert_eq!(plain(text), expected, "{text}");
-        }
-    }
-
-    #[test]
-    fn idle_timers_preemptions_and_the_threads_of_calls_are_left_out() {
-        let mut written = Written::default();
-        let idle = written.add(0, "timer", 0, &[]);
-        let last = written.add(0, "timer", idle, &[]);
-        written.add(0, "preempt", idle, &[]);
-        written.add(0, "crash", last, &[]);
-        written.add(1, "thread", 0, &[]);
-        written.message("send", (1, 0), ("Ask", "request", 1), 0, &[]);
-        written.add(1, "thread_end", 0, &[]);
-        written.add(2, "thread_end", 0, &[]);
-        let mut log = Vec::new();
-        write_log(LogFormat::Short, &written.record(), &mut log).expect("memory takes it");
-        let log = String::from_utf8(log).expect("a log is text");
-        let numbers: Vec<&str> = log.lines().filter_map(|line| line.split_whitespace().next()).collect();
-        assert_eq!(numbers, ["2", "4", "6", "8"], "{log}");
-    }
 }

@@ -2,6 +2,8 @@
 //! specific to the violated rule.
 
 use super::*;
+use crate::events::{GroupRecord, Trace};
+use crate::overview::fault_summary::last_faults;
 
 /// Starts the events of a shrunk run.
 fn shrunk() -> Written {
@@ -20,7 +22,7 @@ fn restarts(written: &mut Written, server: u32, term: u64, terms: &[u64], cause:
 /// Ends the events with `finding`, which is raised in the critical section of the last event.
 fn end_in_same_section(mut written: Written, node: u32, finding: &Finding) -> Story {
     let last = written.0.len();
-    written.add(node, "violation", last as u64, &[]);
+    written.add(node, "violation", last as u64, &[("provided", Value::List(Vec::new()))]);
     written.0[last].at = written.0[last - 1].at;
     Story::of_finding(&written.record(), 3, Some(finding))
 }
@@ -42,8 +44,8 @@ fn any_story_of_a_shrunk_run_has_its_crashes_snapshots_and_lost_replies() {
         written.add(0, "snapshot", 0, &numbers([("index", 4), ("term", 1)])); // Nobody reads it.
         written.add(0, "snapshot", 0, &snapshot);
         let request = numbers([("term", 1), ("last", 9), ("last_term", 1)]);
-        written.message("deliver", (0, 1), ("InstallSnapshot", "request", 1), 0, &request);
-        written.add(1, "snapshot", 0, &snapshot);
+        let arrival = written.message("deliver", (0, 1), ("InstallSnapshot", "request", 1), 0, &request);
+        written.add(1, "snapshot", arrival, &snapshot);
         loses_reply(&mut written, "AppendEntries", "cut"); // The cut is the fault.
         loses_reply(&mut written, "Put", "lost");
         loses_reply(&mut written, "Put", "lost");
@@ -54,10 +56,10 @@ fn any_story_of_a_shrunk_run_has_its_crashes_snapshots_and_lost_replies() {
     };
     let own = [
         "S2 crashes before syncing its writes to `log`",
-        "S2 restarts from disk with term 3, no vote and a log that ends with entry 1 of term 1",
+        "S2 restarts with term 3, no vote and a log that ends with entry 1 of term 1",
     ];
     let others = [
-        "S0 takes a snapshot up to entry 9",
+        "S0 now has a snapshot up to entry 9",
         "S1 installs S0's snapshot up to entry 9",
         "S1's Put reply to S0 is lost, 2 times",
         "S0 and S1 crash",
@@ -91,13 +93,16 @@ fn a_value_from_the_disk_is_traced_to_the_restart() {
     let because = events::why(&Written(written.0.clone()).record(), 3, 1, "log").unwrap().pop().unwrap();
     assert!(because.contains("because") && because.ends_with("restarts"), "{because}");
     let story = end_in_same_section(written, 1, &finding(Code::CommitWithoutMajority, 1).index(1));
-    assert!(texts(&story).contains(&"S1 restarts and loads entry 1 of term 2 from disk"), "{story:?}");
-    assert!(texts(&story).iter().all(|text| !text.contains("S0 sends") && !text.contains("adds")), "{story:?}");
-    assert!(story.hint.is_some_and(|hint| hint.contains("first view after a restart")));
+    assert!(
+        texts(&story).contains(&"S1 restarts with term 2, no vote and a log that ends with entry 1 of term 2"),
+        "{story:?}"
+    );
+    assert!(texts(&story).iter().all(|text| !text.contains("receives") && !text.contains("adds")), "{story:?}");
+    assert!(story.hint.is_some_and(|hint| hint.contains("`Raft::new` restores")));
 }
 
 #[test]
-fn a_vote_that_does_not_fit_its_term_has_the_syncs_before_the_crash() {
+fn a_vote_from_another_term_is_shown_with_the_syncs_before_the_crash() {
     let mut written = begun();
     written.add(1, "term", 0, &numbers([("term", 1)]));
     written.add(1, "vote", 0, &numbers([("candidate", 1), ("term", 1)]));
@@ -112,22 +117,23 @@ fn a_vote_that_does_not_fit_its_term_has_the_syncs_before_the_crash() {
     written.add(1, "boot", 0, &numbers([("term", 1), ("vote", 2)]));
     let story = end_in_same_section(written, 1, &finding(Code::VoteForgotten, 1).peer(S1).term(1));
     assert_eq!(
-        texts(&story),
+        lead_up(&story),
         [
             "S1 votes for itself in term 1",
+            "S1 writes the file `term`: 0 -> 9 bytes",
             "S1 syncs `term`",
-            "S2 asks S1 for its vote in term 2, reporting an empty log",
             "S1 votes for S2 in term 2",
             "S1 syncs `vote`",
             "S1 crashes before syncing its writes to `term`",
-            "S1 restarts from disk with term 1, a vote for S2 and an empty log",
+            "S1 restarts with term 1, a vote for S2 and an empty log",
         ]
     );
-    assert!(story.hint.is_some_and(|hint| hint.contains("never published term 1 together with a vote for S2")));
+    assert_eq!(story.beside, ["S1 never published term 1 together with a vote for S2"]);
+    assert!(story.hint.is_some_and(|hint| hint.contains("saved separately")));
 }
 
 #[test]
-fn a_log_that_the_server_never_had_has_the_save_that_should_have_cut_it() {
+fn a_removed_entry_that_returns_is_shown_with_the_save_after_its_removal() {
     let mut written = begun();
     written.appends(1, 0, 1, &[1, 1]);
     let fields = [("term", 2_u64.into()), ("terms", vec![2].into())];
@@ -139,21 +145,22 @@ fn a_log_that_the_server_never_had_has_the_save_that_should_have_cut_it() {
     written.add(1, "crash", 0, &[]);
     restarts(&mut written, 1, 2, &[2, 1], 0);
     assert_eq!(
-        texts(&end_in_same_section(written, 1, &finding(Code::RestartWithOtherLog, 1).index(2).term(1))),
+        lead_up(&end_in_same_section(written, 1, &finding(Code::RestartWithOtherLog, 1).index(2).term(1))),
         [
-            "S1 adds entry 2 of term 1 to its log",
-            "S0 sends S1 entry 1; S1 removes entries 1 to 2, leaving a log that ends with entry 1 of term 2",
+            "S1 receives S0's request of term 2: entry 1 of term 2",
             "S1 writes the file `log`: 0 -> 9 bytes",
             "S1 syncs `log`",
+            "S1 removes entries 1 to 2 from its log, and syncs its disk in the same critical section",
+            "S1 adds entry 1 of term 2 to its log",
             "S1 crashes",
-            "S1 restarts from disk with term 2, no vote and a log that ends with entry 2 of term 1",
+            "S1 restarts with term 2, no vote and a log that ends with entry 2 of term 1",
         ]
     );
 }
 
 #[test]
 fn an_entry_that_no_client_has_offered_is_called_a_no_op() {
-    let hint = |is_offered: bool, is_shown: bool| {
+    let note = |is_offered: bool, is_shown: bool| {
         let mut written = begun();
         if is_offered {
             written.add(2, "call", 0, &numbers([("server", 0)])); // It waits for the lock.
@@ -166,10 +173,10 @@ fn an_entry_that_no_client_has_offered_is_called_a_no_op() {
             written.message("send", (0, 1), ("AppendEntries", "request", 1), 0, &fields);
         }
         written.add(2, "call", 0, &numbers([("server", 0)]));
-        end(written, 0, 0, &finding(Code::AppliedWithOtherTerm, 0).index(1)).hint.unwrap_or_default()
+        end(written, 0, 0, &finding(Code::AppliedWithOtherTerm, 0).index(1)).beside.concat()
     };
-    assert!(hint(false, true).contains("no-op") && hint(false, false).contains("no-op"));
-    assert_eq!(hint(true, true), "");
+    assert!(note(false, true).contains("no-op") && note(false, false).contains("no-op"));
+    assert_eq!(note(true, true), "");
 }
 
 #[test]
@@ -186,7 +193,7 @@ fn an_unfinished_test_names_the_call_that_it_waits_for() {
 #[test]
 fn a_vote_counts_in_the_term_of_its_request() {
     let mut written = begun();
-    written.add(0, "term", 0, &numbers([("term", 2)]));
+    campaigns(&mut written, 0, 2);
     written.message("send", (0, 1), ("RequestVote", "request", 1), 0, &numbers([("term", 2)]));
     written.message(
         "deliver",
@@ -198,12 +205,12 @@ fn a_vote_counts_in_the_term_of_its_request() {
     written.add(0, "role", 0, &[("role", "leader".into()), ("term", 2_u64.into())]);
     assert_eq!(
         texts(&end(written, 0, 0, &finding(Code::TooFewVotes, 0).term(2).actual(2)))[1..],
-        ["S1's vote arrives, in a reply with term 1", "S0 becomes the leader with 2 of 3 votes"]
+        ["S0 receives S1's vote for term 2; the reply has term 1", "S0 becomes the leader of term 2"]
     );
 }
 
 #[test]
-fn the_heartbeat_that_ends_a_silence_is_not_its_begin() {
+fn a_late_heartbeat_is_not_counted_as_the_last_message() {
     let mut written = begun();
     becomes(&mut written, 0, "leader", 2);
     written.message("send", (0, 2), ("AppendEntries", "request", 1), 0, &[]);
@@ -244,20 +251,20 @@ fn a_wrong_snapshot_is_followed_through_its_leaders_to_the_save_that_a_crash_has
         written.add(0, "restart", 0, &[]);
         written.add(0, "boot", 0, &numbers([("term", 1), ("base", 9), ("base_term", 1)]));
     }
-    let request = numbers([("term", 1), ("last", 9), ("last_term", 1)]);
+    let request = numbers([("term", 1), ("last", 9), ("last_term", 1), ("digest", 7)]);
     for (from, to) in [(0, 1), (1, 2)] {
         let call = ("InstallSnapshot", "request", to.into());
         let sent = written.message("send", (from, to), call, 0, &request);
         let arrival = written.message("deliver", (from, to), call, sent, &request);
         written.add(to, "snapshot", arrival, &snapshot);
     }
-    written.add(2, "installed", 0, &snapshot);
+    written.add(2, "installed", 0, &numbers([("index", 9), ("digest", 7)]));
     let story = end(written, 2, 0, &finding(Code::SnapshotDiffers, 2).index(9).subject("is another"));
     let steps = texts(&story);
     assert_eq!(steps[..2], ["S0 syncs `snapshot`", "S0 crashes before syncing its writes to `state`"]);
-    let sent = ["S0 sends S1 a snapshot up to entry 9", "S1 sends S2 a snapshot up to entry 9"];
-    assert!(sent.iter().all(|step| steps.contains(step)), "{steps:?}");
-    assert!(story.hint.is_some_and(|hint| hint.starts_with("S0 read this snapshot from its disk after a crash")));
+    let sent = ["S1 receives S0's request", "S2 receives S1's request"];
+    assert!(sent.iter().all(|sent| steps.iter().any(|step| step.starts_with(sent))), "{steps:?}");
+    assert!(story.hint.is_some_and(|hint| hint.starts_with("the crash interrupted a save")));
 }
 
 #[test]
@@ -290,4 +297,57 @@ fn the_story_of_a_failure_has_the_message_that_a_scenario_has_delayed() {
         let is_told = |step: &Step| step.text.ends_with("; the scenario delays this request by 120 ms");
         assert!(story.steps.iter().any(is_told), "{:?}", story.steps);
     }
+}
+
+#[test]
+fn a_reply_that_nobody_awaits_is_not_blamed_on_a_timeout() {
+    let mut written = shrunk();
+    written.message("send", (1, 0), ("Put", "reply", 7), 0, &[]);
+    written.add(1, "loss", 0, &[("call", 7_u64.into()), ("leg", "reply".into()), ("why", "late".into())]);
+    let story = end(written, 2, 0, &finding(Code::HarnessFault, 2));
+    assert_eq!(lead_up(&story), ["S1's Put reply to S0 finds no thread waiting for it"]);
+}
+
+#[test]
+fn a_cut_is_reported_by_the_groups_that_remain() {
+    let mut written = Written::default();
+    let mut link = |kind, from: u64, to: u64| written.add(0, kind, 0, &[("from", from.into()), ("to", to.into())]);
+    link("cut", 0, 1);
+    link("cut", 7, 1); // A client's link.
+    link("cut", 0, 2);
+    link("heal", 0, 2);
+    link("heal", 0, 1);
+    written.add(0, "crash", 0, &[("target", 2_u64.into())]);
+    let record = written.record();
+    let trace = Trace::new(&record);
+    assert_eq!(
+        last_faults(&trace, &trace.events, &GroupRecord::all(&record, 3)[0]),
+        [
+            "0.003 S0 | S1 S2; links still up: S1>S0 S2>S0",
+            "0.004 S0 S2 | S1; links still up: S1>S0 S1>S2 S2>S1",
+            "0.005 all links are up",
+            "0.006 S2 crashes",
+        ]
+    );
+}
+
+#[test]
+fn a_partition_is_no_repair() {
+    let mut written = Written::default();
+    let changes: [&[(&str, u64)]; 4] =
+        [&[("cut", 1)], &[("heal", 1), ("cut", 2), ("cut", 3)], &[("heal", 3)], &[("heal", 2)]];
+    for (second, change) in (0..).zip(changes) {
+        for (kind, server) in change {
+            for peer in (0..4).filter(|peer| peer != server) {
+                for (from, to) in [(*server, peer), (peer, *server)] {
+                    let event = written.add(0, kind, 0, &[("from", from.into()), ("to", to.into())]);
+                    written.0[event as usize - 1].at = Duration::from_secs(second);
+                }
+            }
+        }
+    }
+    let lines: Vec<String> = repairs(&written.record(), 4).into_iter().map(|(_, line)| line).collect();
+    assert_eq!(lines[0], "the partition changes to: S0 S1 | S2 | S3");
+    assert!(lines[1].starts_with("some links are repaired, but a partition remains: S0 S1 S3 | S2"), "{lines:?}");
+    assert_eq!(lines[2..], ["all links are repaired"]);
 }

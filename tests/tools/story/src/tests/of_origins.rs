@@ -1,139 +1,10 @@
 //! Tests that an incorrect reply from a service is traced back to its origin. S0 and S1 are the servers, and node 2 is
 //! the client.
-//!
-//! The test data contains no server views or derived fields, so these tests also cover the inference performed by
-//! `events::complete`.
 
 use grading::check::WrongFact;
 
+use super::service_run::*;
 use super::*;
-
-const APPLY: &str = "kvraft/replica/src/apply.rs:1:1";
-const ENCODE: &str = "kvraft/src/store.rs:2:1";
-const DECODE: &str = "kvraft/src/store.rs:3:1";
-/// The digests of commands. The digest of a snapshot is its last index.
-const WRITE: u64 = 101;
-const OTHER: u64 = 102;
-
-#[derive(Default)]
-struct Run {
-    written: Written,
-    /// The digests of the commands in the log, which both servers have.
-    log: Vec<u64>,
-    invokes: Vec<u64>,
-}
-
-impl Run {
-    /// Moves the events that `body` adds to a new thread.
-    fn in_thread<T>(&mut self, body: impl FnOnce(&mut Self) -> T) -> T {
-        let first = self.written.0.len();
-        let result = body(self);
-        self.written.0[first..].iter_mut().for_each(|event| event.thread = 10 + first as u32);
-        result
-    }
-
-    fn flow(&mut self, node: u32, action: &'static str, place: &'static str, more: &[(&'static str, Value)]) -> u64 {
-        self.written.add(node, "flow", 0, &[&[("action", action.into()), ("place", place.into())], more].concat())
-    }
-
-    fn invoke(&mut self) {
-        self.invokes.push(self.written.add(2, "invoke", 0, &[("what", "it".into())]));
-    }
-
-    /// Sends a request, which `server` appends and replicates. Returns its arrival.
-    fn submit(&mut self, server: u32, digest: u64) -> u64 {
-        let prev = self.log.len() as u64;
-        let fields = numbers([("digest", digest)]);
-        self.flow(2, "call", "kvraft/src/clerk.rs:4:1", &fields);
-        let sent = self.written.message("send", (2, server), ("Ask", "request", prev), 0, &[]);
-        self.log.push(digest);
-        self.in_thread(|run| {
-            let arrival = run.written.message("deliver", (2, server), ("Ask", "request", prev), sent, &[]);
-            run.flow(server, "encode", "kvraft/src/server.rs:5:1", &fields);
-            let lists = [("terms", vec![1_u64].into()), ("digests", vec![digest].into())];
-            let fields = [numbers([("term", 1), ("prev", prev)]), lists].concat();
-            run.written.message("send", (server, 1 - server), ("AppendEntries", "request", 99), 0, &fields);
-            arrival
-        })
-    }
-
-    fn take(&mut self, server: u32, variant: u64) {
-        let fields = [("type", "raft::ApplyMsg".into()), ("channel", server.into()), ("variant", variant.into())];
-        self.flow(server, "take", APPLY, &fields);
-    }
-
-    fn decode(&mut self, server: u32, place: &'static str, digest: u64) {
-        self.flow(server, "decode", place, &[("digest", digest.into()), ("is_locked", true.into())]);
-    }
-
-    /// Receives a batch of entries, and handles each in its own critical section. Returns those sections.
-    fn apply(&mut self, server: u32, indexes: &[usize]) -> Vec<u64> {
-        indexes.iter().for_each(|_| self.take(server, 0));
-        let sections = indexes.iter().map(|index| {
-            let section = self.flow(server, "lock", APPLY, &[]);
-            self.decode(server, APPLY, self.log[index - 1]);
-            section
-        });
-        sections.collect()
-    }
-
-    fn answer(&mut self, server: u32, arrival: u64, ending: &'static str) {
-        let call = ("Ask", "reply", self.written.0[arrival as usize - 1].number_of("call").unwrap());
-        let sent = self.written.message("send", (server, 2), call, 0, &numbers([("delivery", arrival)]));
-        self.written.message("deliver", (server, 2), call, sent, &[]);
-        let invoke = *self.invokes.last().unwrap();
-        self.written.add(2, "result", 0, &[("invoke", invoke.into()), ("ending", ending.into())]);
-    }
-
-    /// Makes a whole call whose attempts have these digests. Returns the sections that handle its entries.
-    fn call(&mut self, server: u32, attempts: &[u64], ending: &'static str) -> Vec<u64> {
-        self.invoke();
-        let indexes = Vec::from_iter((self.log.len() + 1..).take(attempts.len()));
-        let arrivals = Vec::from_iter(attempts.iter().map(|digest| self.submit(server, *digest)));
-        let sections = self.apply(server, &indexes);
-        self.answer(server, *arrivals.last().unwrap(), ending);
-        sections
-    }
-
-    /// Encodes a snapshot in the background, while the service begins another critical section.
-    fn make_snapshot(&mut self, server: u32, index: u64) {
-        let spawn = self.flow(server, "spawn", APPLY, &[]);
-        self.flow(server, "lock", APPLY, &[]);
-        self.in_thread(|run| run.flow(server, "encode", ENCODE, &numbers([("digest", index), ("waker", spawn)])));
-    }
-
-    /// Installs the other server's snapshot. Returns the section that restores it.
-    fn install(&mut self, server: u32, index: u64) -> u64 {
-        let fields = numbers([("term", 1), ("last", index), ("digest", index)]);
-        let call = ("InstallSnapshot", "request", 98);
-        self.in_thread(|run| run.written.message("deliver", (1 - server, server), call, 0, &fields));
-        self.restore(server, index)
-    }
-
-    fn restore(&mut self, server: u32, index: u64) -> u64 {
-        self.take(server, 1);
-        let section = self.flow(server, "lock", APPLY, &[]);
-        self.decode(server, DECODE, index);
-        section
-    }
-
-    /// Ends the run with a read from `server` that contradicts the first call.
-    fn fail(mut self, server: u32, code: Code, provided: &[&'static str]) -> (Record, Finding) {
-        self.call(server, &[OTHER], "value");
-        let provided = Vec::from_iter(provided.iter().map(|file| Value::from(*file)));
-        self.written.add(2, "fail", 0, &[("provided", provided.into())]);
-        let moments = [self.invokes[self.invokes.len() - 1], self.invokes[0]].map(Duration::from_millis);
-        let mut record = self.written.record();
-        events::complete(&mut record, 2);
-        (record, Finding::new(code).evidence(moments).wrong(WrongFact::Reply(moments[0])))
-    }
-
-    fn explain(self, server: u32, code: Code) -> (Story, Origin) {
-        let (record, finding) = self.fail(server, code, &[]);
-        let (story, origin) = Story::with_origin(&record, 2, &finding);
-        (story, origin.unwrap())
-    }
-}
 
 #[test]
 fn a_missing_last_entry_is_traced_to_the_section_behind_a_background_snapshot() {
@@ -167,12 +38,12 @@ fn a_lost_write_is_followed_through_snapshots_to_the_first_restore() {
     assert_eq!(origin.event, Some(restore));
     let lines = [
         "S0's service makes the snapshot that ends with entry 2",
-        "S1's service restores a snapshot that ends with entry 2",
+        "S1's service decodes a snapshot that ends with entry 2",
         "S1's service makes the snapshot that ends with entry 3",
-        "S0's service restores a snapshot that ends with entry 3",
+        "S0's service decodes a snapshot that ends with entry 3",
     ];
     assert_eq!(Vec::from_iter(texts(&story).into_iter().filter(|text| text.contains("snapshot"))), lines);
-    assert!(story.hint.unwrap().starts_with("S1 learned of entry 1 only from a snapshot"));
+    assert_eq!(story.beside, ["S1 learned of entry 1 only from a snapshot"]);
 }
 
 #[test]
@@ -192,7 +63,10 @@ fn the_origin_is_unknown_in_an_old_or_incomplete_record() {
     for damage in damages {
         let (mut record, finding) = passed_on().0.fail(0, Code::NotLinearizable, &[]);
         damage(&mut record);
-        assert_eq!(Origin::of(&record, 2, &finding), Some(Origin::unknown("the record of this run is incomplete")));
+        assert_eq!(
+            Origin::of(&record, 2, &finding),
+            Some(Origin::unknown(Some("the record of this run is incomplete")))
+        );
     }
 }
 
@@ -202,7 +76,8 @@ fn a_repeated_entry_is_traced_to_its_own_section_in_a_batch() {
     let sections = run.call(0, &[WRITE, WRITE], "done");
     let (story, origin) = run.explain(0, Code::ExecutedTwice);
     assert_eq!(origin.event, Some(sections[1]));
-    assert!(story.hint.unwrap().starts_with("the call is in the log twice"));
+    assert_eq!(story.beside, ["entries 1 and 2 contain the same request"]);
+    assert_eq!(story.mistake.as_deref(), Some("Twice"));
 }
 
 #[test]
@@ -224,7 +99,8 @@ fn neither_side_is_blamed_if_the_attempts_differ() {
     let mut run = Run::default();
     run.call(0, &[WRITE, OTHER], "done");
     let (story, origin) = run.explain(0, Code::ExecutedTwice);
-    assert_eq!((origin.place, story.hint), (None, None));
+    assert_eq!(origin.place, None);
+    assert!(story.hint.is_some_and(|hint| hint.contains("clerk") && hint.contains("service")));
 }
 
 #[test]
@@ -243,6 +119,7 @@ fn a_snapshot_is_blamed_only_if_the_reader_restored_it_between_the_two_entries()
         run.apply(1, &[1, 2][snapshot as usize..]);
         let (story, origin) = run.explain(reader, Code::ExecutedTwice);
         assert_eq!(story.hint.unwrap().contains("snapshot"), origin.event == Some(restore));
+        assert_eq!(story.mistake.as_deref() == Some("TwiceBesideSnapshot"), origin.event == Some(restore));
         origin.event == Some(restore)
     };
     assert!(is_blamed(1, 1));

@@ -31,14 +31,38 @@ fn the_story_of_a_passing_run_does_not_call_other_machines_servers() {
 }
 
 #[test]
-fn two_runs_differ_at_their_first_narrated_difference() {
+fn a_narrated_action_of_only_one_run_is_named() {
     let [failed, passed] = ["W0 empties a file", "W0 renames a file"].map(|narration| {
         let mut written = Written::default();
         written.add(1, "file", 0, &[("narration", narration.into())]);
         written.record()
     });
     let effect = first_effect(&failed, &passed).unwrap();
-    assert_eq!(effect, "the runs first differ at 0.001s: W0 empties a file (failing run only)");
+    assert_eq!(effect, "at 0.001s, W0 empties a file (failing run only)");
+}
+
+#[test]
+fn an_action_of_both_runs_is_not_attributed_to_one() {
+    let run = |narrations: &[&str]| {
+        let mut written = Written::default();
+        narrations.iter().for_each(|text| _ = written.add(1, "file", 0, &[("narration", (*text).to_owned().into())]));
+        written.record()
+    };
+    let passed = run(&["W0 reads", "W0 writes", "W0 renames"]);
+    assert_eq!(first_effect(&run(&["W0 writes", "W0 reads"]), &passed), None);
+    let effect = first_effect(&run(&["W0 writes", "W0 reads", "W0 empties"]), &passed);
+    assert!(effect.is_some_and(|effect| effect.ends_with("W0 empties (failing run only)")));
+}
+
+#[test]
+fn a_run_that_stopped_early_is_no_evidence_of_a_pass() {
+    let [failed, stopped] = [2, 1].map(|notes| {
+        let mut written = Written::default();
+        (0..notes).for_each(|_| _ = written.add(0, "note", 0, &[]));
+        written.add(0, "fail", 0, &[("message", format!("after {notes}").into())]);
+        written.record()
+    });
+    assert_eq!(first_effect(&failed, &stopped), None);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 use super::*;
 
 pub(super) const WON: &str = "S0 becomes the leader of term 2";
+const ADDED: &str = "S0 adds entries 1 to 2 of term 2 to its log";
 
 /// Records a cluster in which S0 leads term 2 with two entries, S1 follows with none, and S2 has one of term 1.
 pub(super) fn cluster() -> Written {
@@ -56,7 +57,7 @@ fn a_leader_that_stays_has_the_other_leader() {
     let mut written = cluster();
     becomes(&mut written, 1, "leader", 3);
     written.add(0, "term", 0, &numbers([("term", 3)]));
-    let steps = [WON, "S1 becomes the leader of term 3", "S0 adopts term 3 but remains leader"];
+    let steps = [WON, "S1 becomes the leader of term 3", "S0 remains leader in term 3"];
     check(written, &finding(Code::TwoLeaders, 0), &steps, &["S1 leads term 3", "S0 leads term 3"]);
 }
 
@@ -64,7 +65,7 @@ fn a_leader_that_stays_has_the_other_leader() {
 fn a_request_is_compared_with_the_log_of_its_sender() {
     let mut written = cluster();
     heartbeat(&mut written, "send", (2, 1));
-    let steps = [WON, "S0 adds entry 2 of term 2 to its log", "S0 sends S1 a heartbeat, after entry 2 of term 1"];
+    let steps = [WON, ADDED, "S0 sends S1 a request of term 2: a heartbeat after entry 2 of term 1"];
     check(
         written,
         &finding(Code::EntryDiffersFromOwn, 0).peer(S1).term(2).index(2).actual(1).expected(2),
@@ -77,8 +78,7 @@ fn a_request_is_compared_with_the_log_of_its_sender() {
 fn an_entry_that_a_leader_removes_has_its_origin() {
     let mut written = cluster();
     written.add(0, "truncate", 0, &numbers([("from", 2), ("to", 2)]));
-    let facts = ["S0 is a leader in term 2", "it removes entry 2 of term 2"];
-    check(written, &finding(Code::LeaderRemovesEntries, 0), &[WON, "S0 adds entry 2 of term 2 to its log"], &facts);
+    check(written, &finding(Code::LeaderRemovesEntries, 0), &[WON, ADDED], &[]);
 }
 
 #[test]
@@ -87,9 +87,8 @@ fn two_committed_entries_at_one_index_have_their_commands() {
     written.add(0, "call", 0, &[("command", "put x".into()), ("digest", Value::Number(2))]);
     commits(&mut written, 0, 0, 0, 2);
     commits(&mut written, 2, 0, 0, 1);
-    let steps =
-        ["S2 adds entry 1 of term 1 to its log", "S0 adds entry 1 of term 2 to its log", "S0 commits up to entry 2"];
-    let facts = ["S0 has entry 1 of term 2: `put x`", "S2 has entry 1 of term 1: digest 0001"];
+    let steps = ["S2 adds entry 1 of term 1 to its log", ADDED, "S0 commits up to entry 2"];
+    let facts = ["S0 has entry 1 of term 2: `put x`", "S2 has entry 1 of term 1"];
     check(written, &finding(Code::CommitOfOtherEntry, 2).peer(ServerId(0)).index(1), &steps, &facts);
 }
 
@@ -98,12 +97,12 @@ fn a_leader_that_lacks_an_entry_has_its_commit() {
     let mut written = cluster();
     commits(&mut written, 0, 0, 0, 2);
     becomes(&mut written, 1, "leader", 3);
-    let steps = ["S0 adds entry 2 of term 2 to its log", "S0 commits entry 2 of term 2"];
+    let steps = [ADDED, "S0 commits up to entry 2"];
     check(
         written,
         &finding(Code::LeaderLacksCommittedEntry, 1).peer(ServerId(0)).index(2),
         &steps,
-        &[steps[1], "S1 has an empty log"],
+        &["S0 has entry 2 of term 2", "S1 has an empty log"],
     );
 }
 
@@ -112,12 +111,7 @@ fn a_commit_without_a_majority_has_the_count() {
     let mut written = cluster();
     commits(&mut written, 0, 0, 0, 2);
     let facts = ["leader S0 committed index 2 in term 2", "that requires 2 servers"];
-    check(
-        written,
-        &finding(Code::CommitWithoutMajority, 0).term(2).index(2).expected(2),
-        &[WON, "S0 adds entry 2 of term 2 to its log"],
-        &facts,
-    );
+    check(written, &finding(Code::CommitWithoutMajority, 0).term(2).index(2).expected(2), &[WON, ADDED], &facts);
 }
 
 #[test]
@@ -126,12 +120,12 @@ fn a_commit_index_that_goes_back_has_the_late_request() {
     commits(&mut written, 1, 0, 0, 2);
     let late = heartbeat(&mut written, "deliver", (0, 0));
     commits(&mut written, 1, late, 2, 0);
-    let steps = ["S1's commit index is 2", "S0 sends S1 a heartbeat, with commit index 0"];
+    let steps = ["S1 commits up to entry 2", "S1 receives S0's request of term 2: a heartbeat"];
     check(
         written,
         &finding(Code::CommitIndexFalls, 1).figure("commit index").expected(2).actual(0),
         &steps,
-        &[steps[0], "later it is 0"],
+        &["S1's commit index is 2", "later it is 0"],
     );
 }
 
@@ -140,8 +134,7 @@ fn an_entry_that_is_applied_too_early_has_both_indexes() {
     let mut written = cluster();
     commits(&mut written, 0, 0, 0, 1);
     written.add(0, "applied", 0, &numbers([("index", 2)]));
-    let steps =
-        ["S0 adds entry 2 of term 2 to its log", "S0 commits up to entry 1", "S0 sets its last applied index to 2"];
+    let steps = [ADDED, "S0 commits up to entry 1", "S0 sets its last applied index to 2"];
     check(written, &finding(Code::AppliedPastCommit, 0).index(2), &steps, &[]);
 }
 
@@ -150,9 +143,15 @@ fn a_forgotten_vote_has_its_crash() {
     let mut written = cluster();
     written.add(1, "vote", 0, &numbers([("candidate", 0), ("term", 2)]));
     written.add(1, "crash", 0, &[]);
+    written.add(1, "restart", 0, &[]);
     written.boots(1, 2, 0);
-    let facts = ["S1 crashes with a vote for S0", "S1 starts with no vote"];
-    check(written, &finding(Code::VoteForgotten, 1), &["S1 votes for S0 in term 2", "S1 crashes"], &facts);
+    let steps = [
+        "S1 votes for S0 in term 2; no write follows",
+        "S1 crashes",
+        "S1 restarts with term 2, no vote and an empty log",
+    ];
+    let found = finding(Code::VoteForgotten, 1).peer(ServerId(0)).term(2).subject("no vote");
+    check(written, &found, &steps, &["S1 voted for S0 in term 2", "it restarted with no vote"]);
 }
 
 #[test]
@@ -176,7 +175,11 @@ fn a_rejection_without_a_retry_is_shown_with_its_request() {
     heartbeat(&mut written, "send", (2, 2));
     answer(&mut written, 2, false);
     written.add(2, "timer", 0, &[]);
-    let steps = [WON, "S0 sends S1 a heartbeat, after entry 2 of term 2", "S1 rejects a request from S0 in term 2"];
+    let steps = [
+        WON,
+        "S0 sends S1 a request of term 2: a heartbeat after entry 2 of term 2",
+        "S0 receives S1's \"no\" to its request of term 2 (sent at 0.010, with prev 2)",
+    ];
     check(
         written,
         &finding(Code::RetryLate, 0).peer(S1),
@@ -200,20 +203,29 @@ fn an_entry_that_is_not_applied_has_the_end_of_the_applier() {
 fn a_leader_that_steps_down_has_the_reply_that_made_it() {
     let mut written = cluster();
     let no = answer(&mut written, 2, false);
-    written.add(0, "role", no, &[("role", "follower".into())]);
+    written.add(0, "role", no, &[("role", "follower".into()), ("term", 2_u64.into())]);
     let facts = ["S0, the leader of term 2, became a follower", "it had not seen a higher term"];
     let found = finding(Code::NeedlessStepDown, 0).term(2).subject("a follower");
-    check(written, &found, &[WON, "S1 rejects a request from S0 in term 2"], &facts);
+    check(
+        written,
+        &found,
+        &[WON, "S0 receives S1's \"no\"; the reply has term 2", "S0 becomes a follower in term 2"],
+        &facts,
+    );
 }
 
 #[test]
 fn an_accepted_gap_has_the_entry_that_the_receiver_had() {
     let mut written = cluster();
     let fields = numbers([("term", 2), ("prev", 1), ("prev_term", 2)]);
-    written.message("deliver", (0, 2), ("AppendEntries", "request", 1), 0, &fields);
+    let arrival = written.message("deliver", (0, 2), ("AppendEntries", "request", 1), 0, &fields);
     let found = finding(Code::GapAccepted, 2).index(1).expected(2).peer(ServerId(0)).subject("it has another");
-    let story = end(written, 2, 0, &found);
-    let steps = ["S2 adds entry 1 of term 1 to its log", WON, "S0 sends S2 a heartbeat, after entry 1 of term 2"];
+    let story = end(written, 2, arrival, &found);
+    let steps = [
+        "S2 adds entry 1 of term 1 to its log",
+        WON,
+        "S2 receives S0's request of term 2: a heartbeat after entry 1 of term 2",
+    ];
     assert_eq!(lead_up(&story), steps);
     assert_eq!((story.facts[1].field, story.facts[1].index, story.facts[1].server), (Field::Entry, Some(1), 2));
 }
@@ -225,7 +237,10 @@ fn a_stale_term_in_a_reply_has_the_request_and_the_adopted_term() {
     written.add(0, "term", arrival, &numbers([("term", 4)]));
     written.message("send", (0, 1), ("RequestVote", "reply", 1), 0, &numbers([("term", 0), ("delivery", arrival)]));
     let found = finding(Code::ReplyTermStale, 0).peer(S1).subject("a RequestVote").actual(0).expected(4);
-    let steps = ["S1 asks S0 for its vote in term 4, reporting an empty log", "S0 enters term 4"];
+    let steps = [
+        "S0 receives and denies S1's vote request for term 4, which reports an empty log",
+        "S0 is a follower in term 4",
+    ];
     check(written, &found, &steps, &["S0 replied to a RequestVote from S1 with term 0", "its term was 4"]);
 }
 
@@ -236,7 +251,10 @@ fn a_higher_term_that_is_ignored_has_its_reply_and_the_request() {
     answer(&mut written, 5, false);
     answer(&mut written, 2, true);
     let story = end(written, 2, 0, &finding(Code::HigherTermIgnored, 0).peer(S1).expected(5).by_omission());
-    assert_eq!(lead_up(&story), [WON, "S0 sends S1 a heartbeat", "S1 replies to S0's AppendEntries with term 5"]);
+    assert_eq!(
+        lead_up(&story),
+        [WON, "S0 receives S1's \"no\" to its request of term 2 (sent at 0.010, with prev 0); the reply has term 5"]
+    );
 }
 
 fn progress(written: &mut Written, cause: u64, next: u64, matched: u64) {
@@ -264,8 +282,11 @@ fn a_match_index_that_goes_back_has_the_replies() {
         progress(&mut written, reply, 9, call);
     }
     let steps = [
-        "S0's match index for S1: 0 -> 2, after the request sent at 0.012 (up to entry 2) is accepted",
-        "S0's match index for S1: 2 -> 1, after the request sent at 0.011 (up to entry 1) is accepted",
+        WON,
+        "S0 receives S1's \"yes\" to its request of term 2 (sent at 0.012, up to entry 2)",
+        "S0 sets its match index for S1 from 0 to 2",
+        "S0 receives S1's \"yes\" to its request of term 2 (sent at 0.011, up to entry 1)",
+        "S0 sets its match index for S1 from 2 to 1",
     ];
     check(written, &finding(Code::MatchIndexFalls, 0).peer(S1), &steps, &[]);
 }
@@ -275,7 +296,8 @@ fn a_match_index_of_an_earlier_term_has_the_election_since() {
     let mut written = cluster();
     [0, 8].into_iter().for_each(|matched| progress(&mut written, 0, 9, matched));
     becomes(&mut written, 0, "leader", 4);
-    let steps = ["S0's match index for S1: 0 -> 8", "S0 becomes the leader of term 4"];
+    written.add(0, "note", 0, &[]);
+    let steps = ["S0 sets its match index for S1 from 0 to 8", "S0 becomes the leader of term 4"];
     check(written, &finding(Code::MatchIndexTooHigh, 0).peer(S1), &steps, &[]);
 }
 
@@ -290,7 +312,11 @@ fn a_panic_has_the_impossible_index_and_its_changes() {
     assert_eq!(story.beside[..1], ["S0's next index for S1 is 0, but log indexes start at 1"]);
     assert_eq!(
         texts(&story),
-        ["S0's next index for S1: 1 -> 0, after the request sent at 0.011 with prev 0 is rejected", "Overflow"]
+        [
+            "S0 receives S1's \"no\" to its request of term 2 (sent at 0.011, with prev 0)",
+            "S0 sets its next index for S1 from 1 to 0",
+            "Overflow"
+        ]
     );
 }
 
@@ -318,11 +344,12 @@ fn a_snapshot_that_is_not_delivered_has_the_restart_and_the_first_command() {
     let mut written = begun();
     written.add(1, "snapshot", 0, &numbers([("index", 9)]));
     written.add(1, "crash", 0, &[]);
+    written.add(1, "restart", 0, &[]);
     written.boots(1, 1, 9);
     written.add(1, "apply", 0, &[("index", 10_u64.into()), ("command", "x".into())]);
     let story = end(written, 1, 0, &finding(Code::SnapshotNotDelivered, 1).index(9).by_omission());
-    let last = ["S1 restarts from disk with a snapshot up to entry 9", "S1's service executes entry 10: x"];
-    assert_eq!(lead_up(&story)[2..], last);
+    let last = ["S1 restarts with term 1, no vote and a snapshot up to entry 9", "S1's service executes entry 10: x"];
+    assert_eq!(lead_up(&story)[3..], last);
 }
 
 #[test]
@@ -340,9 +367,9 @@ fn a_log_that_is_too_long_has_no_count_of_messages_and_says_if_no_snapshot_was_m
         end(written, 9, 0, &Finding::new(code).figure("bytes"))
     };
     let long = story(Code::LimitExceeded, false);
-    assert_eq!(lead_up(&long), ["S0 has entries 1 to 2 in its log and applies up to entry 2"]);
-    assert!(long.hint.is_some_and(|hint| hint.contains("without taking a snapshot")));
-    assert_eq!(story(Code::LimitExceeded, true).hint, None);
+    assert_eq!(lead_up(&long), ["S0's log now has entries 1 to 2"]);
+    assert!(long.beside[0].contains("without taking a snapshot"));
+    assert!(!story(Code::LimitExceeded, true).beside.concat().contains("without taking a snapshot"));
     assert!(texts(&story(Code::MessageStorm, false))[0].starts_with("S0 sends 600 messages to S1"));
 }
 
@@ -359,7 +386,69 @@ fn a_long_batch_and_too_many_leaders_have_their_events() {
     heartbeat(&mut written, "send", (2, 2));
     assert_eq!(
         lead_up(&end(written, 0, 0, &finding(Code::BatchTooLong, 0).actual(2))),
-        [WON, "S0 sends S1 entries 1 to 2"]
+        [WON, "S0 sends S1 a request of term 2: entries 1 to 2 of term 2"]
     );
     assert_eq!(lead_up(&end(cluster(), 9, 0, &Finding::new(Code::Thrift).figure(measurement_labels::LEADERS))), [WON]);
+}
+
+#[test]
+fn a_message_out_of_order_is_shown_with_the_messages_before_it() {
+    let mut written = begun();
+    for (server, index) in [(0, 1_u64), (1, 1), (1, 3)] {
+        written.add(server, "apply", 0, &[("index", index.into()), ("command", "x".into())]);
+    }
+    let story = end(written, 1, 0, &finding(Code::ApplyOutOfOrder, 1));
+    assert_eq!(lead_up(&story), ["S1's service executes entry 1: x", "S1's service executes entry 3: x"]);
+}
+
+#[test]
+fn the_table_of_servers_shows_where_each_term_of_a_log_begins() {
+    for (terms, cell) in [
+        (&[3, 3][..], "1-2, term 3"),
+        (&[1, 2, 3, 3, 3, 3], "1-6, terms 1@1 2@2 3@3"),
+        (&[1, 2, 2, 3, 4], "1-5, terms .. 2@2 3@4 4@5"),
+    ] {
+        let mut written = begun();
+        written.appends(0, 0, 1, terms);
+        let rows = end(written, 0, 0, &finding(Code::TermFalls, 0)).servers;
+        assert!(rows[1].contains(cell), "{rows:#?}");
+    }
+}
+
+/// Returns the origin when S1 accepts a request in spite of a gap, after its handler has entered these critical sections.
+/// Before that, the ticker of S2 has entered a section at `of_ticker`.
+fn origin_of_gap(code: Code, has_view: bool, sections: &[&'static str], of_ticker: &'static str) -> Option<Origin> {
+    let mut written = if has_view { cluster() } else { Written::default() };
+    written.add(2, "flow", 0, &[("action", "lock".into()), ("place", of_ticker.into())]);
+    let arrival = heartbeat(&mut written, "deliver", (2, 2));
+    for place in sections {
+        written.add(1, "flow", 0, &[("action", "lock".into()), ("place", (*place).into())]);
+    }
+    let reply = [("term", 2_u64.into()), ("success", true.into()), ("delivery", arrival.into())];
+    let sent = written.message("send", (1, 0), ("AppendEntries", "reply", 1), 0, &reply) as usize;
+    written.add(1, "fail", 0, &[("provided", Value::List(Vec::new()))]);
+    written.0[sent].at = written.0[sent - 1].at;
+    let found = with(finding(code, 1), |found| found.place = Some(sections[0].to_owned()));
+    let mut record = written.record();
+    record.threads[2].name = "ticker".into();
+    Story::with_origin(&record, 3, &found).1
+}
+
+#[test]
+fn a_helper_that_locks_for_every_thread_is_not_the_proven_origin() {
+    let origin = origin_of_gap(Code::GapAccepted, true, &["raft/src/a.rs:1:1"], "raft/src/a.rs:1:1");
+    assert!(origin.is_none_or(|origin| !origin.is_proven));
+}
+
+#[test]
+fn a_mark_is_proven_only_if_one_section_breaks_a_rule_about_its_input_and_its_view() {
+    let is_proven = |code, has_view, sections| {
+        origin_of_gap(code, has_view, sections, "raft/src/a.rs:20:1").is_some_and(|origin| origin.is_proven)
+    };
+    assert!(is_proven(Code::GapAccepted, true, &["raft/src/a.rs:1:1"]));
+    assert!(!is_proven(Code::GapAccepted, true, &["raft/src/a.rs:1:1", "raft/src/a.rs:9:1"]), "two sections");
+    assert!(!is_proven(Code::GapAccepted, false, &["raft/src/a.rs:1:1"]), "the log is unknown");
+    assert!(!is_proven(Code::CommandStoredDiffers, true, &["raft/src/a.rs:1:1"]), "the rule reads another server");
+    assert!(!is_proven(Code::SecondVote, true, &["raft/src/a.rs:1:1"]), "another step may have lost the first vote");
+    assert!(!is_proven(Code::VoteForShorterLog, true, &["raft/src/a.rs:1:1"]), "the last term may be cached");
 }

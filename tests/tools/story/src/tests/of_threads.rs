@@ -63,7 +63,7 @@ fn a_lock_that_is_held_across_a_wait_has_both_lines() {
         let _held = locks[0].lock();
         thread::sleep(Duration::from_secs(1));
     });
-    assert_eq!(texts(&story)[0], "Thread `a` of S0 times out after 10 ms");
+    assert_eq!(texts(&story)[0], "S0's thread `a` wakes after 10 ms");
     assert_eq!(facts(&story)[0], format!("`a` of S0 holds the lock that it took at {}:{}", file!(), line + 2));
     assert_eq!(facts(&story)[1], format!("it is about to wait, at {}:{}", file!(), line + 3));
 }

@@ -19,7 +19,12 @@ fn sets(written: &mut Written, cause: u64, due_ms: u64) {
 /// Records that a request of S1 in term 3 reaches S0, and that S0 replies. Returns the number of the delivery event.
 fn asked(written: &mut Written, method: &'static str, says_yes: bool) -> u64 {
     let arrival = written.message("deliver", (1, 0), (method, "request", 1), 0, &numbers([("term", 3)]));
-    let fields = [("term", 3_u64.into()), ("delivery", arrival.into()), ("granted", says_yes.into())];
+    let fields = [
+        ("term", 3_u64.into()),
+        ("delivery", arrival.into()),
+        ("granted", says_yes.into()),
+        ("success", says_yes.into()),
+    ];
     written.message("send", (0, 1), (method, "reply", 1), 0, &fields);
     arrival
 }
@@ -33,7 +38,10 @@ fn an_early_election_has_the_request_that_did_not_restart_the_timer() {
             campaigns(&mut written, 0, 4);
             let story = end(written, 0, 0, &finding(Code::ElectionTooEarly, 0).term(4));
             let stays = if shows_timer { "; its election timer is not reset" } else { "" };
-            let arrives = format!("S0 receives an {method} from S1, the leader of term 3{stays}");
+            let arrives = match method {
+                "AppendEntries" => format!("S0 receives and accepts S1's request of term 3: a heartbeat{stays}"),
+                _ => format!("S0 receives S1's request of term 3: a snapshot up to no entry{stays}"),
+            };
             assert_eq!(lead_up(&story).last(), Some(&&*arrives));
             assert_eq!(story.hint.is_some_and(|hint| hint.contains(method)), shows_timer);
         }
@@ -51,9 +59,9 @@ fn a_timer_reset_is_blamed_on_a_denied_vote_only_if_that_caused_it() {
         end(written, 2, 0, &finding(Code::NoNewElection, 0).by_omission())
     };
     let restarted = story(false, true);
-    let rejected = "S1 asks S0 for its vote in term 3, which is denied";
+    let rejected = "S0 receives and denies S1's vote request for term 3, which reports an empty log";
     assert_eq!(lead_up(&restarted)[1], format!("{rejected}; its election timer expires at 0.450 s"));
-    assert!(restarted.hint.is_some_and(|hint| hint.starts_with("S0 resets its election timer when it denies a vote")));
+    assert!(restarted.hint.is_some_and(|hint| hint.contains("reset by any vote request")));
     assert_eq!(story(true, true).hint, None);
     let unseen = story(false, false);
     assert_eq!((lead_up(&unseen), &unseen.hint), (vec![rejected], &None));
@@ -97,7 +105,10 @@ fn a_late_election_has_the_request_of_an_outdated_leader() {
             sets(&mut written, arrival, 450);
         }
         let story = end(written, 2, 0, &finding(Code::NoElection, 0).by_omission());
-        assert!(lead_up(&story).last().is_some_and(|text| text.contains("of term 2, and rejects it")), "{story:?}");
-        assert_eq!(story.hint.is_some_and(|hint| hint.contains("hearing from an old leader")), shows_timer);
+        assert!(
+            lead_up(&story).last().is_some_and(|text| text.contains("rejects S1's request of term 2")),
+            "{story:?}"
+        );
+        assert_eq!(story.hint.is_some_and(|hint| hint.contains("reset by any leader")), shows_timer);
     }
 }

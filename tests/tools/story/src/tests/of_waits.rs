@@ -90,8 +90,9 @@ fn a_follower_that_stays_behind_has_the_first_request_and_the_last_exchange() {
     // The reply to a chunk of a snapshot is neither a yes nor a no.
     written.message("deliver", (1, 0), ("SnapshotChunk", "reply", 7), 0, &[("says", "Refused".into())]);
     let story = end(written, 0, 0, &behind());
-    let [first, last] = [2, 1].map(|prev| format!("S0 sends S1 a heartbeat, after entry {prev} of term 2"));
-    assert_eq!(lead_up(&story), [WON, &first, &last, "S1 sends S0 a reply (SnapshotChunk)"]);
+    let [first, last] =
+        [2, 1].map(|prev| format!("S0 sends S1 a request of term 2: a heartbeat after entry {prev} of term 2"));
+    assert_eq!(lead_up(&story), [WON, &first, &last, "S0 receives S1's reply Refused"]);
     assert!(story.servers[2].contains("follower"), "{story:?}");
 }
 
@@ -108,7 +109,14 @@ fn a_request_that_is_not_sent_again_has_its_loss() {
     written.add(0, "loss", 0, &[("call", 5_u64.into()), ("leg", "request".into())]);
     heartbeat(&mut written, "send", (0, 0));
     let story = end(written, 0, 0, &behind().index(1));
-    assert_eq!(lead_up(&story), ["S0 sends S1 entries 1 to 2", "That request is lost", "S0 sends S1 a heartbeat"]);
+    assert_eq!(
+        lead_up(&story),
+        [
+            "S0 sends S1 a request of term 2: entries 1 to 2 of term 2",
+            "The request with entries 1 to 2 is lost",
+            "S0 sends S1 a request of term 2: a heartbeat"
+        ]
+    );
 }
 
 #[test]
@@ -134,10 +142,10 @@ fn without_views_the_story_is_told_from_messages() {
     assert_eq!(
         texts(&story(finding(Code::TwoLeaders, 1))),
         [
-            "S2's vote for S0 arrives",
-            "S0 sends S2 a heartbeat; this is its first request as the leader of term 2",
-            "S1 acts as the leader of term 2 too, although it has received no vote in that term",
+            "S0 receives S2's vote; the reply has term 2",
+            "S0 sends S2 a request of term 2: a heartbeat; this is its first request as the leader of term 2",
+            "S1 sends S2 a request of term 2: a heartbeat; this is its first request as the leader of term 2",
         ]
     );
-    assert!(texts(&story(waited(Code::NoProgress, Default::default())))[0].starts_with("S1 sends S2 a heartbeat"));
+    assert!(texts(&story(waited(Code::NoProgress, Default::default())))[0].starts_with("S1 sends S2 a request"));
 }

@@ -5,11 +5,10 @@
 
 use grading::check::Code;
 
-use super::{Fact, Hop, Walk, back, unknown};
-use crate::client_calls::says;
-use crate::events::RaftEvent::{self, Flow, Invoke, Restart};
-use crate::events::{Body, ClientCall};
-use crate::failed_run::Event;
+use super::{Hop, Walk, Weight, Wrong, back};
+use crate::events::What::{self, Restart};
+use crate::events::{Action, Event, Key};
+use crate::facts::ClientCall;
 
 /// The number of replies to the same request from which a call counts as repeated.
 const REPEATS_MIN: usize = 10;
@@ -17,89 +16,87 @@ const REPEATS_MIN: usize = 10;
 impl<'a> Walk<'a> {
     /// The function that the test called has turned the replies into this result.
     pub(super) fn behind_result(&mut self, result: Event<'a>) -> Option<Hop<'a>> {
-        let RaftEvent::Result { invoke } = result.what else {
-            return self.blame(self.step_producing(result)?, "the call gets its result here");
-        };
-        let last = *ClientCall::of(self.trace, self.trace.event(invoke)?).attempts.last()?;
-        let (event, line) = *self.stack_of(last).first()?;
-        self.blame_line(event, line, "the function makes its last request here, and then returns the wrong result")
+        let What::Result { invoke, .. } = result.what else { return self.behind_direct_call(result) };
+        let last = self.run.call(self.trace.event(invoke)?)?.requests.last()?.send;
+        let (event, line) = *self.run.stack_of(last).first()?;
+        self.mark_line(event, line, "the call makes its last request here, and then returns the wrong result")
+    }
+
+    /// Stops at the step that ended a call which the test has made on a server. `result` narrates its return.
+    fn behind_direct_call(&mut self, result: Event<'a>) -> Option<Hop<'a>> {
+        let begun = self.trace.in_thread_before(result).find(|event| event.narration().is_some());
+        let is_in_call =
+            |waker: &Event<'_>| waker.does(Action::Lock) && begun.is_some_and(|it| it.number < waker.number);
+        // A wait that has timed out since was not ended by that section.
+        let timer = self.trace.in_thread_before(result).find(is!(What::Timer { .. }));
+        let waker = self.trace.linked(result, Key::Waker).filter(is_in_call).filter(|waker| !waker.is_in_raft());
+        if let Some(waker) = waker.filter(|waker| timer.is_none_or(|timer| timer.number < waker.number)) {
+            let thread = self.trace.thread_name(waker);
+            self.pass(waker, format!("'s thread `{thread}` enters its last critical section before it wakes the call"));
+            return self.mark(waker, "the last critical section of the thread that wakes the call");
+        }
+        self.mark(self.run.step_producing(result)?, "the last step before the call returns")
     }
 
     pub(super) fn behind_request(&mut self, send: Event<'a>) -> Option<Hop<'a>> {
-        if !matches!(send.sent()?.body, Body::Other(_)) {
+        let request = send.sent()?;
+        if request.is_of_raft() {
             return self.behind_raft_request(send);
         }
-        // The innermost function that also made the previous request has seen its outcome, and has chosen this one. The
-        // functions below it only carry out that choice. Retries have the same stack, so they are skipped.
-        let stack = self.stack_of(send);
-        let earlier =
-            self.trace.on_node_before(send).take_while(|event| !matches!(event.what, Invoke { .. } | Restart));
-        let depth = earlier.filter(|event| event.sent().is_some_and(|sent| sent.is_request)).find_map(|previous| {
-            self.stack_of(previous).iter().zip(&stack).position(|((_, theirs), (_, own))| theirs != own)
-        });
-        let (event, line) = *stack.get(depth.unwrap_or(0))?;
-        self.blame_line(event, line, format!("{} decides here to send the {}", self.name(send), send.sent()?.method))
+        let (event, line) = self.run.line_choosing(send)?;
+        self.mark_line(
+            event,
+            line,
+            format!("this line leads to {}'s {} request", self.trace.actor(send), request.method),
+        )
     }
 
     fn behind_raft_request(&mut self, send: Event<'a>) -> Option<Hop<'a>> {
-        if self.finding.code == Code::EntriesSentDiffer {
-            let entry = self.finding.index.zip(self.finding.term)?;
+        let finding = self.run.finding;
+        if finding.code == Code::EntriesSentDiffer {
+            let entry = finding.index.zip(finding.term)?;
             let carries = |event: &Event<'_>| event.sent().is_some_and(|sent| sent.entries().any(|own| own == entry));
             let first = self.trace.events.iter().find(carries)?;
-            if self.trace.on_node_before(send).find(is!(Restart)).is_some_and(|restart| restart.number > first.number) {
-                return unknown(
-                    "the sender restarted between the requests, so check how it restores its log and builds requests",
-                );
+            self.show(Weight::Path, first);
+            let restart = self.trace.on_node_before(send).find(is!(Restart));
+            if let Some(restart) = restart.filter(|restart| restart.number > first.number) {
+                self.show(Weight::Path, restart);
+                return self.suspect("the code that restores the log, or in the code that builds requests");
             }
         }
-        match self.section_before(send) {
-            Some(section) if send.at == self.end.at && section.raw.thread == send.raw.thread => Some(Hop::AsReported),
-            Some(section) => self.blame(section, "the last critical section before the request is sent"),
-            None => unknown("check the code that builds this request"),
+        match self.run.section_before(send) {
+            Some(section) if send.at == self.run.end.at && section.thread == send.thread => Some(Hop::AsReported),
+            Some(section) => self.mark(section, "the last critical section before the request is sent"),
+            None => self.suspect("the code that builds this request"),
         }
     }
 
     /// Stops at the request that a call keeps repeating although it gets replies.
-    pub(super) fn behind_stuck_call(&mut self, invoke: Event<'a>) -> Option<Hop<'a>> {
+    pub(super) fn behind_stuck_call(&mut self, call: &ClientCall<'a>) -> Option<Hop<'a>> {
         // A check that has found a blocked thread knows better.
-        if self.finding.place.is_some() {
+        if self.run.finding.place.is_some() {
             return Some(Hop::AsReported);
         }
         let trace = self.trace;
-        let replies = trace.after(invoke).filter(|event| event.sent().is_some_and(|sent| Some(sent.to) == invoke.node));
-        let exchanges = Vec::from_iter(replies.filter_map(|reply| {
-            let arrival = trace.request_for(reply)?;
-            let send = trace.cause(arrival)?;
-            Some((trace.call_of(send)?.digest()?, send, arrival, reply))
+        let exchanges = Vec::from_iter(call.requests.iter().filter_map(|request| {
+            let arrival = *request.arrivals.first()?;
+            Some((request.digest?, request.send, arrival, trace.reply_to(arrival)?))
         }));
         // Followers reject every request, so only a reply after a log entry shows what a service makes of it.
-        let has_raft = self.topology.groups.iter().any(|group| group.is_raft);
-        let served = exchanges.iter().filter(|(_, _, arrival, _)| !has_raft || self.is_committed(arrival));
+        let has_raft = self.run.topology.groups.iter().any(|group| group.is_raft);
+        let served = exchanges.iter().filter(|(_, _, arrival, _)| !has_raft || self.run.is_committed(arrival));
         let &(digest, send, _, reply) = served.clone().next_back()?;
         let count = exchanges.iter().filter(|(other, ..)| *other == digest).count();
         served.rev().filter(|(other, ..)| *other == digest).nth(REPEATS_MIN - 1)?;
 
-        let site = send.raw.text_of("site")?;
-        self.tell(reply, format!(" answers {} to {}", says(reply), self.name(send)));
-        self.blame_line(send, site, format!("this call repeats the same request, and is answered {count} times"))
+        self.show(Weight::Path, reply);
+        self.mark_line(send, send.site()?, format!("this call repeats the same request, and is answered {count} times"))
     }
 
     /// A worker that sends a request after its last change to a file has left that file unfinished.
     pub(super) fn behind_file(&mut self, change: Event<'a>) -> Option<Hop<'a>> {
         let send = self.trace.in_thread_after(change).find(|event| event.sent().is_some())?;
-        self.tell(send, format!(" calls `{}` before it changes that file again", send.sent()?.method));
-        back(Fact::Request(send))
-    }
-
-    /// Returns the student's lines that led to the request in `send`, outermost first, each with the event that has it. If
-    /// the request has a thread of its own, they begin with the lines that spawned that thread.
-    fn stack_of(&self, send: Event<'a>) -> Vec<(Event<'a>, &'a str)> {
-        let call = self.trace.call_of(send);
-        let spawn = self.trace.linked(send, "waker").filter(is!(Flow("spawn")));
-        let lines = spawn
-            .into_iter()
-            .chain(call)
-            .flat_map(|event| event.texts("stack").into_iter().map(move |line| (event, line)));
-        lines.filter(|(_, line)| self.is_own(line)).collect()
+        self.show(Weight::Path, send);
+        back(Wrong::Request(send))
     }
 }

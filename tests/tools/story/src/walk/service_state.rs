@@ -4,160 +4,182 @@
 //! execution.
 
 use grading::check::Rule;
+use raft_interface::Index;
 
-use super::{Fact, Hop, Walk, back, unknown};
-use crate::events::RaftEvent::{Flow, Restart};
-use crate::failed_run::Event;
+use super::{Hop, Walk, Wrong, back};
+use crate::Origin;
+use crate::events::Action::{Decode, Encode};
+use crate::events::What::{Flow, Invoke};
+use crate::events::{Event, Key};
 
 /// A state that does not reflect a committed entry. Entries are given by the arrivals of their requests.
-#[derive(Clone, Copy)]
 pub(super) struct ServiceState<'a> {
-    /// An event by which its server had the wrong state.
+    /// An event by which its server had the wrong state, unless the read itself was wrong.
     pub(super) seen: Event<'a>,
     pub(super) effect: Event<'a>,
     /// A later entry of the same call, if the service has executed the call again.
     pub(super) repeated: Option<Event<'a>>,
+    /// The arrivals of the request that got the wrong reply.
+    pub(super) read: Vec<Event<'a>>,
 }
 
 impl<'a> Walk<'a> {
     pub(super) fn behind_service_state(&mut self, state: ServiceState<'a>) -> Option<Hop<'a>> {
-        let ServiceState { seen, effect, repeated } = state;
-        if let Some(repeated) = repeated.filter(|repeated| self.group_of(repeated) != self.group_of(effect)) {
+        let run = self.run;
+        let ServiceState { seen, effect, repeated, .. } = state;
+        if let Some(repeated) = repeated.filter(|repeated| run.group_of(repeated) != run.group_of(effect)) {
             return self.behind_transfer(effect, repeated);
         }
         let index = effect.entry()?.index;
-        let restore = self.received_before(seen).find(|receipt| receipt.receives_snapshot());
+        let restore = run.restore_before(seen);
+        restore.into_iter().for_each(|restore| _ = self.show_restore(restore));
         let Some(restore) = restore.filter(|restore| restore.received_index() >= Some(index)) else {
-            if let Some(restore) = restore {
-                self.tell_restore(restore);
-            }
-            return self.behind_execution(state);
+            return self.behind_execution(&state);
         };
 
         // The server has the entry only from a snapshot. The snapshot's maker may already have had the wrong state.
-        self.tell_restore(restore)?;
         let last = restore.received_index()?;
-        let Some((section, encoding)) = self.making_of(restore) else {
-            return unknown("check the code that makes and restores snapshots");
+        let Some((section, encoding)) = run.making_of(restore) else {
+            return self.suspect("the code that makes or restores snapshots");
         };
-        self.tell(encoding, format!("'s service makes the snapshot that ends with entry {last}"));
-        let mut of_maker = self.received_before(encoding).filter(|receipt| receipt.receives_snapshot());
-        let is_inherited = of_maker.next().is_some_and(|earlier| earlier.received_index() >= Some(index));
+        self.pass(encoding, format!("'s service makes the snapshot that ends with entry {last}"));
+        let is_inherited = run.restore_before(encoding).is_some_and(|earlier| earlier.received_index() >= Some(index));
         if is_inherited || repeated.and_then(|repeated| repeated.entry()).is_some_and(|again| again.index <= last) {
-            return back(Fact::ServiceState(ServiceState { seen: encoding, ..state }));
+            return back(Wrong::ServiceState(ServiceState { seen: encoding, ..state }));
         }
 
         // The maker has executed the entry itself, but perhaps only after it copied its state.
-        let receipt = self.received_before(encoding).find(|receipt| receipt.received_index() == Some(index));
-        let handled = receipt.and_then(|receipt| self.trace.linked(receipt, "handled_in"));
+        let receipt = run.received_before(encoding).find(|receipt| receipt.received_index() == Some(index));
+        let handled = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HandledIn));
         let is_too_early = receipt.is_none() || handled.is_some_and(|handled| handled.number > section.number);
-        let is_decoded = self.trace.linked(restore, "decoded_in").is_some();
-        let is_ignored = !is_decoded && matches!(encoding.what, Flow("encode"));
+        let is_ignored = self.trace.linked(restore, Key::DecodedIn).is_none() && encoding.does(Encode);
         if !is_ignored && repeated.is_none() && (is_too_early || index == last) {
             let label = match index == last {
                 true => format!("the snapshot is made here, and the missing write is its last entry, {index}"),
-                false => format!("the snapshot up to entry {last} is made here, before entry {index} is executed"),
+                false => format!("the snapshot up to entry {last} is made here, before entry {index} is handled"),
             };
-            if let Some(stop) = self.blame(section, label) {
+            if let Some(stop) = self.mark(section, label) {
                 return Some(stop);
             }
         }
-        let needed = if repeated.is_some() { "which calls were executed" } else { "everything that an entry changes" };
-        self.found.hint = Some(format!(
-            "{} learned of entry {index} only from a snapshot; making and restoring one must preserve {needed}",
-            self.name(restore)
-        ));
-        let label = format!("the service handles a snapshot here, and then lacks the effect of entry {index}");
-        self.blame(self.handling_of(restore)?, label)
+        self.story.beside.push(format!("{} learned of entry {index} only from a snapshot", self.trace.actor(restore)));
+        self.story.mistake = repeated.map(|_| "TwiceBesideSnapshot".to_owned());
+        self.guess(match repeated {
+            Some(_) => "making or restoring a snapshot loses the record of which calls were executed",
+            None => "making or restoring a snapshot loses some of the state",
+        });
+        self.mark(run.handling_of(restore)?, format!("the service handles a snapshot that covers entry {index} here"))
     }
 
     /// Stops where a server has itself executed the entry, or its repetition.
-    fn behind_execution(&mut self, ServiceState { seen, effect, repeated }: ServiceState<'a>) -> Option<Hop<'a>> {
-        let first = effect.entry()?.index;
-        let index = repeated.unwrap_or(effect).entry()?.index;
-        let receipt = self.received_before(seen).find(|receipt| receipt.received_index() == Some(index))?;
-        let fact = match repeated {
-            Some(_) => format!("entry {index}, which has the same request as entry {first}"),
-            None if self.finding.rule == Some(Rule::ExactlyOnce) => format!("entry {index}, the call's only entry"),
-            None => format!("entry {index}, which the later reply contradicts"),
-        };
-        if repeated.is_some() {
-            self.found.hint =
-                Some("the call is in the log twice; the service must track which calls it has executed".into());
+    fn behind_execution(&mut self, state: &ServiceState<'a>) -> Option<Hop<'a>> {
+        let first = state.effect.entry()?.index;
+        let index = state.repeated.unwrap_or(state.effect).entry()?.index;
+        let handling = self.show_handling(state.seen, index)?;
+        if let Some(repeated) = state.repeated {
+            self.story.beside.push(format!("entries {first} and {index} contain the same request"));
+            self.suspect_duplicate_filter(state.effect, repeated);
+        } else if self.run.finding.rule != Some(Rule::ExactlyOnce) {
+            return self.behind_write_or_read(state, index, handling);
         }
-        let handling = self.handling_of(receipt);
-        self.tell(handling.unwrap_or(receipt), format!("'s service handles {fact}"));
         match handling {
-            Some(handling) => self.blame(handling, format!("the service handles entry {index} here")),
-            None if repeated.is_none() => unknown(&format!(
-                "check the request in entry {index}, and how the service executes commands from there on"
-            )),
-            None => unknown(&format!("check how the service executes its commands, starting with entry {index}")),
+            Some(handling) => self.mark(handling, format!("the service handles entry {index} here")),
+            None => self.suspect(&format!("the code that executes commands, starting with entry {index}")),
         }
+    }
+
+    /// Guesses why a service has executed two entries of one call, and shows an older call that was logged between them.
+    fn suspect_duplicate_filter(&mut self, first: Event<'a>, second: Event<'a>) -> Option<()> {
+        self.story.mistake = Some("Twice".to_owned());
+        let request = first.arrived()?;
+        let begun = self.trace.on_node_before(self.trace.sending_of(request)?).find(is!(Invoke { .. }))?;
+        let between = first.entry()?.index..second.entry()?.index;
+        let late = self.trace.after(begun).find_map(|arrival| {
+            let other = arrival.arrived().filter(|other| other.from == request.from)?;
+            let send = self.trace.sending_of(other).filter(|send| send.number < begun.number)?;
+            let index = arrival.entry().map(|entry| entry.index).filter(|index| between.contains(index))?;
+            self.run.is_committed(arrival).then_some((arrival, send, index))
+        });
+        let Some((arrival, send, index)) = late else {
+            self.guess("the service does not recognize a call that it has already executed");
+            return Some(());
+        };
+        self.pass(
+            arrival,
+            format!(" appends a late request of {}'s earlier call as entry {index}", self.trace.actor(send)),
+        );
+        self.story.mistake = Some("TwiceAroundLateCopy".to_owned());
+        self.guess("an old duplicate overwrites the service's record of newer calls");
+        Some(())
+    }
+
+    /// A reply contradicts the write at `index`. No event shows the state between the two, so either may be at fault.
+    fn behind_write_or_read(
+        &mut self,
+        state: &ServiceState<'a>,
+        index: Index,
+        write: Option<Event<'a>>,
+    ) -> Option<Hop<'a>> {
+        let committed = state.read.iter().filter(|arrival| self.run.is_committed(arrival));
+        let mut reads = Vec::from_iter(committed.filter_map(|arrival| Some(arrival.entry()?.index)));
+        reads.sort_unstable();
+        if let [first, .., last] = reads[..] {
+            let count = reads.len();
+            self.story.beside.push(format!("the read is in the log {count} times, from entry {first} to entry {last}"));
+        }
+        let why = "the record cannot tell a wrong state, such as a lost write, from a wrong read";
+        let read = reads.iter().rev().find_map(|read| self.show_handling(state.seen, *read));
+        // A read that is not in the log is not executed where entries are.
+        match (write, read.unwrap_or(write)) {
+            (Some(write), Some(read)) if write.place() == read.place() => {
+                self.story.beside.push(why.to_owned());
+                let entries = if read.number == write.number {
+                    format!("entry {index}")
+                } else {
+                    "both the write and the read".to_owned()
+                };
+                self.mark(read, format!("the service handles {entries} here"))
+            }
+            _ => Some(Hop::Stop(Origin::unknown(Some(why)))),
+        }
+    }
+
+    /// Shows that the service of `seen` receives the entry at `index`. Returns the student's step that follows, if any.
+    fn show_handling(&mut self, seen: Event<'a>, index: Index) -> Option<Option<Event<'a>>> {
+        let receipt = self.run.received_before(seen).find(|receipt| receipt.received_index() == Some(index))?;
+        let handling = self.run.handling_of(receipt);
+        self.pass(handling.unwrap_or(receipt), format!("'s service receives entry {index}"));
+        Some(handling)
     }
 
     /// Stops where the group of `repeated` decodes data that the group of `effect` has encoded since that entry.
     fn behind_transfer(&mut self, effect: Event<'a>, repeated: Event<'a>) -> Option<Hop<'a>> {
-        let executed = self.first_receipt(repeated)?;
+        let run = self.run;
+        let executed = run.first_receipt(repeated)?;
         // Other data may move at the same time. The finding cites the reply that confirms the relevant move.
-        let mut cited = self.finding.moments.iter().filter_map(|at| self.narrated_reply(*at));
-        let moved = cited
-            .find(|reply| self.group_of(reply) == self.group_of(repeated) && reply.number < executed.number)
-            .unwrap_or(executed);
+        let is_its_move =
+            |reply: &Event<'_>| run.group_of(reply) == run.group_of(repeated) && reply.number < executed.number;
+        let moved = self.cited_replies().into_iter().find(is_its_move).unwrap_or(executed);
         let between = self.trace.after(effect).take_while(|event| event.number < moved.number);
-        let own = between.filter(|event| event.place().is_some_and(|place| self.is_own(place)) && !event.is_in_raft());
-        let encodings = own.clone().filter(is!(Flow("encode")));
-        let encodings = Vec::from_iter(encodings.filter(|event| self.group_of(event) == self.group_of(effect)));
-        let decodings = own.filter(|event| event.node == moved.node).filter(is!(Flow("decode")));
+        let own = between.filter(|event| event.place().is_some_and(|place| run.is_own(place)) && !event.is_in_raft());
+        let of_state = own.clone().filter(|event| event.does(Encode) && event.is_locked());
+        let encodings = Vec::from_iter(of_state.filter(|event| run.group_of(event) == run.group_of(effect)));
+        let decodings = own.filter(|event| event.node == moved.node).filter(is!(Flow(Decode)));
         let transfers = decodings.filter_map(|decoding| {
-            let mut of_state = encodings.iter().filter(|encoding| encoding.raw.field("is_locked").is_some());
-            Some((*of_state.find(|encoding| encoding.digest() == decoding.digest())?, decoding))
+            Some((*encodings.iter().find(|encoding| encoding.digest() == decoding.digest())?, decoding))
         });
         let (encoding, decoding) = transfers.last()?;
-        self.tell(encoding, "'s service encodes data for another group");
-        self.tell(decoding, "'s service decodes that data");
-        self.found.hint = Some("data that moves to another group must record which calls were executed".to_owned());
-        self.blame(
-            decoding,
-            "the group takes over data here, and then executes a call that is also in the sender's log",
-        )
+        self.pass(encoding, "'s service encodes data");
+        self.pass(decoding, format!("'s service decodes the data from {}", self.trace.actor(encoding)));
+        self.guess("data that moves to another group does not record which calls were executed");
+        self.mark(decoding, "the group decodes data here, and then receives a request that is also in the sender's log")
     }
 
-    /// Returns the critical section that made the snapshot in `restore`, and its encoding. Either stands in for the other.
-    fn making_of(&self, restore: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {
-        let [section, encoding] = ["made_in", "encoded_in"].map(|field| self.trace.linked(restore, field));
-        section.or(encoding).zip(encoding.or(section))
-    }
-
-    /// Returns the student's critical section that handled a message from Raft, or else the line that decoded it.
-    fn handling_of(&self, receipt: Event<'a>) -> Option<Event<'a>> {
-        let mut steps = ["handled_in", "decoded_in"].into_iter().filter_map(|field| self.trace.linked(receipt, field));
-        steps.find(|step| step.place().is_some_and(|place| self.is_own(place)))
-    }
-
-    fn tell_restore(&mut self, restore: Event<'a>) -> Option<()> {
-        let decoding = self.trace.linked(restore, "decoded_in");
-        let verb = if decoding.is_some() { "restores" } else { "receives" };
+    pub(super) fn show_restore(&mut self, restore: Event<'a>) -> Option<()> {
+        let decoding = self.trace.linked(restore, Key::DecodedIn);
+        let verb = if decoding.is_some() { "decodes" } else { "receives" };
         let words = format!("'s service {verb} a snapshot that ends with entry {}", restore.received_index()?);
-        self.tell(decoding.unwrap_or(restore), words);
+        self.pass(decoding.unwrap_or(restore), words);
         Some(())
-    }
-
-    /// Returns the messages from Raft that the service of `event` had received since its last restart, the latest first.
-    pub(super) fn received_before(&self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + use<'a> {
-        let incarnation = self.trace.on_node_before(event).take_while(|event| !matches!(event.what, Restart));
-        incarnation.filter(|event| event.received_index().is_some())
-    }
-
-    /// Returns the first event in which any service receives the entry of the request that arrives in `arrival`.
-    pub(super) fn first_receipt(&self, arrival: Event<'a>) -> Option<Event<'a>> {
-        let entry = arrival.entry()?;
-        let mut receipts = self.receipts.get(&entry.index)?.iter().copied();
-        let first = receipts.find(|receipt| self.group_of(receipt) == self.group_of(arrival))?;
-        (first.raw.number_of("term") == Some(entry.term)).then_some(first)
-    }
-
-    pub(super) fn is_committed(&self, arrival: Event<'a>) -> bool {
-        self.first_receipt(arrival).is_some()
     }
 }

@@ -1,139 +1,138 @@
-//! Determines the incorrect fact, such as a reply or a commit, from which a finding is traced back to its origin.
+//! Determines what is wrong according to a finding, such as a reply or a commit. The walk starts from there.
 //!
-//! A lab's own checks can specify this fact directly. For Raft's checks, it is derived from the finding's code and
-//! fields. In all other cases, the walk starts from the message that was being sent when the check failed.
+//! A lab's own checks can name it directly. For Raft's checks, it is derived from the finding's code and fields. In all
+//! other cases, the walk starts from the message that was being sent when the check failed.
 
 use std::time::Duration;
 
 use grading::check::{Blame, Class, Code, Kind, WrongFact};
+use raft_interface::Index;
 
-use super::{Fact, Hop, Walk, back, unknown};
-use crate::events::ClientCall;
-use crate::events::RaftEvent::{Apply, Boot, End, Flow, Installed, Invoke, Other, Restart, Warning};
-use crate::failed_run::Event;
-use crate::{Origin, blocked_calls, blocked_locks, mistyped_calls};
+use super::{Hop, Walk, Wrong, back};
+use crate::Origin;
+use crate::events::Event;
+use crate::events::What::{self, Apply, Boot, Installed, Restart};
+use crate::events::descriptions::seconds;
 
 impl<'a> Walk<'a> {
     pub(super) fn start(&mut self) -> Option<Hop<'a>> {
-        let finding = self.finding;
-        if let Some(rejection) = blocked_calls::unknown_method(self.trace, finding).filter(|_| finding.thread.is_none())
-        {
-            return self.blame(rejection, "the server has no method with this name");
-        }
+        let run = self.run;
+        let finding = run.finding;
         if let Some(mismatch) = self.view_mismatch() {
-            return back(Fact::View(mismatch));
+            return back(Wrong::View(mismatch));
         }
         if let Some(blame) = &finding.blame {
             return self.known_origin(blame);
         }
-        let is_safety = finding.class() == Class::Safety;
-        if !is_safety && let Some(stop) = self.failed_thread() {
-            return Some(stop);
-        }
         if let Some(fact) = &finding.wrong_fact {
-            return back(self.named_fact(**fact)?);
+            return back(self.named(**fact)?);
         }
         // This check counts the calls that return while only a minority can be reached.
         if finding.code == Code::MinorityAnswers {
-            let result = self.trace.before(self.end).find(|event| event.raw.kind == "result")?;
-            return back(Fact::Answer(self.trace.linked(result, "invoke")?));
+            let What::Result { invoke, .. } = run.before.iter().rfind(is!(What::Result { .. }))?.what else {
+                return None;
+            };
+            return back(Wrong::Answer(run.call(self.trace.event(invoke)?)?));
         }
         if let Some(send) = self.misplaced_entry() {
-            return back(Fact::Request(send));
+            return back(Wrong::Request(send));
         }
-        let fact = is_safety.then(|| self.fact_of_raft().or_else(|| self.noticed_message()));
-        Some(fact.flatten().map_or(Hop::AsReported, Hop::Back))
+        let wrong = (finding.class() == Class::Safety).then(|| self.wrong_in_raft().or_else(|| self.noticed_message()));
+        Some(wrong.flatten().map_or(Hop::AsReported, Hop::Back))
     }
 
-    /// Stops where the check itself has located the bug.
-    fn known_origin(&self, blame: &Blame) -> Option<Hop<'a>> {
+    /// Stops where the check itself suspects the bug.
+    fn known_origin(&mut self, blame: &Blame) -> Option<Hop<'a>> {
         match (blame.at, &blame.place) {
-            (Some(at), _) => self.narrations(at).find_map(|event| self.blame(event, &blame.label)),
-            (None, None) => unknown(&blame.label),
-            (None, place) => Some(Hop::Stop(Origin { place: place.clone(), label: blame.label.clone(), event: None })),
+            (Some(at), _) => self.narrations(at).find_map(|event| self.mark(event, &blame.label)),
+            (None, Some(place)) => Some(Hop::Stop(Origin::start(place, &blame.label, None))),
+            (None, None) => {
+                self.guess(self.run.finding.guess.as_ref().unwrap_or(&blame.label));
+                Some(Hop::Stop(Origin::unknown(None)))
+            }
         }
     }
 
-    /// Stops at a thread that panics or blocks others. No value has to be followed for that.
-    fn failed_thread(&self) -> Option<Hop<'a>> {
-        if let Some(send) = mistyped_calls::request(self.trace) {
-            let label = "the types of this call do not match those of the method's handler";
-            return self.blame_line(send, send.raw.text_of("site")?, label);
-        }
-        if self.finding.code == Code::Panic && !self.finding.place.as_deref().is_some_and(|place| self.is_own(place)) {
-            let fail = self.trace.events.iter().rfind(is!(End))?;
-            return fail.texts("stack").iter().rev().find_map(|line| self.blame_line(fail, line, "this call panics"));
-        }
-        blocked_locks::origin(self.trace, self.finding).map(Hop::Stop)
-    }
-
-    fn named_fact(&self, fact: WrongFact) -> Option<Fact<'a>> {
+    fn named(&self, fact: WrongFact) -> Option<Wrong<'a>> {
+        let call_at = |at| self.run.calls_at(at).into_iter();
         match fact {
-            WrongFact::Reply(at) => match ClientCall::cited(self.trace, at) {
-                Some(call) => Some(Fact::Answer(call.invoke)),
-                None => self.narrated_reply(at).map(Fact::Reply),
-            },
+            WrongFact::Reply(at) => {
+                call_at(at).next().map(Wrong::Answer).or_else(|| self.narrated_reply(at).map(Wrong::Reply))
+            }
             WrongFact::Result(at) => {
-                let result = ClientCall::cited(self.trace, at).and_then(|call| call.result);
-                result.or_else(|| self.narrations(at).next()).map(Fact::Result)
+                let result = call_at(at).next().and_then(|call| call.result).map(|(result, _)| result);
+                result.or_else(|| self.narrations(at).next()).map(Wrong::Result)
             }
-            WrongFact::StuckCall(at) => {
-                let invoke = self.trace.events.iter().filter(|event| event.at == at).rfind(is!(Invoke { .. }));
-                invoke.map(Fact::StuckCall)
-            }
-            WrongFact::File(at) => self.narrations(at).next().map(Fact::File),
+            WrongFact::StuckCall(at) => call_at(at).next_back().map(Wrong::StuckCall),
+            WrongFact::File(at) => self.narrations(at).next().map(Wrong::File),
             _ => None,
         }
     }
 
-    fn fact_of_raft(&self) -> Option<Fact<'a>> {
+    /// Returns a request that has a command at the wrong index. A follower cannot detect this, so it is noticed later as a
+    /// wrong entry or a lack of progress.
+    fn misplaced_entry(&mut self) -> Option<Event<'a>> {
+        let finding = self.run.finding;
+        let wrong_index = finding.index.filter(|_| finding.class() == Class::Safety);
+        let stalled = (finding.code == Code::NoProgress).then_some(finding.index.unwrap_or(Index::MAX));
+        let (send, index) = self.run.misplaced_entry(wrong_index.or(stalled)?)?;
+        let request = send.sent()?;
+        self.story.beside.push(format!(
+            "at {}s, {} sent entry {index} to {} as entry {}; `entries` must begin right after `prev`",
+            seconds(send.at),
+            self.trace.actor(send),
+            self.trace.name(request.to),
+            request.indexes().start
+        ));
+        Some(send)
+    }
+
+    fn wrong_in_raft(&self) -> Option<Wrong<'a>> {
         use Code::*;
-        let server = self.node_of(self.finding.node)?;
-        let delivery = self.latest(server).find(is!(Apply { .. } | Installed { .. }));
-        let boot = self.latest(server).find(is!(Boot(_)));
-        match self.finding.code {
+        let run = self.run;
+        let server = run.server().filter(|_| run.finding.node.is_some())?;
+        let delivery = run.last(server, is!(Apply { .. } | Installed { .. }));
+        let boot = run.last(server, is!(Boot(_)));
+        match run.finding.code {
             CommandsAppliedDiffer => {
-                let peer = self.latest(self.node_of(self.finding.peer)?);
-                let first = peer.rev().find(is!(Apply { index, .. } if Some(index) == self.finding.index))?;
-                Some(Fact::Commands([first, delivery?]))
+                let first =
+                    run.events_of(run.peer()?).find(is!(Apply { index, .. } if Some(index) == run.finding.index))?;
+                Some(Wrong::Commands([first, delivery?]))
             }
-            CommitUnjustified => Some(Fact::Commit(self.noticed()?, self.finding.index?)),
-            TwoLeaders | TooFewVotes | StaleVotesCounted if boot.is_none() => Some(Fact::Leadership(server)),
-            ApplyOutOfOrder | SnapshotBehindService => delivery.map(Fact::Delivery),
-            SnapshotDiffers => delivery.map(Fact::Snapshot),
-            RestartVotesAgain | SecondVote if boot.is_none() => self.failed_probe(server, "vote").map(Fact::Disk),
+            CommitUnjustified => Some(Wrong::Commit(run.noticed()?, run.finding.index?)),
+            TwoLeaders | TooFewVotes | StaleVotesCounted if boot.is_none() => Some(Wrong::Leadership(server)),
+            ApplyOutOfOrder | SnapshotBehindService => delivery.map(Wrong::Delivery),
+            SnapshotDiffers => delivery.map(Wrong::Snapshot),
+            RestartVotesAgain | SecondVote if boot.is_none() => run.failed_probe(server, true).map(Wrong::Disk),
             RestartVotesForShorterLog | VoteForShorterLog if boot.is_none() => {
-                self.failed_probe(server, "entry").map(Fact::Disk)
+                run.failed_probe(server, false).map(Wrong::Disk)
             }
             // Any critical section may be the first to publish what a server has read from its disk.
-            _ if boot?.at == self.end.at => self.latest(server).find(is!(Restart)).map(Fact::Restart),
-            _ if self.finding.kind == Kind::PromisedBeforePersisted => self.unsaved_change(server).map(Fact::View),
+            _ if boot?.at == run.end.at => run.last(server, is!(Restart)).map(Wrong::Restart),
+            _ if run.finding.kind == Kind::PromisedBeforePersisted => self.unsaved_change(server).map(Wrong::View),
             _ => None,
         }
     }
 
-    /// Returns the event that the check was looking at when it ended the run.
-    fn noticed(&self) -> Option<Event<'a>> {
-        let mut own = self.trace.in_thread_before(self.end).take_while(|event| event.at == self.end.at);
-        own.find(|event| !matches!(event.what, Flow(_) | Other | Warning)).filter(|_| !self.finding.is_omission)
-    }
-
-    fn noticed_message(&self) -> Option<Fact<'a>> {
-        let send = self.noticed()?;
-        Some(if send.sent()?.is_request { Fact::Request(send) } else { Fact::Reply(send) })
+    fn noticed_message(&self) -> Option<Wrong<'a>> {
+        let send = self.run.noticed()?;
+        Some(if send.sent()?.is_request { Wrong::Request(send) } else { Wrong::Reply(send) })
     }
 
     fn narrations(&self, at: Duration) -> impl Iterator<Item = Event<'a>> + use<'a> {
-        self.trace.events.iter().filter(move |event| event.at == at && event.raw.field("narration").is_some())
+        self.trace.events.iter().filter(move |event| event.at == at && event.narration().is_some())
+    }
+
+    /// Returns the replies that the finding cites by their narrations.
+    pub(super) fn cited_replies(&self) -> Vec<Event<'a>> {
+        self.run.finding.moments.iter().filter_map(|at| self.narrated_reply(*at)).collect()
     }
 
     /// Returns the reply that a watcher narrated at this time, as it left or arrived.
-    pub(super) fn narrated_reply(&self, at: Duration) -> Option<Event<'a>> {
+    fn narrated_reply(&self, at: Duration) -> Option<Event<'a>> {
         let mut own = self.trace.in_thread_before(self.narrations(at).next()?).take_while(|event| event.at == at);
-        let send = own.find_map(|event| match event.arrived() {
-            Some(_) => self.trace.cause(event),
-            None => event.sent().map(|_| event),
-        })?;
+        let message = own.find(|event| event.message().is_some())?;
+        let send = if message.sent().is_some() { message } else { self.trace.cause(message)? };
         (!send.sent()?.is_request).then_some(send)
     }
 }

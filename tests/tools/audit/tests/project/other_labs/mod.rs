@@ -97,7 +97,7 @@ fn the_second_group_is_blamed_in_lost_disk_2c() {
 
 #[test]
 fn a_watcher_of_the_tests_own_ends_unsynced_tickets_0a() {
-    let parts = ["violates `tickets rise`: ticket 1 follows 1", "sets ticket to 1", "sends desk/S", "crashes"];
+    let parts = ["violates `tickets rise`: ticket 1 follows 1", "sets ticket to 1", "request: Take", "crashes"];
     let (shrunk, header) = fails(&failing_examples::UNSYNCED_TICKETS, 10, &parts);
     assert_eq!(shrunk.matches(" crashes").count(), 1, "{shrunk}");
     assert_eq!(header["groups"], json!([{"name": "desk", "first": 0, "servers": 2, "is_raft": false}]));

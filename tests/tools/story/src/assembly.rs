@@ -1,0 +1,112 @@
+//! Combines the walk, the explainers and the overview into the story of a run.
+
+use grading::check::{Class, Code, Finding, Kind};
+use labsim::record::Record;
+
+use crate::events::descriptions::seconds;
+use crate::events::sentences::entry;
+use crate::events::{GroupRecord, Trace, topology};
+use crate::facts::Run;
+use crate::findings::{headline, micros};
+use crate::overview::{fault_summary, highlights, needed_faults, server_table};
+use crate::walk::{Walk, is_about_raft};
+use crate::{Origin, Story, explain};
+
+impl Story {
+    /// Builds the story of a recorded run: the events that led to `finding`, a failure or a warning, within the server
+    /// group that it is about. Without a finding, the story lists the highlights of all groups, such as elections and
+    /// crashes. `servers` is the number of servers that the test starts with.
+    pub fn of_finding(record: &Record, servers: usize, finding: Option<&Finding>) -> Self {
+        match finding {
+            Some(finding) => Self::with_origin(record, servers, finding).0,
+            None => {
+                let steps = highlights::of_run(record, servers);
+                Self { headline: "All checks passed".to_owned(), steps, ..Self::default() }
+            }
+        }
+    }
+
+    /// Builds the story of `finding` and finds its origin, as [`of_finding`](Self::of_finding) and [`Origin::of`] do.
+    #[doc(hidden)]
+    pub fn with_origin(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
+        let group = GroupRecord::of_finding(record, servers, finding);
+        let mut local = finding.clone();
+        if local.group.take() != group.layout.name {
+            local.node = None; // It is a client.
+        }
+        let [whole_trace, group_trace] = [record, &group.record].map(Trace::new);
+        let whole = Run::new(&whole_trace, topology(record, servers), finding);
+        let Some((whole, of_group)) = whole.zip(Run::new(&group_trace, group.topology(), &local)) else {
+            return (Self { headline: headline(finding), ..Self::default() }, None);
+        };
+
+        // Raft's rules concern one group, but a call may pass through several.
+        let is_narrated = whole.cited().any(|event| event.narration().is_some());
+        let is_in_group = of_group.group.is_raft && is_about_raft(finding) && !is_narrated;
+        let mut walk = Walk::new(if is_in_group { &of_group } else { &whole });
+        let origin = explain::origin(&whole).or_else(|| walk.find_origin());
+        let is_traced = walk.has_path();
+        let mut story = match explain::story(&of_group).filter(|_| !is_narrated) {
+            Some(explained) if is_in_group => walk.added_to(explained).in_group(&group),
+            Some(explained) => walk.added_to(explained.in_group(&group)),
+            None if is_in_group => walk.into_story().in_group(&group),
+            None => walk.into_story(),
+        };
+
+        needed_faults::add(&mut story.steps, &whole, is_traced);
+        story.beside.extend(no_op(&of_group));
+        story.beside.extend(explain::blocked_calls::describe(&whole_trace, finding));
+        story.add_finding(finding, &local);
+        if !is_narrated || finding.group.is_some() && finding.code != Code::Registered {
+            story.add_state(&of_group, &group);
+        }
+        (story, origin)
+    }
+
+    /// Adapts a story about one server group to a run with several groups. It prefixes each line with the group's name,
+    /// and converts the group's server numbers to the run's node numbers.
+    fn in_group(mut self, group: &GroupRecord<'_>) -> Self {
+        self.steps.iter_mut().for_each(|step| step.text = group.named(&step.text));
+        self.beside.iter_mut().for_each(|line| *line = group.named(line));
+        self.facts.iter_mut().for_each(|fact| fact.server += u64::from(group.layout.first));
+        self
+    }
+
+    /// Adds what the finding itself says. `local` is the same finding without its group.
+    fn add_finding(&mut self, finding: &Finding, local: &Finding) {
+        if self.headline.is_empty() {
+            self.headline = headline(local);
+        }
+        if let Some(name) = finding.group.as_ref().filter(|_| finding.code != Code::Registered) {
+            self.headline = format!("Group {name}: {}", self.headline);
+        }
+        self.rule = finding.rule_id().and_then(|rule| rule.statement());
+        self.hint = self.hint.take().or_else(|| finding.guess.clone());
+        self.since_us = self.since_us.or_else(|| micros(finding.waited_since?));
+    }
+
+    /// Adds the state of a group's servers, and its last faults if it has failed to make progress.
+    fn add_state(&mut self, run: &Run<'_>, group: &GroupRecord<'_>) {
+        let is_late = run.finding.waited_since.is_some() || matches!(run.finding.kind, Kind::Liveness | Kind::Stuck);
+        self.servers = server_table::table(run, is_late);
+        if is_late {
+            self.faults = fault_summary::last_faults(run.trace, run.before, group);
+            // One fault is a step already.
+            if self.faults.len() == 1 {
+                self.faults.clear();
+            }
+        }
+    }
+}
+
+/// Returns a note about the run's first no-op, which shifts every later index and so may be behind any failure.
+fn no_op(run: &Run<'_>) -> Option<String> {
+    let (event, no_op) = run.first_no_op().filter(|_| run.finding.class() != Class::Warning)?;
+    Some(format!(
+        "{} holds {} at {}s as that term's leader, but no client submitted that entry. These labs do not allow no-op \
+         entries, even hidden ones, because indexes must count only commands (raft/docs/2b.md)",
+        run.trace.actor(event),
+        entry(no_op),
+        seconds(event.at)
+    ))
+}

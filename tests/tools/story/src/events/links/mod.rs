@@ -1,0 +1,8 @@
+//! Derives the links between events that the recorder cannot know, because they depend on later events.
+//!
+//! Two events are linked only by an ID, by a digest, by a recorded cause, or by their order within one thread or channel.
+
+pub(super) mod derived_fields;
+pub(super) mod disk_owners;
+pub(super) mod elections;
+mod service_flow;

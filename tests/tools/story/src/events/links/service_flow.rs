@@ -1,0 +1,333 @@
+//! Infers where in a service's code each log entry and snapshot is handled, and which request caused each log entry and
+//! disk sync.
+//!
+//! A service owns its apply channel and calls Raft directly, so these relationships are not recorded. They are inferred
+//! from the `flow` events instead: commands arrive in index order, and matching digests link the place where a value
+//! was encoded to the places where it was decoded. If a service does not use labrpc's encoding, only its critical
+//! sections are used to trace it.
+//!
+//! The [`events`](crate::events) module lists the resulting fields. A field is omitted if its value cannot be inferred.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use labsim::record::Field;
+use raft_interface::{EntryId, Index, ServerId, Shown};
+
+use crate::events::What::{Append, Applied, Boot, Deliver, Flow, Restart, Send, Snapshot, Sync};
+use crate::events::decode::rewriting::link;
+use crate::events::{Action, Body, Event, Key, Message, Trace, TypedEvent};
+
+/// Returns the inferred fields, each with the number of its event.
+pub(super) fn fields(trace: &Trace<'_>) -> Vec<(u64, Field)> {
+    let mut inference = Inference::default();
+    // Counting commands gives wrong indexes if any are missing. A record that has dropped events still shows which handler
+    // appended an entry.
+    let is_usable = |event: &Event<'_>| trace.is_complete() || !matches!(event.what, Flow(_));
+    for event in trace.events.iter().filter(is_usable) {
+        inference.step(trace, event);
+    }
+    inference.fields.into_iter().map(|((event, key), value)| (event, link(key, value))).collect()
+}
+
+#[derive(Default)]
+struct Inference<'a> {
+    fields: BTreeMap<(u64, Key), u64>,
+    servers: BTreeMap<ServerId, Server<'a>>,
+    threads: BTreeMap<u32, Thread<'a>>,
+    /// The digests of all commands in any log.
+    commands: BTreeSet<u64>,
+    /// The service's critical section behind each `spawn` event.
+    spawning_sections: BTreeMap<u64, Event<'a>>,
+}
+
+#[derive(Default)]
+struct Server<'a> {
+    /// The entries that the server has stored or sent, by their indexes.
+    log: BTreeMap<Index, Shown>,
+    /// The unanswered requests whose handlers have encoded a command that is not in the log yet, with its digest.
+    submitted: Vec<(Event<'a>, u64)>,
+    /// The arrivals of the clients' requests that have neither a reply nor an entry.
+    unassigned: BTreeSet<u64>,
+    /// The snapshots that the server may have had, in order. Without a view, any encoding may be one.
+    snapshots: Vec<KnownSnapshot>,
+    /// The index at which the server's snapshot ends, according to its view.
+    base: Index,
+    service: Service,
+}
+
+/// The state of one incarnation of a service.
+#[derive(Default)]
+struct Service {
+    channel: Option<u64>,
+    /// The messages that it has received, as the number of the event and whether it contains a snapshot.
+    received: Vec<(u64, bool)>,
+    /// The indexes of the snapshots that the view has counted as applied, and that the service has yet to receive.
+    offered: VecDeque<Index>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct KnownSnapshot {
+    index: Option<Index>,
+    digest: Option<u64>,
+    made_in: Option<u64>,
+    encoded_in: Option<u64>,
+}
+
+#[derive(Default)]
+struct Thread<'a> {
+    /// The arrival of the request that the thread handles.
+    request: Option<Event<'a>>,
+    /// Its last critical section outside Raft, or else that of its parent at the spawn.
+    section: Option<Event<'a>>,
+    /// Its last encoding since that section began.
+    encoding: Option<Event<'a>>,
+    /// The messages from Raft that it has received since that section began.
+    unhandled: Vec<Event<'a>>,
+    undecoded: VecDeque<Event<'a>>,
+    /// The number of the event in which it last decoded a message from Raft.
+    last_decoding: u64,
+}
+
+impl<'a> Inference<'a> {
+    fn step(&mut self, trace: &'a Trace<'a>, event: Event<'a>) -> Option<()> {
+        let server = self.servers.entry(event.node?).or_default();
+        let thread = self.threads.entry(event.thread).or_default();
+        if thread.section.is_none() {
+            thread.section = event.get(Key::Waker).and_then(|spawn| self.spawning_sections.remove(&spawn));
+        }
+        match event.what {
+            Restart => {
+                server.service = Service::default();
+                server.submitted.clear();
+                server.unassigned.clear();
+            }
+            Boot(ref whole) => {
+                server.base = whole.state.log.base.index;
+                server.service.offered.extend((1..=whole.state.applied).contains(&server.base).then_some(server.base));
+            }
+            Applied { before, .. } if before < server.base => server.service.offered.push_back(server.base),
+            Snapshot(base) => {
+                server.base = base.index;
+                let made_in = thread.section.filter(|_| thread.request.is_none_or(is_from_client)).map(number);
+                let encoding = thread.encoding.take();
+                made_in.or(encoding.map(number))?;
+                server.snapshots.push(KnownSnapshot::made(Some(base.index), made_in, encoding));
+                self.set(event, Key::MadeIn, made_in);
+            }
+            Append { from, ref entries } => {
+                server.log.extend((from..).zip(entries.iter().copied()));
+                self.commands.extend(entries.iter().map(|entry| entry.digest));
+                let handled = thread.request;
+                self.note_append(trace, event, handled, EntryId { index: from, term: entries.first()?.term });
+            }
+            Deliver(message) if message.is_request => {
+                thread.request = Some(event);
+                server.unassigned.extend(is_from_client(event).then_some(event.number));
+                let Body::SnapshotRequest { last } = message.body else { return None };
+                // A leader passes on what is known about the making of its snapshot.
+                let sent =
+                    KnownSnapshot { index: Some(last.index), digest: event.digest(), ..KnownSnapshot::default() };
+                let of_leader = self.servers.get(&message.from)?.snapshots.iter();
+                let mut with_data = of_leader.filter(|known| known.digest.is_none() || known.digest == sent.digest);
+                let made = with_data.clone().rfind(|known| known.index == sent.index);
+                let made = *made.or_else(|| with_data.rfind(|known| known.digest.is_some())).unwrap_or(&sent);
+                self.servers.get_mut(&message.to)?.snapshots.push(KnownSnapshot {
+                    index: sent.index,
+                    digest: sent.digest,
+                    ..made
+                });
+            }
+            Send(Message { body: Body::AppendReply { success: true }, .. }) => {
+                server.log.extend(trace.cause(trace.request_for(event)?)?.sent_entries());
+            }
+            Send(Message { delivery: Some(answered), .. }) => {
+                server.submitted.retain(|(request, _)| request.number != answered);
+                server.unassigned.remove(&answered);
+            }
+            Send(request) => self.note_sent_entries(event, request),
+            Sync { .. } => {
+                let request = thread.request.or_else(|| waking_request(trace, event));
+                self.set(event, Key::Request, request.map(number));
+            }
+            Flow(action) if !event.is_in_raft() => self.note_service_step(event, action)?,
+            _ => {}
+        }
+        Some(())
+    }
+
+    fn note_service_step(&mut self, event: Event<'a>, action: Action) -> Option<()> {
+        let server = self.servers.get_mut(&event.node?)?;
+        let thread = self.threads.get_mut(&event.thread)?;
+        match action {
+            Action::Lock => {
+                thread.section = Some(event);
+                thread.encoding = None;
+                for received in thread.unhandled.drain(..) {
+                    self.fields.entry((received.number, Key::HandledIn)).or_insert(event.number);
+                }
+            }
+            Action::Spawn => _ = self.spawning_sections.insert(event.number, thread.section?),
+            Action::Encode => {
+                thread.encoding = Some(event);
+                server.submitted.extend(thread.request.zip(event.digest()));
+                // The state includes the commands that the service had received when it last held its lock.
+                let as_of = thread.section.filter(|_| !event.is_locked()).unwrap_or(event);
+                // It does not include the rest of a batch that is still to be decoded.
+                let rest = thread.undecoded.front().filter(|next| next.number < thread.last_decoding);
+                let unreached = rest.map_or(u64::MAX, |next| next.number);
+                let last =
+                    server.service.received.iter().rfind(|(received, _)| *received < as_of.number.min(unreached));
+                let index = last.and_then(|(received, _)| self.fields.get(&(*received, Key::Index)).copied());
+                server.snapshots.push(KnownSnapshot::made(index, thread.section.map(number), Some(event)));
+            }
+            Action::Take if event.is_apply_message() => self.note_receipt(event)?,
+            Action::Decode => self.note_decoding(event)?,
+            _ => {}
+        }
+        Some(())
+    }
+
+    /// Handles the event in which a service takes an `ApplyMsg` from a channel.
+    fn note_receipt(&mut self, event: Event<'a>) -> Option<()> {
+        let server = self.servers.get_mut(&event.node?)?;
+        let thread = self.threads.get_mut(&event.thread)?;
+        // A service may pass the messages on through a channel of its own.
+        let channel = event.channel()?;
+        if *server.service.channel.get_or_insert(channel) != channel {
+            return None;
+        }
+        let is_snapshot = event.is_snapshot_message();
+        server.service.received.push((event.number, is_snapshot));
+        thread.unhandled.push(event);
+        thread.undecoded.push_back(event);
+        let held = thread.section.filter(|_| event.is_locked());
+        if is_snapshot {
+            let index = server.service.offered.pop_front();
+            let known = server.snapshots.iter().rfind(|known| index.is_some() && known.index == index).copied();
+            self.describe_snapshot(event, KnownSnapshot { index, ..known.unwrap_or_default() });
+        }
+        self.set(event, Key::HandledIn, held.map(number));
+        self.number_commands_from(event)
+    }
+
+    /// Matches a decoding with the oldest message that its thread has received and not yet decoded.
+    fn note_decoding(&mut self, event: Event<'a>) -> Option<()> {
+        let server = self.servers.get(&event.node?)?;
+        let thread = self.threads.get_mut(&event.thread)?;
+        // A service may skip a message, and may decode other data while it executes a command.
+        let is_command = self.commands.contains(&event.digest()?);
+        let position = thread.undecoded.iter().position(|received| received.is_snapshot_message() != is_command)?;
+        let received = thread.undecoded[position];
+        let index = self.fields.get(&(received.number, Key::Index)).copied();
+        let mut snapshots = server.snapshots.iter().filter(|known| index.is_none() || known.index == index);
+        let snapshot = if is_command { None } else { Some(*snapshots.rfind(|known| known.digest == event.digest())?) };
+        thread.undecoded.drain(..=position);
+        thread.last_decoding = event.number;
+        let logged = index.and_then(|index| server.log.get(&index));
+        if is_command && logged.is_some_and(|entry| Some(entry.digest) != event.digest()) {
+            // The count of commands is off, and no index is better than a wrong one.
+            self.fields.remove(&(received.number, Key::Index));
+        }
+
+        // A thread that receives a batch may take its lock again for each message, before or after decoding it.
+        self.fields.remove(&(received.number, Key::HandledIn));
+        match thread.section.filter(|_| event.is_locked()) {
+            Some(held) => self.set(received, Key::HandledIn, Some(held.number)),
+            None => thread.unhandled.push(received),
+        }
+        self.set(received, Key::DecodedIn, Some(event.number));
+        self.describe_snapshot(received, snapshot?);
+        self.number_commands_from(received)
+    }
+
+    fn describe_snapshot(&mut self, received: Event<'_>, snapshot: KnownSnapshot) {
+        let KnownSnapshot { index, made_in, encoded_in, .. } = snapshot;
+        let fields = [(Key::Index, index), (Key::MadeIn, made_in), (Key::EncodedIn, encoded_in)];
+        for (key, value) in fields {
+            self.fields.remove(&(received.number, key));
+            self.set(received, key, value);
+        }
+    }
+
+    /// Gives each command that a service has received from `first` on the index after that of the previous message.
+    fn number_commands_from(&mut self, first: Event<'_>) -> Option<()> {
+        let Server { service: Service { received, .. }, log, .. } = self.servers.get(&first.node?)?;
+        let start = received.partition_point(|(event, _)| *event < first.number);
+        for (position, (event, _)) in
+            received.iter().enumerate().skip(start).filter(|(_, (_, is_snapshot))| !is_snapshot)
+        {
+            let index = match position.checked_sub(1) {
+                Some(previous) => self.fields.get(&(received[previous].0, Key::Index))? + 1,
+                None => 1,
+            };
+            self.fields.insert((*event, Key::Index), index);
+            self.fields.extend(log.get(&index).map(|entry| ((*event, Key::Term), entry.term)));
+        }
+        Some(())
+    }
+
+    /// Connects an entry that a view shows with the client's request that it was appended for. `handled` is the request of
+    /// the appending thread.
+    fn note_append(
+        &mut self,
+        trace: &'a Trace<'a>,
+        append: Event<'a>,
+        handled: Option<Event<'a>>,
+        entry: EntryId,
+    ) -> Option<()> {
+        let server = self.servers.get(&append.node?)?;
+        let digest = append.appended(entry.index)?.digest;
+        let encoder = server.submitted.iter().find(|(_, own)| *own == digest).map(|(request, _)| *request);
+        // A background thread that one request has woken may continue with the commands of others.
+        let waker = || waking_request(trace, append).filter(|it| server.unassigned.iter().eq([&it.number]));
+        let request = handled.or(encoder).or_else(waker).filter(|request| is_from_client(request))?;
+        self.assign_entry(request, entry)
+    }
+
+    /// Connects a leader's new entries with the requests whose handlers encoded their commands.
+    fn note_sent_entries(&mut self, send: Event<'a>, request: Message<'a>) {
+        for (index, entry) in send.sent_entries() {
+            let server = self.servers.entry(request.from).or_default();
+            self.commands.insert(entry.digest);
+            let is_new = server.log.insert(index, entry) != Some(entry) && entry.term == request.term;
+            if is_new && let Some((arrival, _)) = server.submitted.iter().find(|(_, digest)| *digest == entry.digest) {
+                let arrival = *arrival;
+                self.assign_entry(arrival, EntryId { index, term: entry.term });
+            }
+        }
+    }
+
+    fn assign_entry(&mut self, request: Event<'_>, entry: EntryId) -> Option<()> {
+        let server = self.servers.get_mut(&request.node?)?;
+        server.submitted.retain(|(other, _)| other.number != request.number);
+        server.unassigned.remove(&request.number);
+        // A handler that submits its command again has further entries.
+        self.fields.entry((request.number, Key::Entry)).or_insert(entry.index);
+        self.fields.entry((request.number, Key::EntryTerm)).or_insert(entry.term);
+        Some(())
+    }
+
+    fn set(&mut self, event: Event<'_>, key: Key, value: Option<u64>) {
+        self.fields.extend(value.map(|value| ((event.number, key), value)));
+    }
+}
+
+impl KnownSnapshot {
+    fn made(index: Option<Index>, made_in: Option<u64>, encoding: Option<Event<'_>>) -> Self {
+        let digest = encoding.and_then(TypedEvent::digest);
+        Self { index, digest, made_in, encoded_in: encoding.map(number) }
+    }
+}
+
+/// Returns the arrival of the request that woke the background thread of `event`.
+fn waking_request<'a>(trace: &'a Trace<'a>, event: Event<'_>) -> Option<Event<'a>> {
+    trace.trigger(event).filter(is!(Deliver(message) if message.is_request && Some(message.to) == event.node))
+}
+
+fn is_from_client(request: Event<'_>) -> bool {
+    matches!(request.what, Deliver(Message { body: Body::Other(_), .. }))
+}
+
+fn number(event: Event<'_>) -> u64 {
+    event.number
+}

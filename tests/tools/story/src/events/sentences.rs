@@ -1,0 +1,251 @@
+//! Turns recorded events into the sentences of a story.
+//!
+//! A sentence states only what its event and the events linked to it contain. It names its subject, so that it stays true
+//! when other lines are inserted or omitted.
+
+use raft_interface::{EntryId, Index, RoleName, ServerId};
+
+use super::What::{
+    Append, Applied, Apply, Boot, Call, Commit, Compact, Crash, Deliver, Installed, Invoke, Kill, Members, Pause,
+    Restart, Resume, Role, Send, Snapshot, Sync, Term, Timer, Truncate, Values, Vote, Write,
+};
+use super::descriptions::{of_terms, seconds, span};
+use super::{Body, Event, Message, ServerState, Trace};
+
+/// The most characters that a sentence quotes of a message or a value.
+const QUOTE_CHARS_MAX: usize = 64;
+/// How many characters a quote keeps before the first difference from another text.
+const CONTEXT_CHARS: usize = 12;
+
+impl<'a> Trace<'a> {
+    /// Describes an event as a sentence, or returns `None` for the kinds of events that stories leave out.
+    pub(crate) fn sentence(&'a self, event: Event<'a>) -> Option<String> {
+        if let Some(narration) = event.narration() {
+            return Some(narration.to_owned());
+        }
+        let words = match &event.what {
+            Invoke { client, what } => return Some(format!("C{client} calls {}", quote(what, None))),
+            Call { server, command } => return Some(format!("A client submits `{command}` to {}", self.name(*server))),
+            Kill => return Some(format!("The test calls `kill` on {}", self.actor(event))),
+            Send(message) => return Some(self.sending(event, *message)),
+            Deliver(message) => return Some(self.arrival(event, *message)),
+            Crash => self.crash(event),
+            Restart => " restarts".to_owned(),
+            Pause => " is paused".to_owned(),
+            Resume => " resumes after its pause".to_owned(),
+            Boot(whole) if self.on_node_before(event).any(is!(Restart)) => {
+                format!(" restarts with {}", saved(&whole.state))
+            }
+            Boot(whole) => format!(" starts with {}", saved(&whole.state)),
+            Role { role: RoleName::Leader, term, .. } => format!(" becomes the leader of term {term}"),
+            Role { role: RoleName::Candidate, term, .. } => format!(" becomes a candidate in term {term}"),
+            Role { term, .. } => format!(" becomes a follower in term {term}"),
+            Term { term, .. } => format!(" enters term {term}"),
+            Vote { term, .. } if event.candidacy().is_some() => {
+                format!(" becomes a candidate in term {term} and votes for itself")
+            }
+            Vote { candidate: Some(candidate), term } => {
+                format!(" votes for {} in term {term}", whom(event.node?, *candidate))
+            }
+            Vote { term, .. } => format!(" withdraws its vote in term {term}"),
+            Append { from, entries } => {
+                let terms = Vec::from_iter(entries.iter().map(|entry| entry.term));
+                format!(" adds {} of {} to its log", span(&(*from..from + terms.len() as Index)), of_terms(&terms))
+            }
+            Truncate(indexes) => format!(" removes {} from its log", span(indexes)),
+            Snapshot(base) => format!("'s snapshot now ends with {}", entry(*base)),
+            Members { text, .. } => format!("'s log requires it to use the configuration {text}"),
+            Commit { index, .. } if self.installs_snapshot(event, *index) => {
+                format!(" installs a snapshot, which raises its commit index to {index}")
+            }
+            Commit { index, before } if index < before => format!(" lowers its commit index from {before} to {index}"),
+            Commit { index, .. } => format!(" commits up to entry {index}"),
+            Applied { index, .. } => format!(" sets its last applied index to {index}"),
+            Apply { index, command } => format!("'s service executes entry {index}: {command}"),
+            Installed { index } => format!("'s service installs a snapshot up to entry {index}"),
+            Compact { index } => format!("'s service passes it a snapshot up to entry {index}"),
+            Values { changes, .. } => format!(" sets {changes}"),
+            Write { file, before, after } => format!(" writes the file `{file}`: {before} -> {after} bytes"),
+            Sync { files } if files.is_empty() => " syncs its disk with no pending writes".to_owned(),
+            Sync { files } => format!(" syncs `{}`", files.join("`, `")),
+            Timer { waited } => {
+                format!("'s thread `{}` wakes after {} ms", self.thread_name(event), waited.as_millis())
+            }
+            _ => return None,
+        };
+        Some(self.name(event.node?) + &words)
+    }
+
+    fn sending(&'a self, send: Event<'a>, message: Message<'_>) -> String {
+        let [from, to] = [message.from, message.to].map(|node| self.name(node));
+        let term = message.term;
+        let mut text = match message.body {
+            Body::VoteRequest { last } => {
+                format!("{from} asks {to} for its vote in term {term}, reporting {}", log(last))
+            }
+            Body::VoteReply { granted: true } => format!("{from} grants {to} its vote in term {term}"),
+            Body::VoteReply { .. } => format!("{from} denies {to} its vote in term {term}"),
+            Body::AppendReply { success: true } => format!("{from} accepts a request from {to} in term {term}"),
+            Body::AppendReply { .. } => format!("{from} rejects a request from {to} in term {term}"),
+            Body::SnapshotReply => format!("{from} replies to {to}'s snapshot in term {term}"),
+            Body::Other(_) if !message.is_request => format!("{from} answers {} to {to}", says(message, None)),
+            Body::Other(_) => format!("{from} sends {} to {to}", contents(message)),
+            _ => format!("{from} sends {to} a request of term {term}: {}", contents(message)),
+        };
+        text.extend(send.won_term().map(|term| format!("; this is its first request as the leader of term {term}")));
+        text.extend(send.diversion().map(|fate| format!("; the scenario {fate}")));
+        text
+    }
+
+    /// Describes the arrival of a request together with its reply, and the arrival of a reply together with its request.
+    fn arrival(&'a self, arrival: Event<'a>, message: Message<'_>) -> String {
+        let [from, to] = [message.from, message.to].map(|node| self.name(node));
+        if message.is_request {
+            let outcome = match self.reply_to(arrival).and_then(|reply| reply.sent()).map(|reply| reply.body) {
+                Some(Body::VoteReply { granted: true }) => " and grants",
+                Some(Body::VoteReply { .. }) => " and denies",
+                Some(Body::AppendReply { success: true }) => " and accepts",
+                Some(Body::AppendReply { .. }) => " and rejects",
+                _ => "",
+            };
+            let request = match message.body {
+                Body::VoteRequest { last } => {
+                    format!("vote request for term {}, which reports {}", message.term, log(last))
+                }
+                Body::Other(_) => format!("request: {}", says(message, None)),
+                _ => format!("request of term {}: {}", message.term, contents(message)),
+            };
+            return format!("{to} receives{outcome} {from}'s {request}");
+        }
+        let request = self.sending_of(message).and_then(|send| Some((send, send.sent()?)));
+        let asked = request.map_or(String::new(), |(send, request)| match request.body {
+            Body::VoteRequest { .. } => format!(" for term {}", request.term),
+            Body::Other(_) => String::new(),
+            Body::AppendRequest { prev, .. } if message.is_rejection() => {
+                format!(
+                    " to its request of term {} (sent at {}, with prev {})",
+                    request.term,
+                    seconds(send.at),
+                    prev.index
+                )
+            }
+            _ => format!(
+                " to its request of term {} (sent at {}, up to entry {})",
+                request.term,
+                seconds(send.at),
+                request.end().index
+            ),
+        });
+        let is_of_other_term = message.is_of_raft() && request.is_none_or(|(_, request)| request.term != message.term);
+        let term = if is_of_other_term { format!("; the reply has term {}", message.term) } else { String::new() };
+        let what = match message.body {
+            Body::VoteReply { granted: true } => "vote",
+            Body::VoteReply { .. } => "refusal to vote",
+            Body::AppendReply { success: true } => "\"yes\"",
+            Body::AppendReply { .. } => "\"no\"",
+            Body::Other(_) => &format!("reply {}", says(message, None)),
+            _ => "reply",
+        };
+        format!("{to} receives {from}'s {what}{asked}{term}")
+    }
+
+    /// Describes a crash, with the files that its server had written since its last sync.
+    fn crash(&'a self, crash: Event<'a>) -> String {
+        match &self.unsynced_files(crash)[..] {
+            [] => " crashes".to_owned(),
+            files => format!(" crashes before syncing its writes to `{}`", files.join("`, `")),
+        }
+    }
+
+    /// Returns the files that the server of `event` had written since its last sync.
+    pub(crate) fn unsynced_files(&'a self, event: Event<'a>) -> Vec<&'a str> {
+        let unsynced = self.on_node_before(event).take_while(|event| !matches!(event.what, Sync { .. } | Crash));
+        let mut files = Vec::from_iter(unsynced.filter_map(|event| match event.what {
+            Write { file, .. } => Some(file),
+            _ => None,
+        }));
+        files.sort_unstable();
+        files.dedup();
+        files
+    }
+
+    /// Returns true if the view that shows `commit` also shows a new snapshot that ends at `index`.
+    fn installs_snapshot(&'a self, commit: Event<'a>, index: Index) -> bool {
+        let mut view = self.in_thread_before(commit).take_while(|event| event.is_change());
+        view.any(is!(Snapshot(base) if base.index == index))
+    }
+}
+
+/// Describes what a request carries.
+fn contents(request: Message<'_>) -> String {
+    match request.body {
+        Body::AppendRequest { prev, terms, commit } => {
+            let mut text = match terms {
+                [] => "a heartbeat".to_owned(),
+                _ => format!("{} of {}", span(&request.indexes()), of_terms(terms)),
+            };
+            text.extend((prev.index > 0).then(|| format!(" after {}", entry(prev))));
+            text.extend((commit > 0).then(|| format!(", commit index {commit}")));
+            text
+        }
+        Body::SnapshotRequest { last } => format!("a snapshot up to {}", entry(last)),
+        _ => says(request, None),
+    }
+}
+
+/// Quotes a message that is not one of Raft's. The quote shows where it differs from `other`.
+pub(crate) fn says(message: Message<'_>, other: Option<Message<'_>>) -> String {
+    fn text<'a>(message: Message<'a>) -> Option<&'a str> {
+        if let Body::Other(says) = message.body { says } else { None }
+    }
+    match text(message) {
+        Some("()") if message.is_request => message.method.to_owned(),
+        Some(own) if !message.is_request || own.starts_with(message.method) => quote(own, other.and_then(text)),
+        Some(own) => format!("{}({})", message.method, quote(own, other.and_then(text))),
+        None if message.is_request => format!("a request for `{}`", message.method),
+        None => format!("a reply to `{}`", message.method),
+    }
+}
+
+/// Shortens a long text. It keeps the start, and either the part that differs from `other` or the end.
+pub(crate) fn quote(text: &str, other: Option<&str>) -> String {
+    let chars = Vec::from_iter(text.chars());
+    if chars.len() <= QUOTE_CHARS_MAX {
+        return text.to_owned();
+    }
+    let half = QUOTE_CHARS_MAX / 2;
+    let shared =
+        other.map_or(usize::MAX, |other| chars.iter().zip(other.chars()).take_while(|(a, b)| **a == *b).count());
+    // A difference in the first half is shown anyway.
+    let start = if shared < half { usize::MAX } else { shared - CONTEXT_CHARS };
+    let start = start.clamp(half, chars.len() - half);
+    let gap = |is_gap| if is_gap { ".." } else { "" };
+    let [head, rest] = [&chars[..half], &chars[start..start + half]].map(String::from_iter);
+    format!("{head}{}{rest}{}", gap(start > half), gap(start + half < chars.len()))
+}
+
+/// Describes the state that a server has to save.
+fn saved(state: &ServerState) -> String {
+    let vote = state.vote.map_or("no vote".to_owned(), |vote| format!("a vote for {vote}"));
+    let mut parts = vec![format!("term {}", state.term), vote];
+    let base = state.log.base.index;
+    parts.extend((base > 0).then(|| format!("a snapshot up to entry {base}")));
+    parts.extend((base == 0 || state.log.last().index > base).then(|| log(state.log.last())));
+    let last = parts.pop().unwrap_or_default();
+    format!("{} and {last}", parts.join(", "))
+}
+
+/// Names the candidate that `server` votes for, or returns `itself` for a vote for itself.
+fn whom(server: ServerId, candidate: ServerId) -> String {
+    if candidate == server { "itself".to_owned() } else { candidate.to_string() }
+}
+
+/// Describes a log entry by its index and term, or as `no entry` for index 0.
+pub(crate) fn entry(EntryId { index, term }: EntryId) -> String {
+    if index == 0 { "no entry".to_owned() } else { format!("entry {index} of term {term}") }
+}
+
+/// Describes a log by its last entry, or as `an empty log`.
+pub(crate) fn log(last: EntryId) -> String {
+    if last.index == 0 { "an empty log".to_owned() } else { format!("a log that ends with {}", entry(last)) }
+}

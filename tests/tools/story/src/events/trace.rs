@@ -1,0 +1,154 @@
+//! Provides the decoded events of a run, and finds those that are linked to a given event.
+
+use std::collections::BTreeMap;
+
+use grading::check::Finding;
+use labsim::record::Record;
+use raft_interface::ServerId;
+
+use super::{Key, Message, TypedEvent, What, cause_chains, descriptions, links};
+
+pub(crate) type Event<'a> = &'a TypedEvent<'a>;
+
+/// The decoded events of a run.
+pub(crate) struct Trace<'a> {
+    record: &'a Record,
+    pub(crate) events: Vec<TypedEvent<'a>>,
+    /// The positions of the messages and losses of each RPC, by its ID.
+    calls: BTreeMap<u64, Vec<usize>>,
+}
+
+impl<'a> Trace<'a> {
+    pub(crate) fn new(record: &'a Record) -> Self {
+        let mut events = Vec::from_iter(record.events.iter().map(TypedEvent::decode));
+        links::elections::mark(&mut events);
+        links::disk_owners::mark(&mut events);
+        let mut calls = BTreeMap::<_, Vec<_>>::new();
+        for (position, event) in events.iter().enumerate() {
+            if let What::Send(Message { call, .. }) | What::Deliver(Message { call, .. }) | What::Loss { call, .. } =
+                event.what
+            {
+                calls.entry(call).or_default().push(position);
+            }
+        }
+        Self { record, events, calls }
+    }
+
+    /// Returns false if the recorder has dropped events. The absence of an event then proves nothing.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.record.dropped == 0
+    }
+
+    /// Returns the event with this number, unless it was dropped.
+    pub(crate) fn event(&self, number: u64) -> Option<&TypedEvent<'a>> {
+        self.events.get(self.events.binary_search_by_key(&number, |event| event.number).ok()?)
+    }
+
+    /// Returns the events before `event`, the latest first.
+    pub(crate) fn before(&'a self, event: Event<'_>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+        self.events[..self.events.partition_point(|other| other.number < event.number)].iter().rev()
+    }
+
+    /// Returns the events after `event`, in order.
+    pub(crate) fn after(&'a self, event: Event<'_>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+        self.events[self.events.partition_point(|other| other.number <= event.number)..].iter()
+    }
+
+    /// Returns the earlier events on the node of `event`, the latest first.
+    pub(crate) fn on_node_before(&'a self, event: Event<'a>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone {
+        self.before(event).filter(move |other| other.node == event.node)
+    }
+
+    /// Returns the later events on the node of `event`, in order.
+    pub(crate) fn on_node_after(&'a self, event: Event<'a>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone {
+        self.after(event).filter(move |other| other.node == event.node)
+    }
+
+    /// Returns the earlier events on the node of `event` since its last restart, the latest first.
+    pub(crate) fn since_restart(&'a self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone {
+        self.on_node_before(event).take_while(|other| !matches!(other.what, What::Restart))
+    }
+
+    /// Returns the earlier events of the thread of `event`, the latest first.
+    pub(crate) fn in_thread_before(&'a self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone {
+        let own = self.before(event).filter(move |other| other.thread == event.thread);
+        own.take_while(|other| !matches!(other.what, What::ThreadBegin))
+    }
+
+    /// Returns the later events of the thread of `event`, in order.
+    pub(crate) fn in_thread_after(&'a self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone {
+        let own = self.after(event).filter(move |other| other.thread == event.thread);
+        own.take_while(|other| !matches!(other.what, What::ThreadEnd))
+    }
+
+    /// Returns the event whose number is in this field of `event`.
+    pub(crate) fn linked(&self, event: Event<'_>, key: Key) -> Option<&TypedEvent<'a>> {
+        self.event(event.get(key)?)
+    }
+
+    /// Returns the direct cause of an event. For the arrival of a message, that is the event that sent it.
+    pub(crate) fn cause(&self, event: Event<'_>) -> Option<&TypedEvent<'a>> {
+        self.event(*event.raw.causes.last()?)
+    }
+
+    /// Follows the recorded causes of `event` back to the nearest arrival, timer, call of `start`, crash or restart.
+    pub(crate) fn trigger(&self, event: Event<'_>) -> Option<&TypedEvent<'a>> {
+        self.event(cause_chains::origin(self.record, event.raw)?.number)
+    }
+
+    /// Returns the messages and losses of the RPC with this ID, in order.
+    pub(crate) fn of_call(&self, call: u64) -> impl DoubleEndedIterator<Item = &TypedEvent<'a>> + Clone {
+        self.calls.get(&call).into_iter().flatten().map(|position| &self.events[*position])
+    }
+
+    /// Returns the event that sends the request to which `message` belongs.
+    pub(crate) fn sending_of(&self, message: Message<'_>) -> Option<&TypedEvent<'a>> {
+        self.of_call(message.call).find(|event| event.sent().is_some_and(|sent| sent.is_request))
+    }
+
+    /// Returns the arrival of the request that is answered in the event `reply`.
+    pub(crate) fn request_for(&self, reply: Event<'_>) -> Option<&TypedEvent<'a>> {
+        self.event(reply.sent()?.delivery?)
+    }
+
+    /// Returns the event that sends the reply to the request which arrives in `arrival`.
+    pub(crate) fn reply_to(&self, arrival: Event<'_>) -> Option<&TypedEvent<'a>> {
+        let is_its_reply = |reply: Message<'_>| reply.delivery == Some(arrival.number);
+        self.of_call(arrival.arrived()?.call).find(|event| event.sent().is_some_and(is_its_reply))
+    }
+
+    /// Returns true if `crash` only ends the threads of a program that has exited.
+    pub(crate) fn is_exit(&'a self, crash: Event<'_>) -> bool {
+        self.before(crash).next().is_some_and(TypedEvent::is_exit)
+    }
+
+    /// Returns the name of a node.
+    pub(crate) fn name(&self, node: ServerId) -> String {
+        descriptions::machine(self.record, node)
+    }
+
+    /// Returns the name of the node of `event`.
+    pub(crate) fn actor(&self, event: Event<'_>) -> String {
+        event.node.map_or_else(|| "the test".to_owned(), |node| self.name(node))
+    }
+
+    pub(crate) fn node_named(&self, name: &str) -> Option<ServerId> {
+        (0..).zip(&self.record.nodes).find(|(_, node)| *node == name).map(|(number, _)| ServerId(number))
+    }
+
+    pub(crate) fn thread_name(&self, event: Event<'_>) -> &'a str {
+        descriptions::thread(self.record, event.raw)
+    }
+
+    /// Describes an event as a log does.
+    pub(crate) fn words(&self, event: Event<'_>) -> String {
+        descriptions::words(self.record, event.raw).replace('\n', " ")
+    }
+}
+
+impl TypedEvent<'_> {
+    /// Returns true if `finding` cites this event, and the event is of a kind that matters to its rule.
+    pub(crate) fn is_evidence_for(&self, finding: &Finding) -> bool {
+        cause_chains::is_evidence(self.raw, finding)
+    }
+}

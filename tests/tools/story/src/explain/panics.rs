@@ -1,0 +1,54 @@
+//! Explains a panic by what is inconsistent in its server's state.
+
+use grading::check::Kind;
+use raft_interface::{PeerProgress, ServerId};
+
+use super::about;
+use crate::Story;
+use crate::events::ServerState;
+use crate::events::descriptions::span;
+use crate::facts::Run;
+use crate::walk::Walk;
+
+/// Lists the impossible indexes, and shows the changes that led to them.
+pub(super) fn impossible<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let server = run.server().filter(|_| run.finding.kind == Kind::Panic && run.group.is_raft)?;
+    let Some(state) = run.now(server) else {
+        let base = run.state_at_crash(server).map(|state| state.log.base.index).filter(|base| *base > 0)?;
+        let line = format!(
+            "{server} has published no view since it restarted; its snapshot contained {}",
+            span(&(1..base + 1))
+        );
+        return Some(Story { beside: vec![line], ..about(run, &[]) });
+    };
+    let mut beside = oddities(server, state);
+    let mut walk = Walk::new(run);
+    if let Some(PeerProgress { server: peer, next, matched }) =
+        state.progress.iter().find(|peer| peer.next <= peer.matched)
+    {
+        beside.push(match next {
+            0 => format!("{server}'s next index for {peer} is 0, but log indexes start at 1"),
+            _ => format!("{server}'s next index for {peer} is {next}, but its match index is {matched}"),
+        });
+        walk.show_progress(server, *peer, "next index", |progress| progress.next);
+    }
+    Some(Story { beside, ..walk.with_subjects(&[]) })
+}
+
+fn oddities(server: ServerId, state: &ServerState) -> Vec<String> {
+    let base = state.log.base.index;
+    let last = state.log.last().index;
+    let commit = state.commit;
+    let mut odd = Vec::new();
+    if base > 0 {
+        let rest = if last > base { span(&(base + 1..last + 1)) } else { "no entries".to_owned() };
+        odd.push(format!("{server} has {} in its snapshot and {rest} in its log", span(&(1..base + 1))));
+    }
+    if commit < base {
+        odd.push(format!("its commit index is {commit}, but everything in a snapshot is committed"));
+    }
+    if commit > last {
+        odd.push(format!("its commit index is {commit}, but its log ends at index {last}"));
+    }
+    odd
+}

@@ -1,0 +1,230 @@
+//! Explains threading failures: deadlocks, locks that are held too long, threads that wait forever, and busy loops.
+//!
+//! The information about threads and their locks comes from the run's `fail` event.
+
+use grading::check::{Code, Rule};
+use raft_interface::ServerId;
+
+use super::at_most;
+use crate::events::What::{Append, Applied, Commit, Kill, Note, Role, Snapshot, ThreadBegin, ThreadEnd};
+use crate::events::descriptions::source_line;
+use crate::events::{Event, Held, Thread, Wait};
+use crate::facts::Run;
+use crate::findings::micros;
+use crate::{Fact, Field, LockOrder, NamedLock, Step, Story, step};
+
+/// The most waiting threads that the explanation of a failure lists.
+const WAITING_SHOWN: usize = 3;
+
+/// Explains a deadlock or a lock-order cycle, in which each thread holds a lock and takes the one that the next holds.
+pub(super) fn lock_cycle<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let mut cycle = run.end.lock_cycle();
+    let (verb, all) = (if cycle.is_empty() { "waits for" } else { "takes" }, run.end.threads());
+    if cycle.is_empty() {
+        cycle = all.iter().find_map(|first| waits_in_a_circle(&all, first))?;
+    }
+    cycle.sort_by_key(Thread::at);
+    let named = |held: &Held| {
+        let holds_it = |thread: &Thread| thread.holds.first().is_some_and(|own| own.lock == held.lock);
+        let letter = ('A'..='Z').nth(cycle.iter().position(holds_it)?)?;
+        Some(NamedLock { name: format!("lock {letter}"), place: source_line(&held.place) })
+    };
+    let mut story = Story::default();
+    for thread in &cycle {
+        let locks = [named(thread.holds.first()?)?, named(thread.holds.get(1)?)?];
+        let does = format!("holds {} and {verb} {}", locks[0].name, locks[1].name);
+        let step = thread.step(run, &does, Some(&locks[1].place))?;
+        story.facts.extend((cycle.len() == 2).then(|| fact(run, step.text.clone())));
+        story.steps.push(step);
+        story.lock_orders.push(LockOrder { thread: thread.name.clone(), locks });
+    }
+    story.headline = match cycle.len() {
+        2 => "Two threads take two locks in opposite orders".to_owned(),
+        count => format!("{count} threads take {count} locks in a cycle"),
+    };
+    Some(Story { steps: at_most(story.steps), ..story })
+}
+
+/// Returns the cycle of waiting threads that includes `first`, each with the lock that it holds and the one that it
+/// waits for.
+fn waits_in_a_circle(all: &[Thread], first: &Thread) -> Option<Vec<Thread>> {
+    let (mut circle, mut waiter) = (Vec::new(), first);
+    while circle.len() < all.len() {
+        let (holder, held) = waiter.blocked_by(all)?;
+        let wanted = Held { lock: holder.lock?, place: holder.place.clone()? };
+        circle.push(Thread { holds: vec![held.clone(), wanted], ..holder.clone() });
+        if std::ptr::eq(holder, first) {
+            return Some(circle).filter(|circle| circle.len() > 1);
+        }
+        waiter = holder;
+    }
+    None
+}
+
+/// Explains a stuck thread or a deadlock by when the threads began to wait. Returns `None` if the failing thread is
+/// running.
+pub(super) fn waiting<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let all = run.end.threads();
+    let is_stuck = run.finding.code == Code::ThreadStuck;
+    if !is_stuck && all.first().is_some_and(|own| own.waits_for.is_none() && !own.holds.is_empty()) {
+        return None;
+    }
+    let mut waiters: Vec<&Thread> = all.iter().filter(|thread| !is_stuck || thread.is_blamed(run)).collect();
+    waiters.sort_by_key(|thread| thread.node.is_none());
+    // The thread that should release a stuck thread has usually stopped at about the same time, on the same server.
+    if let Some(&stuck) = waiters.first().filter(|_| is_stuck) {
+        let others = all.iter().filter(|thread| thread.node == stuck.node && !thread.is_blamed(run));
+        let mut others = Vec::from_iter(others);
+        others.sort_by_key(|thread| (thread.waits_for == Some(Wait::Condvar), thread.at().abs_diff(stuck.at())));
+        waiters.splice(1..1, others);
+    }
+    let steps: Vec<Step> = waiters.iter().filter_map(|thread| thread.wait(run, &all)).take(WAITING_SHOWN).collect();
+    let since = steps.iter().map(|step| step.at).max()?;
+    Some(Story { since_us: micros(since), ..run.story(steps.into_iter().map(Some)) })
+}
+
+/// Explains why a committed entry was not applied. It shows whether the thread that applied the previous entry has
+/// ended, or what it is waiting for.
+pub(super) fn not_applied<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let (server, all) = (run.server()?, run.end.threads());
+    let applied = run.last(server, is!(Applied { .. }));
+    let applier = applied.and_then(|applied| {
+        let name = run.trace.thread_name(applied);
+        let end = run.last(server, |event| matches!(event.what, ThreadEnd) && event.thread == applied.thread);
+        let wait = || all.iter().find(|thread| thread.node == Some(server) && thread.name == name)?.wait(run, &all);
+        end.map(|end| step(end, format!("Thread `{name}` of {server} ends"))).or_else(wait)
+    });
+    let commit = run.described_last(server, is!(Commit { .. }));
+    let mut steps = vec![applied.and_then(|applied| run.described(applied)), applier];
+    // The applier is unknown until it has applied something, so show the threads that the commit did not wake.
+    if let (None, Some(commit)) = (applied, &commit) {
+        let asleep = all.iter().filter(|thread| thread.node == Some(server) && thread.at() <= commit.at);
+        steps.extend(
+            asleep.filter(|thread| thread.name != "service").take(WAITING_SHOWN).map(|thread| thread.wait(run, &all)),
+        );
+    }
+    steps.push(commit);
+    Some(Story { since_us: run.finding.since.and_then(micros), ..run.story(steps) })
+}
+
+/// Explains a thread that survives `kill`. It shows when the thread began to wait, and when `kill` was called.
+pub(super) fn left_after_kill<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let mut story = run.story([blamed_wait(run), run.described_last(run.server()?, is!(Kill))]);
+    story.steps.last_mut()?.place = run.finding.place.as_deref().map(source_line);
+    Some(story)
+}
+
+/// Returns an explanation step that says when the thread named by the finding began to wait.
+pub(super) fn blamed_wait(run: &Run<'_>) -> Option<Step> {
+    let all = run.end.threads();
+    all.iter().find(|thread| thread.is_blamed(run))?.wait(run, &all)
+}
+
+/// Returns an explanation step that says where the test's own thread waits, if it waits without a timeout.
+pub(super) fn wait_of_test(run: &Run<'_>) -> Option<Step> {
+    let all = run.end.threads();
+    all.iter().find(|thread| thread.name == "main")?.wait(run, &all)
+}
+
+/// Explains a failure of a thread that was running and not blocked, such as a busy loop or a wait with a lock held. It
+/// shows what woke the thread, the lock that it holds, and a thread that waits for that lock.
+pub(super) fn running<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let end = run.end;
+    let rule = run.finding.rule;
+    let all = end.threads();
+    let name = run.trace.thread_name(end);
+    // A thread that was stopped from outside has only its names.
+    let node = end.node.or_else(|| run.trace.node_named(end.node_name()?));
+    let is_own = |event: &Event<'_>| match all[..] {
+        [] => run.trace.thread_name(event) == name && event.node == node,
+        _ => event.thread == end.thread,
+    };
+    let (own, who) = (|| run.before.iter().rev().filter(is_own), full_name(run, name, node));
+    let begun = || own().find(is!(ThreadBegin)).map(|event| step(event, format!("{who} begins")));
+    let mut steps = vec![
+        run.input_of(end).and_then(|input| run.described(input)).or_else(begun),
+        own().find_map(|event| run.described(event)),
+    ];
+    let place = run.finding.place.as_deref().or(end.place()).map(source_line);
+    let mut facts = Vec::new();
+    if rule == Some(Rule::Stuck) {
+        // The thread's condition has come true, and this is the last change of its server.
+        steps.push(node.and_then(|server| {
+            run.described_last(server, is!(Kill | Commit { .. } | Role { .. } | Append { .. } | Snapshot(_)))
+        }));
+    } else if let Some(held) = all.first().and_then(|thread| thread.holds.last()) {
+        let waiter = all.iter().find(|thread| thread.lock == Some(held.lock));
+        let holds = format!("{who} holds the lock that it took at {}", source_line(&held.place));
+        steps.extend([waiter.and_then(|thread| thread.wait(run, &all)), Some(run.last_step(holds.clone()))]);
+        let does = match rule {
+            Some(Rule::LockHeld) => Some("it is about to wait"),
+            Some(Rule::Deadlock) if all[0].holds.len() == 1 => Some("it takes that lock again"),
+            _ => None,
+        };
+        if let Some((does, place)) = does.zip(place.as_ref()) {
+            facts = [holds, format!("{does}, at {place}")].map(|text| fact(run, text)).into();
+        }
+    }
+    let mut story = Story { facts, ..run.story(steps) };
+    story.steps.last_mut()?.place = place;
+    Some(story)
+}
+
+/// Creates a fact about the thread that has failed.
+fn fact(run: &Run<'_>, text: String) -> Fact {
+    Fact::about(run.end.node.unwrap_or(ServerId(0)), run.end, Field::Message, text)
+}
+
+fn full_name(run: &Run<'_>, name: &str, node: Option<ServerId>) -> String {
+    node.map_or_else(|| format!("`{name}`"), |node| format!("`{name}` of {}", run.trace.name(node)))
+}
+
+impl Thread {
+    /// True if the finding is about this thread.
+    fn is_blamed(&self, run: &Run<'_>) -> bool {
+        let finding = run.finding;
+        let line = |place: &Option<String>| place.as_deref().map(source_line);
+        let is_there = finding.node.is_none_or(|node| self.node == Some(ServerId(node)));
+        let is_it = if finding.place.is_some() {
+            line(&finding.place) == line(&self.place)
+        } else {
+            finding.thread.as_ref() == Some(&self.name)
+        };
+        is_there && is_it
+    }
+
+    /// The thread that holds the lock for which this one waits.
+    fn blocked_by<'a>(&self, all: &'a [Self]) -> Option<(&'a Self, &'a Held)> {
+        all.iter().find_map(|other| Some((other, other.holds.iter().find(|held| Some(held.lock) == self.lock)?)))
+    }
+
+    /// Returns a story line that says what this thread does: its name, followed by the text `does`, at the source line
+    /// `place`. Locking and waiting have no recorded events, so the line links to the last earlier event of the
+    /// thread's node.
+    fn step(&self, run: &Run<'_>, does: &str, place: Option<&str>) -> Option<Step> {
+        let until = || run.before.iter().chain([run.end]).rev().filter(|event| event.at <= self.at());
+        let event = until()
+            .find(|event| event.node == self.node && !matches!(event.what, Note))
+            .or_else(|| until().next())?
+            .number;
+        Some(Step {
+            event,
+            at: self.at(),
+            text: format!("{} {does}", full_name(run, &self.name, self.node)),
+            place: place.map(source_line),
+        })
+    }
+
+    fn wait(&self, run: &Run<'_>, all: &[Self]) -> Option<Step> {
+        let what = match (self.waits_for?, self.blocked_by(all)) {
+            (_, Some((holder, _))) => &format!("for a lock that `{}` holds", holder.name),
+            (Wait::Lock, _) => "for a lock",
+            (Wait::Condvar, _) => "on a Condvar",
+            (Wait::Receive, _) => "for a message",
+            (Wait::Send, _) => "to send on a channel",
+            (Wait::Thread, _) => "for another thread",
+            (Wait::Time, _) => return None,
+        };
+        self.step(run, &format!("starts waiting {what} and never resumes"), self.place.as_deref())
+    }
+}

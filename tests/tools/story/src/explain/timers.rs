@@ -1,0 +1,124 @@
+//! Explains failures in which an election timer fires too early, too late or never.
+
+use grading::check::Code;
+use raft_interface::ServerId;
+
+use crate::events::What::{Boot, Deadline, Send, Timer};
+use crate::events::descriptions::seconds;
+use crate::events::{Body, Event, Message};
+use crate::facts::Run;
+use crate::{Field, Step, Story, step};
+
+/// How many of the latest resets of an election timer the explanation shows.
+const SETTINGS_SHOWN: usize = 3;
+
+/// Explains an election timer bug. It shows the server's last reason to reset its timer, and the resets that were
+/// recorded.
+pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let (server, code) = (run.server()?, run.finding.code);
+    let started = run.last(server, is!(Boot(_)))?;
+    // The candidacy that is too early or too late has set the timer once more.
+    let candidacy = run.last(server, |event| event.candidacy().is_some() && event.candidacy() == run.finding.term);
+    let until = candidacy.filter(|_| !run.finding.is_omission).unwrap_or(run.end);
+    let events = run.events_of(server).filter(|event| event.number >= started.number && event.at < until.at);
+    let settings: Vec<Event<'_>> = events.clone().filter(is!(Boot(_) | Deadline(_))).collect();
+    let reason = events.clone().rfind(|event| is_reason_to_wait(run, event));
+    let since = reason.unwrap_or(started).number;
+
+    let shown: Vec<Event<'_>> = settings.iter().rev().copied().filter(is!(Deadline(_))).take(SETTINGS_SHOWN).collect();
+    let mut steps: Vec<_> = shown.iter().map(|event| Some(setting(run, server, event))).collect();
+    let is_shown = |reason: Event<'_>| {
+        shown.iter().any(|event| run.trace.trigger(event).is_some_and(|by| by.number == reason.number))
+    };
+    let mut reason_step = reason.filter(|reason| !is_shown(reason)).and_then(|reason| run.described(reason));
+
+    let last = *settings.last()?;
+    // A long record drops its settings from the first one on.
+    let is_last = run.trace.is_complete() || matches!(last.what, Deadline(Some(_)));
+    let unheeded = reason
+        .and_then(|reason| reason.arrived())
+        .filter(|_| is_last && last.number < since && last.deadline().is_some());
+    let postponed_by = |pair: &[Event<'_>]| {
+        let is_later = pair[0].deadline().is_some() && pair[1].deadline() > pair[0].deadline();
+        let by = run.trace.trigger(pair[1]).filter(|_| is_later && pair[1].at > reason.unwrap_or(started).at)?;
+        by.arrived().filter(|_| is_no_reason_to_wait(run, by))
+    };
+    let postponed = settings.windows(2).rev().find_map(postponed_by).filter(|_| code != Code::ElectionTooEarly);
+    let mut facts = None;
+    let mut hint = None;
+    if let Some(message) = unheeded.filter(|_| code == Code::ElectionTooEarly) {
+        let does = if message.is_of_leader() {
+            format!("receives an {} from its leader", message.method)
+        } else {
+            "grants a vote".to_owned()
+        };
+        reason_step.iter_mut().for_each(|step| step.text += "; its election timer is not reset");
+        hint = Some(format!("the election timer is not reset when a server {does}"));
+        facts = Some([format!("{server} {does}"), "its election timer is not reset".to_owned()]);
+    } else if postponed.is_some_and(|request| request.is_of_leader()) {
+        hint = Some(
+            "the election timer is reset by any leader, but only the current term's leader should reset it".to_owned(),
+        );
+        facts =
+            Some([format!("{server} rejects a leader of an earlier term"), "it resets its election timer".to_owned()]);
+    } else if postponed.is_some() {
+        hint =
+            Some("the election timer is reset by any vote request, but only a granted vote should reset it".to_owned());
+        facts = Some([format!("{server} denies a vote"), "it resets its election timer".to_owned()]);
+    } else if let Some(due) = last.deadline().filter(|due| is_last && run.finding.is_omission && *due < until.at) {
+        let expiry = format!("{server}'s timer should expire at {} s", seconds(due));
+        facts = Some([expiry, format!("at {} s it has not started an election", seconds(until.at))]);
+    } else if shown.is_empty() {
+        // A server that shows no timer: what else has reached it is all that is known.
+        let rejected =
+            events.rev().take_while(|event| event.number > since).filter(|event| is_no_reason_to_wait(run, event));
+        steps.extend(rejected.take(SETTINGS_SHOWN).map(|arrival| run.described(arrival)));
+    }
+    steps.push(reason_step);
+    let mut story = Story { hint, ..run.story(steps) };
+    story.facts = facts.map_or(story.facts, |texts| run.facts(Field::Message, texts));
+    Some(story)
+}
+
+/// True if Raft's rules call for a reset of the election timer at this event: a request arrives from the current
+/// leader, the server grants a vote, or it starts an election.
+fn is_reason_to_wait(run: &Run<'_>, event: Event<'_>) -> bool {
+    let is_heeded = |request: Message<'_>| {
+        let reply = run.trace.reply_to(event).and_then(|reply| reply.sent());
+        reply.is_some_and(|reply| {
+            reply.body == Body::VoteReply { granted: true } || request.is_of_leader() && reply.term <= request.term
+        })
+    };
+    event.candidacy().is_some() || event.arrived().is_some_and(is_heeded)
+}
+
+/// True if a request arrives that must not restart the election timer: a vote request that the server denies, or a
+/// request from the leader of an earlier term.
+fn is_no_reason_to_wait(run: &Run<'_>, arrival: Event<'_>) -> bool {
+    let Some(request) = arrival.arrived().filter(|request| request.is_request) else { return false };
+    run.trace.reply_to(arrival).and_then(|reply| reply.sent()).is_some_and(|reply| {
+        reply.body == Body::VoteReply { granted: false } || request.is_of_leader() && reply.term > request.term
+    })
+}
+
+fn setting<'a>(run: &Run<'a>, server: ServerId, event: Event<'a>) -> Step {
+    let occasion = run.trace.trigger(event).and_then(|cause| match cause.what {
+        Timer { .. } => Some(format!("{server} times out")),
+        _ => Some(cause).filter(|cause| cause.arrived().is_some()).and_then(|cause| run.trace.sentence(cause)),
+    });
+    let timer = event.deadline().map_or("its election timer is now off".to_owned(), |due| {
+        format!("its election timer expires at {} s", seconds(due))
+    });
+    step(event, occasion.map_or_else(|| format!("{server}: {timer}"), |occasion| format!("{occasion}; {timer}")))
+}
+
+/// Explains a timeout that never changes, by the first vote request of each of the server's last elections.
+pub(super) fn repeated_elections<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let events = run.events_of(run.server()?);
+    let mut requests = Vec::from_iter(events.filter_map(|event| match event.what {
+        Send(Message { body: Body::VoteRequest { .. }, term, .. }) => Some((term, event)),
+        _ => None,
+    }));
+    requests.dedup_by_key(|(term, _)| *term);
+    Some(run.story(requests.iter().rev().take(SETTINGS_SHOWN + 1).map(|(_, event)| run.described(event))))
+}

@@ -1,0 +1,163 @@
+//! Explains failures in which servers send too many messages, send messages that are too large, or fail to send a
+//! required message.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use raft_interface::ServerId;
+
+use super::STEPS_MAX;
+use crate::events::What::{Deliver, Loss, Role, Send};
+use crate::events::descriptions::{message, span};
+use crate::events::{Body, Event, Message};
+use crate::facts::Run;
+use crate::findings::micros;
+use crate::{Fact, Field, Step, Story, step};
+
+/// The length of the time window in which requests are counted to find a message storm.
+const WINDOW: Duration = Duration::from_millis(100);
+/// The number of requests within `WINDOW` that counts as a message storm.
+const STORM: usize = 500;
+
+/// A message, and the event with which it leaves.
+type Sent<'a> = (Event<'a>, Message<'a>);
+
+/// Explains a failure in which servers sent more messages or bytes than a test allows, by summarizing the requests in
+/// the measured period. Returns `None` if the exceeded limit is not about messages.
+pub(super) fn too_much<'a>(run: &'a Run<'a>) -> Option<Story> {
+    summed_up(run, run.finding.sent_since?..Duration::MAX)
+}
+
+/// Explains a message storm by summarizing the busiest time window, if that has at least `STORM` requests.
+pub(super) fn storm<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let times: Vec<Duration> = requests(run).map(|(event, _)| event.at).collect();
+    let window = |at: &Duration| at.as_millis() / WINDOW.as_millis();
+    let most = times.chunk_by(|one, next| window(one) == window(next)).max_by_key(|sent| sent.len())?;
+    let begun = WINDOW * u32::try_from(window(&most[0])).ok()?;
+    summed_up(run, begun..begun + WINDOW).filter(|_| most.len() >= STORM)
+}
+
+/// Explains why a leader sends a peer nothing. It shows its last message to that peer, and an RPC that still has no
+/// reply.
+pub(super) fn silent<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let (leader, peer) = (run.server()?, run.peer()?);
+    let won = run.last(leader, is!(Role { .. }))?;
+    let term = won.won_term()?;
+    // The request that ends the silence may be the event at which it is noticed.
+    let is_earlier = |event: Event<'_>| event.number > won.number && event.at < run.end.at;
+    let own = || requests(run).rev().filter(|(event, sent)| sent.from == leader && is_earlier(event));
+    let last = own().find(|(_, sent)| sent.to == peer).map(|(event, _)| event);
+    let since = last.unwrap_or(won);
+    let open =
+        own().take_while(|(event, _)| event.number >= since.number).find(|(_, sent)| reply(run, *sent).is_none());
+    let silence =
+        format!("{leader} has sent {peer} nothing for {} ms", run.end.at.saturating_sub(since.at).as_millis());
+    let steps = [
+        run.described(won),
+        last.map(|sent| step(sent, format!("{leader} sends {peer} its last message"))),
+        open.map(|(event, sent)| {
+            step(event, format!("{leader} calls {} on {}; no reply has arrived yet", sent.method, sent.to))
+        }),
+    ];
+    Some(Story {
+        headline: format!("{leader} is the leader, but {peer} does not hear from it"),
+        facts: vec![
+            Fact::about(leader, won, Field::Role, format!("{leader} leads term {term}")),
+            Fact::about(leader, run.end, Field::Message, silence.clone()),
+        ],
+        since_us: micros(since.at),
+        ..run.story_until(&mut steps.into_iter(), run.last_step(silence))
+    })
+}
+
+/// Explains why a follower does not catch up with its leader. It shows whether the last request with the missing entry
+/// was answered or lost, or else how the leader began to replicate. It ends with the last request and reply between the
+/// two.
+pub(super) fn exchange<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let (leader, peer, finding) = (run.server()?, run.peer()?, run.finding);
+    let won = run.last(leader, |event| event.won_term().is_some())?;
+    let own =
+        || requests(run).filter(|(event, sent)| (sent.from, sent.to) == (leader, peer) && event.number > won.number);
+    let carrier = finding.index.and_then(|index| own().rfind(|(_, sent)| sent.indexes().contains(&index)));
+    let mut steps = match (carrier, finding.index) {
+        (Some((event, sent)), _) => vec![run.described(event), fate(run, sent)],
+        (None, Some(index)) => {
+            vec![run.described(won), run.source_of(leader, index, None, run.end).and_then(|it| run.described(it))]
+        }
+        (None, None) => {
+            let first = finding.waited_since.and_then(|since| own().find(|(event, _)| event.at >= since));
+            vec![run.described(won), first.and_then(|(event, _)| run.described(event))]
+        }
+    };
+    let last_reply = run.last(leader, is!(Deliver(reply) if reply.from == peer && !reply.is_request));
+    let last = [own().next_back().map(|(event, _)| event), last_reply.filter(|reply| reply.number > won.number)];
+    steps.extend(last.map(|event| run.described(event?)));
+    Some(run.story(steps))
+}
+
+/// Explains an AppendEntries with more entries than the batch limit allows, and what made the leader send it.
+pub(super) fn long_batch<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let (leader, count) = (run.server()?, run.finding.actual?);
+    let sent = run.last(
+        leader,
+        is!(Send(Message { body: Body::AppendRequest { terms, .. }, .. }) if terms.len() as u64 == count),
+    )?;
+    Some(
+        run.story(
+            [run.last(leader, |event| event.won_term().is_some()), run.input_of(sent), Some(sent)]
+                .map(|it| run.described(it?)),
+        ),
+    )
+}
+
+/// Returns an explanation step for what became of `request`: its reply, or the loss of the request or of the reply.
+fn fate(run: &Run<'_>, request: Message<'_>) -> Option<Step> {
+    if let Some(reply) = reply(run, request) {
+        return run.described(reply);
+    }
+    let loss = run.before.iter().rfind(is!(Loss { call, .. } if call == request.call))?;
+    let what = if matches!(loss.what, Loss { is_request: true, .. }) { "The" } else { "The reply to the" };
+    Some(step(loss, format!("{what} request with {} is lost", span(&request.indexes()))))
+}
+
+fn reply<'a>(run: &Run<'a>, request: Message<'_>) -> Option<Event<'a>> {
+    run.last(request.from, is!(Deliver(reply) if reply.call == request.call && !reply.is_request))
+}
+
+/// Builds a story that summarizes the requests sent during `time`, for a failure of too much traffic. Each of the
+/// busiest pairs of sender and receiver gets a line: the number of requests, how many were sent in reaction to a reply,
+/// and the largest one.
+fn summed_up(run: &Run<'_>, time: Range<Duration>) -> Option<Story> {
+    let mut all: BTreeMap<(ServerId, ServerId, &str), Vec<Sent<'_>>> = BTreeMap::new();
+    for (event, sent) in requests(run).filter(|(event, _)| time.contains(&event.at)) {
+        all.entry((sent.from, sent.to, sent.method)).or_default().push((event, sent));
+    }
+    let mut most: Vec<_> =
+        all.into_values().map(|all| (all.iter().map(|(_, sent)| sent.bytes).sum::<u64>(), all)).collect();
+    most.sort_by_key(|(bytes, all)| Reverse((*bytes, all.len())));
+    let describe = |(bytes, all): (u64, Vec<Sent<'_>>)| {
+        let (event, largest) = all.iter().rev().max_by_key(|(_, sent)| sent.bytes)?;
+        let causes = all.iter().filter_map(|(event, _)| run.trace.trigger(event)?.arrived());
+        let answers = match causes.filter(|cause| !cause.is_request).count() {
+            0 => String::new(),
+            count => format!(", {count} of them triggered by a reply"),
+        };
+        let (count, messages) = (all.len(), if all.len() == 1 { "message" } else { "messages" });
+        let [from, to] = [largest.from, largest.to].map(|node| run.trace.name(node));
+        let says = message(largest);
+        Some(step(
+            event,
+            format!("{from} sends {count} {messages} to {to}{answers}, {bytes} bytes in total; the largest: {says}"),
+        ))
+    };
+    let mut steps: Vec<Step> = most.into_iter().take(STEPS_MAX).filter_map(describe).collect();
+    steps.sort_by_key(Step::event_number);
+    (!steps.is_empty()).then(|| Story { steps, ..run.story([]) })
+}
+
+/// Iterates over the requests that were sent before the finding, each with its `send` event.
+fn requests<'a>(run: &Run<'a>) -> impl DoubleEndedIterator<Item = Sent<'a>> + use<'a> {
+    run.before.iter().filter_map(|event| Some((event, event.sent().filter(|sent| sent.is_request)?)))
+}

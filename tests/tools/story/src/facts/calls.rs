@@ -1,0 +1,165 @@
+//! Links a client's call to its requests, their log entries and their replies.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::Run;
+use crate::events::What::{self, Deliver, Flow, Invoke};
+use crate::events::{Action, Ending, Event, Key, LossCause};
+
+/// A client's call.
+pub(crate) struct ClientCall<'a> {
+    pub(crate) invoke: Event<'a>,
+    pub(crate) client: u64,
+    pub(crate) what: &'a str,
+    pub(crate) result: Option<(Event<'a>, Ending<'a>)>,
+    /// The requests that the call sends. A clerk may ask for something else first, such as a session.
+    pub(crate) requests: Vec<Request<'a>>,
+    /// The event that sends the last reply which reaches the client during the call.
+    pub(crate) reply: Option<Event<'a>>,
+}
+
+/// One request of a client's call.
+pub(crate) struct Request<'a> {
+    pub(crate) send: Event<'a>,
+    pub(crate) digest: Option<u64>,
+    /// The events in which the request and its duplicates reach the server.
+    pub(crate) arrivals: Vec<Event<'a>>,
+    /// True if a reply reaches the client during the call.
+    pub(crate) is_answered: bool,
+}
+
+impl<'a> Run<'a> {
+    /// Returns the calls that a finding cites by this time. The key-value labs cite a call by its start, and other labs
+    /// by its return, if it has one. One call may start at the time at which another returns.
+    pub(crate) fn calls_at(&self, moment: Duration) -> Vec<ClientCall<'a>> {
+        let events = self.before.iter().filter(|event| event.at == moment);
+        let returned = events.clone().filter_map(|event| match event.what {
+            What::Result { invoke, ending: Ending::Reply(_) } => self.call(self.trace.event(invoke)?),
+            _ => None,
+        });
+        let mut calls = Vec::from_iter(returned);
+        let is_by_start = calls.is_empty();
+        calls.extend(events.filter_map(|event| self.call(event)).filter(|call| is_by_start || call.result.is_none()));
+        calls
+    }
+
+    /// Returns the calls that the finding cites, in the order of its citations.
+    pub(crate) fn cited_calls(&self) -> Vec<ClientCall<'a>> {
+        let mut seen = BTreeSet::new();
+        let calls = self.finding.moments.iter().flat_map(|moment| self.calls_at(*moment));
+        calls.filter(|call| seen.insert(call.invoke.number)).collect()
+    }
+
+    /// Returns the call that begins in `invoke`, or `None` for any other kind of event.
+    pub(crate) fn call(&self, invoke: Event<'a>) -> Option<ClientCall<'a>> {
+        let Invoke { client, what } = invoke.what else { return None };
+        let mut call = ClientCall { invoke, client, what, result: None, requests: Vec::new(), reply: None };
+
+        // An event belongs to the call if it is in the caller's thread, or if such an event has caused it.
+        let mut own = BTreeSet::from([invoke.number]);
+        for event in self.trace.on_node_after(invoke) {
+            let is_caused = self.trace.cause(event).is_some_and(|cause| own.contains(&cause.number));
+            match event.what {
+                What::Result { invoke: of, ending } if of == invoke.number => {
+                    call.result = Some((event, ending));
+                    break;
+                }
+                Deliver(reply) if !reply.is_request => {
+                    let is_its =
+                        |request: &&mut Request<'_>| request.send.sent().is_some_and(|it| it.call == reply.call);
+                    let Some(request) = call.requests.iter_mut().rfind(is_its) else { continue };
+                    request.is_answered = true;
+                    call.reply = self.trace.cause(event);
+                }
+                _ if event.thread != invoke.thread && !is_caused => continue,
+                _ => call.requests.extend(self.request(event)),
+            }
+            own.insert(event.number);
+        }
+        Some(call)
+    }
+
+    /// Returns the request that is sent in `send`, without regard to its replies.
+    pub(crate) fn request(&self, send: Event<'a>) -> Option<Request<'a>> {
+        let message = send.sent().filter(|message| message.is_request)?;
+        let arrivals = self.trace.of_call(message.call).filter(is!(Deliver(copy) if copy.is_request)).collect();
+        Some(Request { send, digest: self.request_digest(send), arrivals, is_answered: false })
+    }
+
+    /// Returns why the reply that is sent in `reply` did not reach its caller, if it is known not to have.
+    pub(crate) fn loss_of(&self, reply: Event<'a>) -> Option<LossCause> {
+        self.trace.of_call(reply.sent()?.call).find_map(|event| match event.what {
+            What::Loss { why, .. } if self.trace.cause(event)?.number == reply.number => Some(why),
+            _ => None,
+        })
+    }
+
+    /// Returns the first event in which any service receives the entry for the request that arrives in `arrival`.
+    pub(crate) fn first_receipt(&self, arrival: Event<'a>) -> Option<Event<'a>> {
+        self.receipt_at_index(arrival).filter(|receipt| receipt.get(Key::Term) == arrival.entry().map(|own| own.term))
+    }
+
+    fn receipt_at_index(&self, arrival: Event<'a>) -> Option<Event<'a>> {
+        let mut receipts = self.receipts.get(&arrival.entry()?.index)?.iter().copied();
+        receipts.find(|receipt| self.group_of(receipt) == self.group_of(arrival))
+    }
+
+    pub(crate) fn is_committed(&self, arrival: Event<'a>) -> bool {
+        self.first_receipt(arrival).is_some()
+    }
+
+    /// Returns true if a service receives another entry in place of the one for `arrival`, or if its server's view shows
+    /// one. An entry may be neither committed nor replaced, as far as the record tells.
+    pub(crate) fn is_replaced(&self, arrival: Event<'a>) -> bool {
+        let Some(own) = arrival.entry() else { return false };
+        match self.receipt_at_index(arrival).and_then(|receipt| receipt.get(Key::Term)) {
+            Some(term) => term != own.term,
+            None => {
+                self.trace.on_node_after(arrival).filter_map(|it| it.appended(own.index)).any(|new| new.term > own.term)
+            }
+        }
+    }
+
+    /// Returns true if the record links requests to entries, and numbers all that the services had received by `event`. A
+    /// service may submit or receive its commands in a way that the record cannot follow.
+    pub(crate) fn follows_services(&self, event: Event<'a>) -> bool {
+        let mut earlier = self.trace.before(event);
+        let is_unnumbered = |event: Event<'_>| {
+            let is_receipt =
+                matches!(event.what, Flow(Action::Take)) && event.is_apply_message() && !event.is_in_raft();
+            is_receipt && event.received_index().is_none()
+        };
+        self.is_traceable() && earlier.clone().any(|event| event.entry().is_some()) && !earlier.any(is_unnumbered)
+    }
+}
+
+impl<'a> ClientCall<'a> {
+    /// Returns the request that got the last reply, or else the last request.
+    pub(crate) fn last_request(&self) -> Option<&Request<'a>> {
+        let answered = self.reply.and_then(|reply| reply.sent()).map(|reply| reply.call);
+        let is_answered = |request: &&Request<'_>| request.send.sent().map(|sent| sent.call) == answered;
+        self.requests.iter().rfind(is_answered).filter(|_| self.result.is_some()).or(self.requests.last())
+    }
+
+    /// Returns the arrivals of the requests that are known to have the contents of the last one.
+    pub(crate) fn copies(&self) -> Vec<Event<'a>> {
+        let Some(last) = self.last_request() else { return Vec::new() };
+        let is_copy = |request: &&Request<'_>| {
+            request.send.number == last.send.number || request.digest.is_some() && request.digest == last.digest
+        };
+        self.requests.iter().filter(is_copy).flat_map(|request| request.arrivals.iter().copied()).collect()
+    }
+
+    /// Returns the other requests to the same method. Each may be an attempt with a new ID, or may ask for something else.
+    pub(crate) fn variants(&self) -> impl Iterator<Item = &Request<'a>> + Clone {
+        let last = self.last_request();
+        let method = |request: &Request<'a>| request.send.sent().map(|sent| sent.method);
+        self.requests.iter().filter(move |request| {
+            last.is_some_and(|last| {
+                let differs = request.digest.is_none() || request.digest != last.digest;
+                request.send.number != last.send.number && method(request) == method(last) && differs
+            })
+        })
+    }
+}

@@ -1,0 +1,136 @@
+//! Finds out where a server got a log entry, from its view or else from the digests in its messages.
+
+use std::collections::BTreeMap;
+
+use raft_interface::{Index, ServerId, Shown};
+
+use super::{Run, Verdict};
+use crate::events::What::{Append, Apply, Call, Deliver, Flow, Restart, Return, Send};
+use crate::events::{Body, Event, Message};
+
+impl<'a> Run<'a> {
+    /// Returns the last event before `until` that gave `server` an entry at `index`: a change of its view, a request that
+    /// it did not reject, or a call of its `start`. If `digest` is given, the entry must have that digest.
+    pub(crate) fn source_of(
+        &self,
+        server: ServerId,
+        index: Index,
+        digest: Option<u64>,
+        until: Event<'a>,
+    ) -> Option<Event<'a>> {
+        let is_it = |own: Option<u64>| own.is_some() && digest.is_none_or(|_| own == digest);
+        let earlier = self.trace.before(until);
+        let mut own = earlier.clone().filter(|event| event.node == Some(server));
+        if let Some(shown) = own.clone().find(|event| is_it(event.appended(index).map(|entry| entry.digest))) {
+            return Some(shown);
+        }
+        let request = own.find(|event| {
+            is_it(self.entry_in(event, index).map(|entry| entry.digest)) && self.is_taken_in(event, until)
+        });
+        let start = self.starts(server, index, until).find(|call| is_it(call.digest()));
+        request.into_iter().chain(start).max_by_key(|source| source.number)
+    }
+
+    /// Returns the AppendEntries requests that the server of `event` had begun to handle and did not reject, the latest
+    /// first. A server may apply an entry before it replies.
+    pub(crate) fn accepted_before(&self, event: Event<'a>) -> Vec<(Event<'a>, Message<'a>)> {
+        let arrivals = self.trace.on_node_before(event).filter(|arrival| self.is_taken_in(arrival, event));
+        arrivals.filter_map(|arrival| Some((arrival, arrival.arrived()?))).collect()
+    }
+
+    fn is_taken_in(&self, arrival: Event<'a>, until: Event<'a>) -> bool {
+        let is_handled = || {
+            let first_step = self.trace.in_thread_after(arrival).find(is!(Flow(_) | Send(_)));
+            first_step.is_some_and(|step| step.number < until.number)
+        };
+        matches!(arrival.what, Deliver(Message { body: Body::AppendRequest { .. }, .. }))
+            && !self.is_rejected(arrival)
+            && is_handled()
+    }
+
+    /// Returns true if the server is known to have rejected the request that arrives in `arrival`.
+    pub(crate) fn is_rejected(&self, arrival: Event<'a>) -> bool {
+        self.trace.reply_to(arrival).and_then(|reply| reply.sent()).is_some_and(|reply| reply.is_rejection())
+    }
+
+    /// Returns the entry at `index` in a request, given its sending or its arrival.
+    pub(crate) fn entry_in(&self, event: Event<'a>, index: Index) -> Option<Shown> {
+        let request = event.message().filter(|request| request.indexes().contains(&index))?;
+        let mut entries = self.trace.sending_of(request)?.sent_entries();
+        entries.find(|(own, _)| *own == index).map(|(_, entry)| entry)
+    }
+
+    /// Checks that the vote request in `send` reports an entry that its sender has been sent, or has created in `start`.
+    pub(crate) fn check_last_entry(&self, send: Event<'a>) -> Verdict {
+        let Some(Message { from, body: Body::VoteRequest { last }, .. }) = send.sent() else { return Verdict::Unknown };
+        let brings = |event: Event<'_>| match event.what {
+            Deliver(request) if request.to == from => {
+                request.end() == last || request.entries().any(|it| it == (last.index, last.term))
+            }
+            Return { call, entry } => entry == Some(last) && self.trace.event(call).filter(is_call_on(from)).is_some(),
+            _ => false,
+        };
+        // A service's calls of `start` are not recorded.
+        let is_known = self.trace.is_complete() && self.before.iter().any(is!(Call { .. }));
+        is_known.then(|| last.index == 0 || self.trace.before(send).any(brings)).into()
+    }
+
+    /// Returns the text of the command with this digest, if the test has submitted or applied it.
+    pub(crate) fn command_with(&self, digest: u64) -> Option<&'a str> {
+        self.before.iter().find_map(|event| match event.what {
+            Call { command, .. } | Apply { command, .. } if event.digest() == Some(digest) => Some(command),
+            _ => None,
+        })
+    }
+
+    /// Returns the last call of `start` that returned `index` on the server of `event`, before that event.
+    pub(crate) fn start_of(&self, event: Event<'a>, index: Index) -> Option<Event<'a>> {
+        self.starts(event.node?, index, event).next()
+    }
+
+    fn starts(&self, on: ServerId, index: Index, until: Event<'a>) -> impl Iterator<Item = Event<'a>> + use<'a> {
+        let trace = self.trace;
+        let calls = trace.before(until).filter_map(move |event| match event.what {
+            Return { call, entry: Some(entry) } if entry.index == index => trace.event(call),
+            _ => None,
+        });
+        calls.filter(is_call_on(on))
+    }
+
+    /// Returns the first request that has a command at another index than the one that `start` gave it on the sender, along
+    /// with that index. Only commands up to `index_max` count.
+    pub(crate) fn misplaced_entry(&self, index_max: Index) -> Option<(Event<'a>, Index)> {
+        let mut started: BTreeMap<u64, Vec<(Event<'a>, Option<Index>)>> = BTreeMap::new();
+        for call in self.trace.events.iter().filter(is!(Call { .. })) {
+            let mut appended = None;
+            let end = self.trace.in_thread_after(call).find_map(|event| match event.what {
+                Append { from, .. } => appended.replace(appended.unwrap_or(from)).and(None),
+                Return { entry, .. } => Some(entry),
+                _ => None,
+            });
+            let index = match end {
+                Some(None) => continue,
+                // If the view and the return value disagree, the request may be the one that is right.
+                Some(Some(returned)) => appended.filter(|appended| *appended == returned.index),
+                None => appended,
+            };
+            started.entry(call.digest()?).or_default().push((call, index));
+        }
+        let (send, call, index) = self.before.iter().find_map(|send| {
+            let (sent_as, _) = send.sent()?.entries().next()?;
+            let calls = started.get(&send.digest()?)?;
+            let &(call, index) = calls.iter().rfind(|(call, _)| call.number < send.number)?;
+            let is_misplaced = calls.iter().all(|(_, index)| index.is_some_and(|index| index != sent_as));
+            (is_misplaced && index?.min(sent_as) <= index_max).then_some((send, call, index?))
+        })?;
+
+        // On another server or after a restart, the entry may already have been misplaced in the log.
+        let has_restarted =
+            self.trace.on_node_before(send).any(|event| matches!(event.what, Restart) && event.number > call.number);
+        (is_call_on(send.node?)(&call) && !has_restarted && self.trace.is_complete()).then_some((send, index))
+    }
+}
+
+fn is_call_on(on: ServerId) -> impl Fn(&Event<'_>) -> bool {
+    move |call| matches!(call.what, Call { server, .. } if server == on)
+}

@@ -1,0 +1,69 @@
+//! Detects no-op entries appended by a new leader (§8), which the handouts do not allow.
+//!
+//! A no-op shifts the index of every later entry. If a Raft implementation hides the no-op from its service, the tests
+//! report incorrect terms or out-of-order commands, and none of those findings would reveal the real cause.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use raft_interface::{EntryId, Index, ServerId, Term};
+
+use super::Run;
+use crate::events::What::{Append, Call, Invoke, Members, Return};
+use crate::events::{Body, Event, Message};
+
+impl<'a> Run<'a> {
+    /// Returns the first entry that a new leader has added although no command was offered to it, and the event that shows it.
+    pub(crate) fn first_no_op(&self) -> Option<(Event<'a>, EntryId)> {
+        // The record has no calls of `start` by a service, and a change of members has entries of the leader's own.
+        let is_plain = self.group.is_of_setup() && !self.trace.events.iter().any(is!(Invoke { .. } | Members { .. }));
+        // A lab that calls its service directly records those calls as narrated events.
+        if !is_plain || self.trace.events.iter().any(|event| event.narration().is_some()) {
+            return None;
+        }
+        // The calls of `start` that have not returned, and the terms of the leaders that have had no call since they won.
+        let mut open: BTreeMap<u64, ServerId> = BTreeMap::new();
+        let mut unasked: BTreeSet<(ServerId, Term)> = BTreeSet::new();
+        // The highest index that each server has had. An entry up to that index is not new, even if its term has changed.
+        let mut highest: BTreeMap<ServerId, Index> = BTreeMap::new();
+        // Without a view, a victory shows only in the first request, and `start` may have been called before that.
+        let mut started: BTreeSet<(Index, Term)> = BTreeSet::new();
+        let mut last = 0;
+        for event in self.before {
+            // A dropped event may have been a call.
+            if event.number != std::mem::replace(&mut last, event.number) + 1 {
+                unasked.clear();
+            }
+            if let Call { server, .. } = event.what {
+                open.insert(event.number, server);
+                unasked.retain(|(leader, _)| *leader != server);
+            } else if let Return { call, entry } = event.what {
+                open.remove(&call);
+                started.extend(entry.map(|entry| (entry.index, entry.term)));
+            }
+            let Some(server) = event.node else { continue };
+            if let Some(term) = event.won_term().filter(|_| open.values().all(|called| *called != server)) {
+                unasked.insert((server, term));
+            }
+            // A view may hide the entry, and a request cannot.
+            let added = match (&event.what, event.sent()) {
+                (Append { from, entries }, _) => {
+                    entries.last().map(|entry| (from + entries.len() as u64 - 1, entry.term))
+                }
+                (_, Some(sent @ Message { body: Body::AppendRequest { terms: [.., term], .. }, .. })) => {
+                    Some((sent.indexes().end - 1, *term))
+                }
+                _ => None,
+            };
+            let highest = highest.entry(server).or_default();
+            if let Some((index, term)) =
+                added.filter(|(index, term)| index > highest && unasked.contains(&(server, *term)))
+                && !started.contains(&(index, term))
+            {
+                return Some((event, EntryId { index, term }));
+            }
+            let received = event.arrived().and_then(|request| request.indexes().next_back());
+            *highest = added.map(|(index, _)| index).or(received).unwrap_or(0).max(*highest);
+        }
+        None
+    }
+}

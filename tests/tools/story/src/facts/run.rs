@@ -1,0 +1,172 @@
+//! Locates a finding in the record of its run, and reconstructs the state of the servers there.
+
+use std::collections::BTreeMap;
+
+use grading::check::Finding;
+use grading::topology::{GroupLayout, Topology};
+use labsim::node::NodeId;
+use raft_interface::{Index, ServerId};
+
+use crate::events::What::{Boot, Crash, End, Flow, Other, Restart, Role, Warning};
+use crate::events::{ClusterState, Event, ServerState, Trace, TypedEvent};
+
+/// The recorded events of a run, up to a finding.
+///
+/// Questions about Raft's state concern the first group of `topology`. To ask them about another group, create the run
+/// from its [`GroupRecord`](crate::events::GroupRecord).
+pub(crate) struct Run<'a> {
+    pub(crate) trace: &'a Trace<'a>,
+    pub(crate) topology: Topology,
+    /// The first group of the topology.
+    pub(crate) group: GroupLayout,
+    pub(crate) finding: &'a Finding,
+    /// The events before the finding.
+    pub(crate) before: &'a [TypedEvent<'a>],
+    /// The event at which the finding was reported.
+    pub(crate) end: Event<'a>,
+    /// The state of the servers at the time of the finding.
+    pub(crate) cluster: ClusterState,
+    /// The files that the course provides, or `None` for a record without `flow` events.
+    provided: Option<Vec<&'a str>>,
+    /// The events in which the students' services receive each index, in order.
+    pub(super) receipts: BTreeMap<Index, Vec<Event<'a>>>,
+}
+
+impl<'a> Run<'a> {
+    /// Finds the event at which `finding` was raised. Returns `None` if no event was recorded.
+    pub(crate) fn new(trace: &'a Trace<'a>, topology: Topology, finding: &'a Finding) -> Option<Self> {
+        let events = &trace.events;
+        let is_its_warning = |event: Event<'_>| {
+            let is_same = |other: Finding| (other.at, other.signature()) == (finding.at, finding.signature());
+            matches!(event.what, Warning) && event.finding().is_some_and(is_same)
+        };
+        let position = events.iter().position(is_its_warning).or_else(|| events.iter().rposition(is!(End)));
+        let position = position.or(events.len().checked_sub(1))?;
+
+        let mut receipts = BTreeMap::<_, Vec<_>>::new();
+        for (index, receipt) in events.iter().filter_map(|event| Some((event.received_index()?, event))) {
+            receipts.entry(index).or_default().push(receipt);
+        }
+        let group = topology.groups.first().cloned().unwrap_or_else(|| GroupLayout::unnamed(0));
+        let before = &events[..position];
+        Some(Self {
+            trace,
+            topology,
+            cluster: folded(&group, before),
+            group,
+            finding,
+            before,
+            end: &events[position],
+            provided: events.iter().filter(is!(End)).find_map(TypedEvent::provided_files),
+            receipts,
+        })
+    }
+
+    /// Returns true if the record has every event that is needed to follow a value through the student's code.
+    pub(crate) fn is_traceable(&self) -> bool {
+        self.provided.is_some() && self.trace.is_complete()
+    }
+
+    /// Returns true if the student wrote the line at `place`. The locations of libraries are absolute paths.
+    pub(crate) fn is_own(&self, place: &str) -> bool {
+        let file = place.split(':').next().unwrap_or_default();
+        let is_provided = self.provided.as_ref().is_some_and(|provided| provided.contains(&file));
+        file.ends_with(".rs") && !file.starts_with('/') && !file.starts_with("library/") && !is_provided
+    }
+
+    /// Returns the server that the finding names, or else the one whose thread was running. If the finding is that
+    /// something did not happen, the running thread only noticed that, and does not count.
+    pub(crate) fn server(&self) -> Option<ServerId> {
+        let running = self.end.node.filter(|_| !self.finding.is_omission);
+        self.node_of(self.finding.node).or(running).filter(|node| self.topology.locate(NodeId(node.0)).is_some())
+    }
+
+    /// Returns the other server that the finding is about.
+    pub(crate) fn peer(&self) -> Option<ServerId> {
+        self.node_of(self.finding.peer)
+    }
+
+    /// Converts a server's number in the finding's group to the number of its node.
+    fn node_of(&self, server: Option<u32>) -> Option<ServerId> {
+        let group = self.topology.groups.iter().find(|group| group.name == self.finding.group);
+        Some(ServerId(group.map_or(0, |group| group.first).checked_add(server?)?))
+    }
+
+    /// Returns the group of the server on which `event` happened, or `None` for a client's event.
+    pub(crate) fn group_of(&self, event: Event<'_>) -> Option<&GroupLayout> {
+        Some(self.topology.locate(NodeId(event.node?.0))?.0)
+    }
+
+    /// Returns true if any server has published a view.
+    pub(crate) fn has_views(&self) -> bool {
+        self.before.iter().any(is!(Boot(_) | Role { .. }))
+    }
+
+    /// Returns the event that the check was looking at when it raised the finding.
+    pub(crate) fn noticed(&self) -> Option<Event<'a>> {
+        let mut own = self.trace.in_thread_before(self.end).take_while(|event| event.at == self.end.at);
+        own.find(|event| !matches!(event.what, Flow(_) | Other | Warning | End)).filter(|_| !self.finding.is_omission)
+    }
+
+    /// Returns the events at the times that the finding cites.
+    pub(crate) fn cited(&self) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+        let moments = &self.finding.moments;
+        self.before.iter().chain([self.end]).filter(move |event| moments.contains(&event.at))
+    }
+
+    /// Returns the events of a server before the finding, in order.
+    pub(crate) fn events_of(&self, server: ServerId) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+        self.before.iter().filter(move |event| event.node == Some(server))
+    }
+
+    /// Returns the last event of `server` before the finding that `is_it` accepts.
+    pub(crate) fn last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
+        self.last_dyn(server, &is_it)
+    }
+
+    /// Implements [`last`](Self::last) without generics, so that the search is not compiled again for each caller.
+    fn last_dyn(&self, server: ServerId, is_it: &dyn Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
+        self.events_of(server).rfind(|event| is_it(event))
+    }
+
+    /// Returns the cluster's state after the events for which `is_before` holds.
+    pub(crate) fn cluster_after(&self, is_before: impl Fn(&TypedEvent<'_>) -> bool) -> ClusterState {
+        folded(&self.group, &self.before[..self.before.partition_point(is_before)])
+    }
+
+    /// Returns the state of a server right after an event.
+    pub(crate) fn state_after(&self, server: ServerId, event: Event<'_>) -> Option<ServerState> {
+        self.cluster_after(|other| other.number <= event.number).server(server).cloned()
+    }
+
+    /// Returns the state of a server when it last crashed.
+    pub(crate) fn state_at_crash(&self, server: ServerId) -> Option<ServerState> {
+        let crash = self.last(server, is!(Crash))?;
+        self.cluster_after(|other| other.number < crash.number).server(server).cloned()
+    }
+
+    /// Returns the state of a server at the finding, or `None` if it is down or has no view.
+    pub(crate) fn now(&self, server: ServerId) -> Option<&ServerState> {
+        self.cluster.server(server)
+    }
+
+    /// Returns the first view after a restart, if `event` is that view or belongs to its critical section.
+    pub(crate) fn restart_shown_by(&self, event: Event<'_>) -> Option<Event<'a>> {
+        let server = event.node.or(self.server())?;
+        let boot = self.last(server, |boot| matches!(boot.what, Boot(_)) && boot.number <= event.number)?;
+        (boot.at == event.at && self.trace.on_node_before(boot).any(is!(Restart))).then_some(boot)
+    }
+
+    /// Returns the input of the step in `event`: the request that it answers, or else its recorded trigger. What a server
+    /// shows first after a restart has come from its disk, whatever has made it take its lock.
+    pub(crate) fn input_of(&self, event: Event<'a>) -> Option<Event<'a>> {
+        let trigger = || self.trace.trigger(event).filter(|trigger| !matches!(trigger.what, Crash | Restart));
+        self.restart_shown_by(event).or(self.trace.request_for(event)).or_else(trigger)
+    }
+}
+
+fn folded(group: &GroupLayout, events: &[TypedEvent<'_>]) -> ClusterState {
+    let mut cluster = ClusterState::new(group.servers as usize);
+    events.iter().for_each(|event| cluster.step(event));
+    cluster
+}

@@ -1,0 +1,116 @@
+//! Finds the steps of the student's code that handled or produced a message, by their order within a thread.
+
+use std::collections::BTreeSet;
+
+use super::Run;
+use crate::events::Action::{Lock, Put, Request, Spawn, Take};
+use crate::events::What::{Call, Compact, Deadline, Deliver, Flow, Invoke, Restart, Timer};
+use crate::events::{Event, Key};
+
+impl<'a> Run<'a> {
+    /// Returns a critical section of the thread that receives a message in `arrival`: the last one that changes the view,
+    /// or else the first one.
+    pub(crate) fn section_handling(&self, arrival: Event<'a>) -> Option<Event<'a>> {
+        let handler = self.trace.in_thread_after(arrival).take_while(|event| event.sent().is_none());
+        if let Some(change) =
+            handler.clone().filter(|event| event.is_change() || matches!(event.what, Deadline(_))).last()
+        {
+            return Some(change);
+        }
+
+        // Without a view, skip helpers that other threads call too, such as one that only checks for `kill`.
+        let name = self.trace.thread_name(arrival);
+        let of_others =
+            self.trace.events.iter().filter(|event| event.does(Lock) && self.trace.thread_name(event) != name);
+        let shared = BTreeSet::from_iter(of_others.map(|section| section.place()));
+        let mut sections = handler.filter(is!(Flow(Lock)));
+        sections.clone().find(|section| !shared.contains(&section.place())).or_else(|| sections.next())
+    }
+
+    /// Returns the last critical section before `event` in its thread, or else in the thread that spawned or woke it.
+    pub(crate) fn section_before(&self, event: Event<'a>) -> Option<Event<'a>> {
+        self.trace.in_thread_before(event).find(is!(Flow(Lock))).or_else(|| {
+            let waker = self.trace.linked(event, Key::Waker)?;
+            [waker].into_iter().chain(self.trace.in_thread_before(waker)).find(is!(Flow(Lock)))
+        })
+    }
+
+    /// Returns the input that the thread of `event` is handling and its critical section, if it has entered exactly one
+    /// since that input. No other code can then have read or changed the guarded state on behalf of that input.
+    pub(crate) fn sole_section(&self, event: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {
+        let mut steps = self.trace.in_thread_before(event);
+        let mut next_step =
+            || steps.find(is!(Flow(Lock | Take) | Timer { .. } | Deliver(_) | Call { .. } | Compact { .. }));
+        let section = next_step().filter(is!(Flow(Lock)))?;
+        let input = next_step().filter(is!(Deliver(_) | Call { .. } | Compact { .. }))?;
+        Some((input, section))
+    }
+
+    /// Returns true if threads with other jobs take a lock at the line of `section`, which then says little about the caller.
+    pub(crate) fn is_lock_helper(&self, section: Event<'a>) -> bool {
+        let job = |event| self.trace.thread_name(event).replace(|char: char| char.is_ascii_digit(), "");
+        let own = job(section);
+        self.trace.events.iter().any(|event| event.does(Lock) && event.place() == section.place() && job(event) != own)
+    }
+
+    /// Returns the last step of a service before it replies or returns in `output`: a critical section, or a wait that
+    /// timed out. If the result came through a channel, the step is that of the sender.
+    pub(crate) fn step_producing(&self, output: Event<'a>) -> Option<Event<'a>> {
+        let mut steps = self.trace.in_thread_before(output).filter(|event| !event.is_in_raft());
+        let last = steps.clone().find(is!(Flow(Lock | Take) | Timer { .. }))?;
+        // A section after the result has arrived only cleans up.
+        let wait = steps.find(|event| matches!(event.what, Flow(Take) | Timer { .. }) || event.sent().is_some());
+        let Some(take) = wait.filter(|wait| wait.does(Take) && !wait.is_apply_message()) else {
+            return Some(last);
+        };
+        // A thread that takes requests from a queue computes their results itself.
+        if self.trace.request_for(output).is_some_and(|request| request.thread != output.thread) {
+            return Some(last);
+        }
+        let put = self.put_behind(take).filter(|put| !put.is_in_raft())?;
+        self.trace.in_thread_before(put).find(|event| event.does(Lock) && !event.is_in_raft()).or(Some(put))
+    }
+
+    /// Returns the event that sent the message which is received in `take`. A channel keeps its messages in order.
+    fn put_behind(&self, take: Event<'a>) -> Option<Event<'a>> {
+        let on_channel = self.trace.before(take).rev().filter(|event| event.channel() == take.channel());
+        let position = on_channel.clone().filter(is!(Flow(Take))).count();
+        on_channel.filter(is!(Flow(Put))).nth(position)
+    }
+
+    /// Returns the event in which a handler's last wait before its `reply` timed out.
+    pub(crate) fn timeout_before(&self, reply: Event<'a>) -> Option<Event<'a>> {
+        let is_own = |timer: &Event<'_>| timer.thread == reply.thread && !timer.is_in_raft();
+        self.trace.cause(reply).filter(is!(Timer { .. })).filter(is_own)
+    }
+
+    /// Returns the student's lines that led to the request in `send`, outermost first, each with the event that has it. If
+    /// the request has a thread of its own, they begin with the lines that spawned that thread.
+    pub(crate) fn stack_of(&self, send: Event<'a>) -> Vec<(Event<'a>, &'a str)> {
+        let spawn = self.trace.linked(send, Key::Waker).filter(is!(Flow(Spawn)));
+        let steps = spawn.into_iter().chain(self.step_sending(send));
+        let lines = steps.flat_map(|event| event.stack().into_iter().map(move |line| (event, line)));
+        lines.filter(|(_, line)| self.is_own(line)).collect()
+    }
+
+    /// Returns the innermost line behind the request in `send` whose function also made the previous request. That
+    /// function has seen the previous outcome. Retries have the same stack, so they are skipped.
+    pub(crate) fn line_choosing(&self, send: Event<'a>) -> Option<(Event<'a>, &'a str)> {
+        let stack = self.stack_of(send);
+        let earlier =
+            self.trace.on_node_before(send).take_while(|event| !matches!(event.what, Invoke { .. } | Restart));
+        let depth = earlier.filter(|event| event.sent().is_some_and(|sent| sent.is_request)).find_map(|previous| {
+            self.stack_of(previous).iter().zip(&stack).position(|((_, theirs), (_, own))| theirs != own)
+        });
+        stack.get(depth.unwrap_or(0)).copied()
+    }
+
+    /// Returns the digest of the request that is sent in `send`.
+    pub(crate) fn request_digest(&self, send: Event<'a>) -> Option<u64> {
+        self.step_sending(send)?.digest()
+    }
+
+    fn step_sending(&self, send: Event<'a>) -> Option<Event<'a>> {
+        self.trace.in_thread_before(send).next().filter(is!(Flow(Request)))
+    }
+}

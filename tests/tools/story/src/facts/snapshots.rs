@@ -1,0 +1,62 @@
+//! Finds out where a snapshot came from, and how a student's service handled what it received from Raft.
+
+use raft_interface::Index;
+
+use super::Run;
+use crate::events::What::{Compact, Deliver};
+use crate::events::{Body, Event, Key, Message};
+
+/// What a server's Raft was given before it passed on a snapshot.
+pub(crate) struct Lineage<'a> {
+    /// The first request that brought the same data with the same index.
+    pub(crate) copy: Option<Event<'a>>,
+    /// The first snapshot that the server got for that index, whatever its data.
+    pub(crate) for_index: Option<Event<'a>>,
+    /// The last snapshot that the server got with that data, whatever its index.
+    pub(crate) with_data: Option<Event<'a>>,
+}
+
+impl<'a> Run<'a> {
+    /// Returns the lineage of the snapshot up to `index` that is delivered or sent in `shown`.
+    pub(crate) fn lineage(&self, shown: Event<'a>, index: Index) -> Lineage<'a> {
+        let mut incoming = self.trace.on_node_before(shown).filter(|event| incoming_snapshot(event).is_some());
+        let mut for_index = incoming.clone().filter(|event| incoming_snapshot(event) == Some(index));
+        let has_data = |event: &Event<'_>| event.digest().is_some() && event.digest() == shown.digest();
+        Lineage {
+            copy: for_index.clone().rfind(|event| event.arrived().is_some() && has_data(event)),
+            for_index: for_index.next_back(),
+            with_data: incoming.find(has_data),
+        }
+    }
+
+    /// Returns the messages from Raft that the service of `event` had received since its last restart, the latest first.
+    pub(crate) fn received_before(&self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone + use<'a> {
+        self.trace.since_restart(event).filter(|event| event.received_index().is_some())
+    }
+
+    /// Returns the last snapshot that the service of `event` had received since its last restart.
+    pub(crate) fn restore_before(&self, event: Event<'a>) -> Option<Event<'a>> {
+        self.received_before(event).find(|receipt| receipt.is_snapshot_message())
+    }
+
+    /// Returns the critical section that made the snapshot in `restore`, and its encoding. Either stands in for the other.
+    pub(crate) fn making_of(&self, restore: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {
+        let [section, encoding] = [Key::MadeIn, Key::EncodedIn].map(|key| self.trace.linked(restore, key));
+        section.or(encoding).zip(encoding.or(section))
+    }
+
+    /// Returns the student's critical section that follows a message from Raft, or else the line that decoded it.
+    pub(crate) fn handling_of(&self, receipt: Event<'a>) -> Option<Event<'a>> {
+        let mut steps = [Key::HandledIn, Key::DecodedIn].into_iter().filter_map(|key| self.trace.linked(receipt, key));
+        steps.find(|step| step.place().is_some_and(|place| self.is_own(place)))
+    }
+}
+
+/// Returns the last index of the snapshot that a server's Raft gets in this event, from its service or from a leader.
+pub(crate) fn incoming_snapshot(event: Event<'_>) -> Option<Index> {
+    match event.what {
+        Deliver(Message { body: Body::SnapshotRequest { last }, .. }) => Some(last.index),
+        Compact { index } => Some(index),
+        _ => None,
+    }
+}

@@ -1,0 +1,121 @@
+//! Summarizes a run's crashes, partitions and recoveries in a few lines of text.
+//!
+//! A partition changes many links at the same time, so the summary shows which servers can still reach each other
+//! instead of listing every link.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use labsim::record::Record;
+use raft_interface::ServerId;
+
+use crate::Story;
+use crate::events::What::{Crash, Link, Pause, Recovery, Restart, Resume};
+use crate::events::descriptions::{names, seconds};
+use crate::events::{ClusterState, GroupRecord, LinkChange, Trace, TypedEvent, link_changes};
+
+/// How many of the latest faults the explanation of a failure lists.
+const FAULTS_SHOWN: usize = 4;
+
+/// Formats the last crashes, restarts, pauses and partitions among `events`, one per line.
+pub(crate) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &GroupRecord<'_>) -> Vec<String> {
+    let servers = group.servers();
+    let of_machine = |event: &TypedEvent<'_>| {
+        let server = event.node.filter(|node| (node.0 as usize) < servers)?;
+        Some((event.number, event.at, format!("{server} {}", trace.words(event))))
+    };
+    let recovery = events.iter().find(is!(Recovery));
+    let of_links = |LinkChange { event, before, after }| {
+        let now = Some(groups(&after)).filter(|now| *now != groups(&before))?;
+        let is_in_recovery = recovery.is_some_and(|recovery| recovery.number < event.number);
+        Some((event.number, event.at, if is_in_recovery { format!("{now} (final recovery check)") } else { now }))
+    };
+    let machines = events.iter().filter(is!(Crash | Restart | Pause | Resume)).filter_map(of_machine);
+    let mut faults: Vec<_> = machines.chain(link_changes(events, servers).into_iter().filter_map(of_links)).collect();
+    faults.sort_unstable();
+    let last = &faults[faults.len().saturating_sub(FAULTS_SHOWN)..];
+    last.iter().map(|(_, at, what)| format!("{} {}", seconds(*at), group.named(what))).collect()
+}
+
+/// Returns the comments that a `.run` file has between its faults, each with its time. They tell of repaired faults, of
+/// new leaders, and of the events in `story` that led to the failure.
+pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Duration, String)> {
+    let trace = Trace::new(record);
+    let is_step = |event: &TypedEvent<'_>| story.steps.iter().any(|step| step.event == event.number);
+    let leaders = of_all_groups(record, servers, |record, _| {
+        let trace = Trace::new(record);
+        let leaders = trace.events.iter().filter(|event| event.won_term().is_some() && !is_step(event));
+        leaders.filter_map(|event| Some((event.at, trace.sentence(event)?))).collect()
+    });
+    let steps = story
+        .steps
+        .iter()
+        .filter(|step| !trace.event(step.event).is_some_and(is!(Crash | Restart | Pause | Resume | Link { .. })));
+    repairs(record, servers).into_iter().chain(leaders).chain(steps.map(|step| (step.at, step.text.clone()))).collect()
+}
+
+/// Returns a timed line for each repair of a fault: a restart, the end of a pause, or links that carry messages again.
+pub fn repairs(record: &Record, servers: usize) -> Vec<(Duration, String)> {
+    of_all_groups(record, servers, repairs_in_group)
+}
+
+/// Collects timed lines of text from all server groups of a run, sorted by time. `lines_of` makes the lines of one
+/// group from its record and its number of servers.
+fn of_all_groups(
+    record: &Record,
+    servers: usize,
+    lines_of: impl Fn(&Record, usize) -> Vec<(Duration, String)>,
+) -> Vec<(Duration, String)> {
+    let mut all = Vec::new();
+    for group in GroupRecord::all(record, servers) {
+        all.extend(lines_of(&group.record, group.servers()).into_iter().map(|(at, line)| (at, group.named(&line))));
+    }
+    all.sort_by_key(|(at, _)| *at);
+    all
+}
+
+fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> {
+    let trace = Trace::new(record);
+    let mut held = BTreeSet::new();
+    let of_events = trace.events.iter().filter_map(|event| match event.what {
+        Link { from, to, is_held: Some(true), .. } => held.replace((from, to)).and(None),
+        Link { from, to, is_held: Some(false), .. } => held
+            .take(&(from, to))
+            .map(|_| (event.at, format!("the held messages from {} are released", trace.name(from)))),
+        Restart | Resume => Some((event.at, trace.sentence(event)?)),
+        _ => None,
+    });
+    let of_links = |LinkChange { event, before, after }| {
+        let (was_cut, is_cut) = (before.cut_links(), after.cut_links());
+        let text = if is_cut.is_empty() {
+            "all links are repaired".to_owned()
+        } else if is_cut.iter().all(|link| was_cut.contains(link)) {
+            format!("some links are repaired, but a partition remains: {}", groups(&after))
+        } else {
+            format!("the partition changes to: {}", groups(&after))
+        };
+        was_cut.iter().any(|link| !is_cut.contains(link)).then_some((event.at, text))
+    };
+    let mut lines: Vec<_> = of_events.collect();
+    lines.dedup_by(|next, one| one.1 == next.1 && next.0 < one.0 + Duration::from_millis(1));
+    lines.extend(link_changes(&trace.events, servers).into_iter().filter_map(of_links));
+    lines
+}
+
+/// Formats the partition of a cluster, such as `S1 S3 S4 | S0 | S2`. It includes servers that are down.
+fn groups(cluster: &ClusterState) -> String {
+    let (groups, cut) = (cluster.groups(), cluster.cut_links());
+    if cut.is_empty() {
+        return "all links are up".to_owned();
+    }
+    let mut text = groups.iter().map(|group| names(group, " ")).collect::<Vec<_>>().join(" | ");
+    // Links outside those groups, and those that are open in one direction only.
+    let group_of = |server: &ServerId| groups.iter().position(|group| group.contains(server));
+    let pairs = cluster.ids().flat_map(|from| cluster.ids().map(move |to| (from, to)));
+    let open = pairs.filter(|(from, to)| group_of(from) != group_of(to) && !cut.contains(&(*from, *to)));
+    let open: Vec<String> = open.map(|(from, to)| format!("{from}>{to}")).collect();
+    if !open.is_empty() {
+        text += &format!("; links still up: {}", open.join(" "));
+    }
+    text
+}

@@ -1,0 +1,125 @@
+//! Lists the highlights, or *chapters*, of a passing run: new leaders, split votes, log repairs, crashes, partitions,
+//! and any messages that a scenario drops, delays or duplicates.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use labsim::record::Record;
+use raft_interface::{RoleName, ServerId, Term};
+
+use crate::events::descriptions::{names, span};
+use crate::events::{ClusterState, Event, GroupRecord, Trace, TypedEvent, What};
+use crate::{Step, step};
+
+/// The most highlights (chapters) that are listed for a run that passed.
+const CHAPTERS_MAX: usize = 40;
+
+/// The kind of a run's highlight, from least to most important. If there are too many, the least important go first.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Topic {
+    Diversion,
+    Partition,
+    Change,
+    Leader,
+}
+
+/// Returns the highlights of all groups, and those that a lab has narrated.
+pub(crate) fn of_run(record: &Record, servers: usize) -> Vec<Step> {
+    let mut steps = Vec::new();
+    for group in GroupRecord::all(record, servers) {
+        let trace = Trace::new(&group.record);
+        let mut own = chapters(&trace, group.servers());
+        if group.layout.name.is_none() && !group.layout.is_raft {
+            own.extend(first_calls(&trace));
+        }
+        steps.extend(own.into_iter().map(|step| Step { text: group.named(&step.text), ..step }));
+    }
+    let trace = Trace::new(record);
+    let narrated = trace.events.iter().filter(|event| event.is_highlight());
+    steps.extend(narrated.filter_map(|event| Some(step(event, event.narration()?))));
+    steps.sort_by_key(Step::event_number);
+    steps
+}
+
+fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<Step> {
+    let mut cluster = ClusterState::new(servers);
+    let won: BTreeSet<Term> = trace.events.iter().filter_map(TypedEvent::won_term).collect();
+    let mut candidates: BTreeMap<Term, Vec<ServerId>> = BTreeMap::new();
+    let mut is_in_recovery = false;
+    let chapter = |event: Event<'a>| {
+        cluster.step(event);
+        is_in_recovery |= matches!(event.what, What::Recovery);
+        if let Some(text) = event.diversion().and_then(|_| trace.sentence(event)) {
+            return Some((Topic::Diversion, step(event, text)));
+        }
+        if event.changes_partition() {
+            let text = if is_in_recovery { recovery_check(&cluster) } else { partition(&cluster) };
+            return Some((Topic::Partition, step(event, text)));
+        }
+        let server = event.node.filter(|node| (node.0 as usize) < servers)?;
+        if let Some(term) = event.won_term() {
+            return Some((Topic::Leader, step(event, format!("{server} leads term {term}"))));
+        }
+        let text = match &event.what {
+            What::Members { text, .. } if cluster.server(server)?.role == RoleName::Leader => {
+                format!("{server} appends {text}")
+            }
+            What::Crash if trace.is_exit(event) => return None,
+            What::Crash => format!("{server} crashes"),
+            What::Pause => format!("{server} is paused"),
+            What::Truncate(gone) => format!("{server} removes {}, which its leader does not have", span(gone)),
+            _ => {
+                // A candidate that reaches no majority takes no votes from another candidate.
+                let term =
+                    event.candidacy().filter(|term| !won.contains(term) && !cluster.isolated().contains(&server))?;
+                let all = candidates.entry(term).or_default();
+                all.push(server);
+                (all.len() == 2).then(|| format!("{} split the vote in term {term}", names(all, " and ")))?
+            }
+        };
+        Some((Topic::Change, step(event, text)))
+    };
+    let mut all: Vec<(Topic, Step)> = trace.events.iter().filter_map(chapter).collect();
+    for left_out in [Topic::Diversion, Topic::Partition, Topic::Change] {
+        if all.len() > CHAPTERS_MAX {
+            all.retain(|(topic, _)| *topic != left_out);
+        }
+    }
+    all.into_iter().take(CHAPTERS_MAX).map(|(_, step)| step).collect()
+}
+
+/// Lists the first call of each client. They are the highlights of servers without Raft, and give each client a column
+/// on the page.
+fn first_calls(trace: &Trace<'_>) -> Vec<Step> {
+    let mut clients = BTreeSet::new();
+    let first = |event: &TypedEvent<'_>| {
+        let What::Invoke { client, what } = event.what else { return None };
+        clients.insert(client).then(|| step(event, format!("C{client} begins with {what}")))
+    };
+    trace.events.iter().filter_map(first).take(CHAPTERS_MAX).collect()
+}
+
+/// Describes a change of the links that the final recovery check makes, so that it is not taken for a scenario's fault.
+fn recovery_check(cluster: &ClusterState) -> String {
+    if cluster.cut_links().is_empty() {
+        return "The final recovery check connects all servers".to_owned();
+    }
+    let majority = cluster.groups().into_iter().max_by_key(Vec::len).unwrap_or_default();
+    format!("The final recovery check connects only a bare majority: {}", names(&majority, " "))
+}
+
+/// Names the sides of a partition, or else the cut links if some link between the sides is still up.
+fn partition(cluster: &ClusterState) -> String {
+    let (groups, cut) = (cluster.groups(), cluster.cut_links());
+    let links_between: usize = groups.iter().map(|group| group.len() * (cluster.ids().count() - group.len())).sum();
+    if cut.is_empty() {
+        return "All links are up".to_owned();
+    }
+    if cut.len() == links_between {
+        return format!("Partition: {}", Vec::from_iter(groups.iter().map(|group| names(group, " "))).join(" | "));
+    }
+    let cut_from = |from: ServerId| {
+        let receivers = Vec::from_iter(cluster.ids().filter(|to| cut.contains(&(from, *to))));
+        (!receivers.is_empty()).then(|| format!("from {from} to {}", names(&receivers, " ")))
+    };
+    format!("Cut links: {}", Vec::from_iter(cluster.ids().filter_map(cut_from)).join(", "))
+}

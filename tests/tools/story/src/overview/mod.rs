@@ -1,0 +1,18 @@
+//! Describes a run as a whole, whatever its finding.
+//!
+//! | File | Topic |
+//! |---|---|
+//! | `needed_faults.rs`, `stalled_threads.rs` | The crashes, restarts, snapshots and lost replies that a failure depends on |
+//! | `fault_summary.rs` | Summaries of machine and network faults |
+//! | `server_table.rs` | The table of server states |
+//! | `highlights.rs` | Notable events in a passing run |
+//! | `run_divergence.rs` | The point at which two runs diverge |
+//! | `diagram_labels.rs` | Labels for the diagram on a run's HTML page |
+
+pub(crate) mod diagram_labels;
+pub(crate) mod fault_summary;
+pub(crate) mod highlights;
+pub(crate) mod needed_faults;
+pub(crate) mod run_divergence;
+pub(crate) mod server_table;
+mod stalled_threads;

@@ -1,0 +1,85 @@
+//! Tests the stories of wrong elections.
+
+use super::*;
+
+/// Returns the explanation of hand-written `elections` in term 2, each a candidate with its voters. The candidates
+/// in `leads` become leaders.
+fn story(rule: &'static str, elections: &[(u32, &[u32])], leads: &[u32]) -> Story {
+    let mut written = Written::default();
+    for server in 0..3 {
+        written.boots(server, 1, 0);
+    }
+    let term = ("term", Value::Number(2));
+    for (candidate, voters) in elections {
+        written.add(*candidate, "term", 0, std::slice::from_ref(&term));
+        written.add(*candidate, "role", 0, &[("role", "candidate".into()), term.clone()]);
+        written.message(
+            "send",
+            (*candidate, 2),
+            ("RequestVote", "request", (*candidate).into()),
+            0,
+            std::slice::from_ref(&term),
+        );
+        written.add(*candidate, "vote", 0, &[("candidate", (*candidate).into()), term.clone()]);
+        for voter in *voters {
+            let fields = [term.clone(), ("granted", true.into())];
+            written.message("deliver", (*voter, *candidate), ("RequestVote", "reply", (*candidate).into()), 0, &fields);
+        }
+        if leads.contains(candidate) {
+            written.add(*candidate, "role", 0, &[("role", "leader".into()), term.clone()]);
+        }
+    }
+    let last = elections.last().map_or(0, |(candidate, _)| *candidate);
+    written.add(last, "violation", 0, &[]);
+    Story::of(&written.record(), 3, Some(&Violation::new(Kind::Safety, rule, "it leads")))
+}
+
+#[test]
+fn a_leader_without_a_majority_is_shown_with_its_votes() {
+    assert_eq!(
+        texts(&story("Candidates.2", &[(0, &[])], &[0])),
+        ["S0 becomes a candidate in term 2 and votes for itself", "S0 becomes the leader of term 2, with 1 of 3 votes"]
+    );
+}
+
+#[test]
+fn two_leaders_of_a_term_are_shown_with_their_votes() {
+    let both = story("Figure3.ElectionSafety", &[(0, &[2]), (1, &[2])], &[0, 1]);
+    assert_eq!(both.headline, "S0 and S1 both lead term 2");
+    assert_eq!(
+        texts(&both),
+        [
+            "S0 receives S2's vote for term 2",
+            "S0 becomes the leader of term 2",
+            "S1 becomes a candidate in term 2 and votes for itself",
+            "S1 receives S2's vote for term 2",
+            "S1 becomes the leader of term 2",
+        ]
+    );
+    let alone = story("Figure3.ElectionSafety", &[(0, &[2]), (1, &[])], &[0, 1]);
+    assert_eq!(texts(&alone).last(), Some(&"S1 becomes the leader of term 2, with 1 of 3 votes"));
+}
+
+/// Returns the origin when S0, which has no view, leads with the votes of `voters`. Three of the six servers are members.
+fn origin_among_members(voters: &[u32]) -> Origin {
+    let mut written = Written::default();
+    written.add(0, "membership", 0, &numbers([("server", 0), ("first_members", 3)]));
+    let fields = [("term", 2_u64.into()), ("granted", true.into())];
+    for voter in [1, 2] {
+        written.message("send", (0, voter), ("RequestVote", "request", voter.into()), 0, &fields);
+    }
+    for voter in [1, 2] {
+        let reply = [("term", 2_u64.into()), ("granted", voters.contains(&voter).into())];
+        written.message("deliver", (voter, 0), ("RequestVote", "reply", voter.into()), 0, &reply);
+        written.add(0, "flow", 0, &[("action", "lock".into()), ("place", "raft/src/a.rs:1:1".into())]);
+    }
+    written.message("send", (0, 1), ("AppendEntries", "request", 9), 0, &fields);
+    written.add(0, "fail", 0, &[("provided", Value::List(Vec::new()))]);
+    Origin::of(&written.record(), 6, &finding(Code::TwoLeaders, 0).term(2)).unwrap()
+}
+
+#[test]
+fn a_majority_of_votes_is_that_of_the_members() {
+    assert_eq!(origin_among_members(&[1]).place, None);
+    assert!(origin_among_members(&[]).place.is_some());
+}

@@ -1,0 +1,135 @@
+//! Shows the calls and the narrated events that a lab's check cites, and what became of each call's requests.
+
+use labsim::node::NodeId;
+use raft_interface::RoleName;
+
+use super::Walk;
+use super::Weight::{Cited, Context, Evidence};
+use crate::events::What::{Crash, Loss, Role};
+use crate::events::descriptions::seconds;
+use crate::events::sentences::{entry, quote, says};
+use crate::events::{Body, Ending, Event, LossCause, Message};
+use crate::facts::{ClientCall, Request};
+
+impl<'a> Walk<'a> {
+    pub(crate) fn show_cited(&mut self) {
+        let run = self.run;
+        let calls = run.cited_calls();
+        let values = Vec::from_iter(calls.iter().filter_map(|call| outcome(call.result?.1)));
+        for call in &calls {
+            let own = call.result.and_then(|(_, ending)| outcome(ending));
+            self.show_call(call, values.iter().find(|other| Some(*other) != own.as_ref()).map(String::as_str));
+        }
+        run.cited().filter(|event| event.narration().is_some()).for_each(|event| self.show(Cited, event));
+    }
+
+    /// Shows a call and its notable requests. If its result is long, the line shows where that differs from `other`.
+    pub(crate) fn show_call(&mut self, call: &ClientCall<'a>, other: Option<&str>) {
+        let ClientCall { invoke, client, what, .. } = *call;
+        let mut notable = self.notable_requests(call);
+        match call.result.filter(|(result, _)| result.number < self.run.end.number) {
+            Some((result, ending)) => {
+                let mut text = format!("C{client}'s {}, called at {}, returns", quote(what, None), seconds(invoke.at));
+                text.extend(outcome(ending).map(|value| format!(" {}", quote(&value, other))));
+                // A call that has gone smoothly needs only one line.
+                if let [Request { arrivals, is_answered: true, .. }] = notable[..]
+                    && let [arrival] = arrivals[..]
+                    && let Some(own) = arrival.entry().filter(|_| !self.run.is_replaced(arrival))
+                {
+                    text += &format!("; {} appended its last request as {}", self.trace.actor(arrival), entry(own));
+                    notable.clear();
+                }
+                self.tell(Cited, result, text);
+            }
+            None => self.show(Cited, invoke),
+        }
+        let messages = Vec::from_iter(notable.iter().filter_map(|request| request.send.sent()));
+        for request in notable {
+            let other = messages.iter().rfind(|other| Some(other.body) != request.send.sent().map(|own| own.body));
+            self.show_request(request.send, other.copied());
+        }
+    }
+
+    /// Returns a call's last request, and the first and the last earlier one to that method that may have had an effect.
+    fn notable_requests<'c>(&self, call: &'c ClientCall<'a>) -> Vec<&'c Request<'a>> {
+        let Some(last) = call.last_request() else { return Vec::new() };
+        let is_notable = |request: &&Request<'a>| {
+            let server = request.send.sent().and_then(|sent| self.run.topology.locate(NodeId(sent.to.0)));
+            if server.is_some_and(|(group, _)| group.is_raft) {
+                return request.arrivals.iter().any(|arrival| arrival.entry().is_some());
+            }
+            let is_retried = request.digest.is_some() && request.digest == last.digest;
+            request.arrivals.len() > 1 || !request.is_answered && (is_retried || !request.arrivals.is_empty())
+        };
+        let earlier = call.requests.iter().filter(|request| request.send.number != last.send.number);
+        let method = |request: &Request<'a>| request.send.sent().map(|sent| sent.method);
+        let mut earlier = earlier.filter(|request| method(request) == method(last)).filter(is_notable);
+        let mut notable = Vec::from_iter(earlier.next().into_iter().chain(earlier.next_back()));
+        if !notable.is_empty() || call.result.is_none() || is_notable(&last) {
+            notable.push(last);
+        }
+        notable
+    }
+
+    /// Shows what became of a request and of its first duplicate. The quote shows where it differs from `other`.
+    pub(crate) fn show_request(&mut self, send: Event<'a>, other: Option<Message<'a>>) -> Option<()> {
+        let request = send.sent()?;
+        let arrivals = self.run.request(send)?.arrivals;
+        let [client, server] = [request.from, request.to].map(|node| self.trace.name(node));
+        let mut text = format!("{client} sends {} to {server}", says(request, other));
+        match arrivals.first() {
+            Some(arrival) => text += &self.handling(arrival, send),
+            None if self.trace.of_call(request.call).any(is!(Loss { .. })) => text += ", but the request is lost",
+            None => {}
+        }
+        let has_effect =
+            arrivals.iter().any(|arrival| arrival.entry().is_some() || self.trace.reply_to(arrival).is_some());
+        self.tell(if has_effect { Evidence } else { Context }, send, text);
+
+        let copy = arrivals.get(1)?;
+        let text = format!("A duplicate of the request that {client} sent at {} reaches {server}", seconds(send.at));
+        self.tell(Evidence, copy, text + &self.handling(copy, copy));
+        Some(())
+    }
+
+    /// Describes what a server does with the request that arrives in `arrival`, as a clause for the line of `told`.
+    fn handling(&self, arrival: Event<'a>, told: Event<'a>) -> String {
+        let when = |event: Event<'_>| match seconds(event.at) {
+            time if time == seconds(told.at) => String::new(),
+            time => format!(" at {time}"),
+        };
+        let reply = self.trace.reply_to(arrival);
+        let mut open =
+            self.trace.on_node_after(arrival).take_while(|event| reply.is_none_or(|it| event.number < it.number));
+        let fate = if self.run.is_replaced(arrival) { " (later replaced)" } else { "" };
+        let mut deeds = Vec::from_iter(arrival.entry().map(|own| format!("appends it as {}{fate}", entry(own))));
+        match (reply, open.clone().find(is!(Crash))) {
+            (Some(reply), _) => {
+                let contents = reply.sent().filter(|it| matches!(it.body, Body::Other(Some(_))));
+                let contents = contents.map_or(String::new(), |it| format!(" {}", says(it, None)));
+                deeds.push(format!("answers{contents}{}", when(reply)));
+            }
+            (None, Some(crash)) => deeds.push(format!("crashes{} before it answers", when(crash))),
+            (None, None) if self.trace.is_complete() => {
+                let deposed = open.find(is!(Role { before: RoleName::Leader, .. })).filter(|_| !deeds.is_empty());
+                deeds.extend(deposed.map(|event| format!("loses its leadership{}", when(event))));
+                deeds.push("has not answered".to_owned());
+            }
+            (None, None) => {}
+        }
+        let loss = reply.and_then(|reply| self.run.loss_of(reply)).map_or("", |why| match why {
+            LossCause::Unawaited => "; no thread is waiting for that reply",
+            _ => "; the reply is lost",
+        });
+        if deeds.is_empty() { String::new() } else { format!(", which {}{loss}", deeds.join(" and ")) }
+    }
+}
+
+/// Returns what a call has returned, as a story quotes it.
+fn outcome(ending: Ending<'_>) -> Option<String> {
+    match ending {
+        Ending::Done | Ending::Reply("") => None,
+        Ending::Value(value) => Some(format!("{value:?}")),
+        Ending::Unusual(text) | Ending::Reply(text) => Some(text.to_owned()),
+    }
+}

@@ -1,0 +1,117 @@
+//! Collects the lines of a story, and keeps the most important ones.
+
+use std::cmp::Reverse;
+
+use super::Walk;
+use crate::events::Event;
+use crate::events::descriptions::source_line;
+use crate::{Step, Story};
+
+/// The most lines of a story, without the faults that the run needs. A race of two controllers needs this many.
+const LINES_MAX: usize = 8;
+
+/// How much a story needs a line. If there is no room for all lines, the lightest go first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Weight {
+    Context,
+    Evidence,
+    /// The wrong value has passed through this event.
+    Path,
+    /// The check has cited this event.
+    Cited,
+}
+
+pub(super) struct Line {
+    weight: Weight,
+    step: Step,
+}
+
+impl<'a> Walk<'a> {
+    /// Adds the usual sentence for `event`, if there is such an event and such a sentence.
+    pub(super) fn show(&mut self, weight: Weight, event: impl Into<Option<Event<'a>>>) {
+        let Some(event) = event.into() else { return };
+        if let Some(known) = self.lines.iter_mut().find(|line| line.step.event == event.number) {
+            known.weight = known.weight.max(weight);
+        } else if let Some(text) = self.trace.sentence(event) {
+            self.tell(weight, event, text);
+        }
+    }
+
+    pub(crate) fn show_evidence(&mut self, event: Event<'a>) {
+        self.show(Weight::Evidence, event);
+    }
+
+    /// Adds a line in place of any other for `event`.
+    pub(super) fn tell(&mut self, weight: Weight, event: Event<'a>, text: String) {
+        let place = event.place().or(event.site()).filter(|place| self.run.is_own(place));
+        let step = Step { event: event.number, at: event.at, text, place: place.map(source_line) };
+        match self.lines.iter_mut().find(|line| line.step.event == event.number) {
+            Some(known) => *known = Line { weight: known.weight.max(weight), step },
+            None => self.lines.push(Line { weight, step }),
+        }
+    }
+
+    /// Adds a line to the path of the wrong value. `words` follow the name of the event's node.
+    pub(super) fn pass(&mut self, event: Event<'a>, words: impl AsRef<str>) {
+        self.tell(Weight::Path, event, self.trace.actor(event) + words.as_ref());
+    }
+
+    /// Adds the line that states the finding.
+    pub(super) fn conclude(&mut self, event: Event<'a>, text: String) {
+        self.tell(Weight::Cited, event, text);
+        self.conclusion = Some(event.number);
+    }
+
+    /// Returns true if the lines show the path of the wrong value.
+    pub(crate) fn has_path(&self) -> bool {
+        self.lines.iter().any(|line| line.weight == Weight::Path)
+    }
+
+    /// Adds the finding's evidence, and returns the story.
+    pub(crate) fn into_story(mut self) -> Story {
+        let subjects = super::subjects::of(self.run);
+        if subjects.is_empty() {
+            self.show_cited();
+        }
+        self.with_subjects(subjects)
+    }
+
+    /// Returns the story with the evidence about `subjects`, which ends with the finding.
+    pub(crate) fn with_subjects(mut self, subjects: &[super::Subject]) -> Story {
+        self.story.facts = self.run.contradiction();
+        for subject in subjects {
+            self.show_subject(*subject);
+        }
+        if self.lines.is_empty() {
+            self.show_causes();
+        }
+        let has_cited = self.lines.iter().any(|line| line.weight == Weight::Cited);
+        if self.conclusion.is_none() && (!has_cited || self.run.finding.waited_since.is_some()) {
+            self.lines.push(Line { weight: Weight::Cited, step: self.run.finding_step() });
+        }
+        self.added_to(Story::default())
+    }
+
+    /// Adds what the walk has found to the story that an explainer has told.
+    pub(crate) fn added_to(mut self, told: Story) -> Story {
+        self.lines.retain(|line| told.steps.iter().all(|step| step.event != line.step.event));
+        self.lines.sort_by_key(|line| line.step.event);
+        // The two ends of a story matter more than its middle, which only passes the value on.
+        while self.lines.len() > LINES_MAX {
+            let last = self.lines.len() - 1;
+            let lightest = (0..last).min_by_key(|at| (self.lines[*at].weight, *at < 2, Reverse(last - at)));
+            self.lines.remove(lightest.unwrap_or(0));
+        }
+
+        let mut story = if told.steps.is_empty() { self.story.clone() } else { told };
+        for Line { step, .. } in self.lines {
+            let position = story.steps.iter().position(|known| known.event > step.event);
+            story.steps.insert(position.unwrap_or(story.steps.len()), step);
+        }
+        story.hint = story.hint.or(self.story.hint);
+        story
+            .beside
+            .extend(self.story.beside.into_iter().filter(|note| !story.beside.contains(note)).collect::<Vec<_>>());
+        story
+    }
+}
