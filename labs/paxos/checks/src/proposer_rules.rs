@@ -96,7 +96,7 @@ impl ProposerRules {
         let promisers = count_acceptors(promises.iter());
         if !self.is_majority(promisers) {
             let message = format!("{} with promises from only {promisers} of {} acceptors", proposes(), self.acceptors);
-            let finding = TOO_FEW_PROMISES.finding(message).origin(None, "check how the clerk counts promises");
+            let finding = TOO_FEW_PROMISES.finding(message).origin(None, "the bug is in how the clerk counts promises");
             let completes_majority = self.is_majority(promisers + self.late_promises.len());
             let Some((earlier, late)) = self.late_promises.last().filter(|_| completes_majority) else {
                 return Some(finding.evidence(evidence()));

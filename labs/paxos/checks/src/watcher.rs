@@ -111,9 +111,9 @@ impl Watcher {
                 state_text(&first_state)
             );
             // Depending on the design, either the clerk or the acceptors are responsible for keeping ballots unique.
-            let advice = "check that a clerk never reuses a ballot, or that acceptors never promise one twice";
+            let guess = "a clerk reuses a ballot, or the acceptors promise one twice";
             let evidence = [first_at, at].into_iter().chain(clerk.last_promises(request));
-            TWO_STATES.finding(message).evidence(evidence).origin(None, advice)
+            TWO_STATES.finding(message).evidence(evidence).origin(None, guess)
         })
     }
 

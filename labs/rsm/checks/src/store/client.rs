@@ -117,10 +117,8 @@ impl RecordedClerk {
         let (index, answer) = calls.indexed_call(call.clone(), || send(clerk, call));
 
         // FirstAttempt: a put may return `Maybe` only if the clerk retried it.
-        let last_retry = cluster.traffic.lock().last_retry_of(calls.number());
-
-        if let Some(retried_at) = last_retry {
-            cluster.retried_calls.lock().insert(index, retried_at);
+        if cluster.traffic.lock().has_retried(calls.number()) {
+            cluster.retried_calls.lock().insert(index);
         } else if answer == Answer::Maybe {
             let put = cluster.clients.history()[index].clone();
             let message = format!("{put}, although the clerk did not retry");

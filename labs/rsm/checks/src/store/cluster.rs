@@ -1,12 +1,11 @@
 //! Runs a student's `KvServer` on each server, waits for clients, and checks their history (OneStore, FirstAttempt).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
 use grading::harness::{RaftGroup, Setup};
 use labrpc::{CallPhase, ObservedMessage};
-use labsim::time::Duration;
 use linear::versioned::{self, Answer, Call};
 use parking_lot::Mutex;
 use rsm::KvServer;
@@ -22,8 +21,8 @@ pub(super) struct Cluster {
     group: RaftGroup,
     pub(super) clients: Clients<Call, Answer>,
     pub(super) traffic: Arc<Mutex<Traffic>>,
-    /// The time of the last retry of each retried call, keyed by the call's index in the history.
-    pub(super) retried_calls: Arc<Mutex<BTreeMap<usize, Duration>>>,
+    /// The positions of the retried calls in the history.
+    pub(super) retried_calls: Arc<Mutex<BTreeSet<usize>>>,
     /// The highest version of each key that a call has returned.
     pub(super) versions: Arc<Mutex<BTreeMap<String, u64>>>,
 }
@@ -110,12 +109,12 @@ impl Cluster {
 }
 
 /// Returns a finding unless `calls` are linearizable. `retried` has the time of each retried call's last retry.
-fn violation(calls: &[Operation<Call, Answer>], retried: &BTreeMap<usize, Duration>) -> Option<Finding> {
+fn violation(calls: &[Operation<Call, Answer>], retried: &BTreeSet<usize>) -> Option<Finding> {
     let history = Vec::from_iter(calls.iter().map(for_checker));
     let breach = versioned::check(&history)?;
 
     // If a retried put reported failure but explains the key's state, suspect the clerk rather than the store.
-    let denied = breach.refused_writers.iter().copied().find(|put| retried.contains_key(put));
+    let denied = breach.refused_writers.iter().copied().find(|put| retried.contains(put));
     let cited = breach.cited(denied).into_iter().map(|call| calls[call].moment());
     let finding = match denied {
         Some(put) => APPLIED_PUT_DENIED
@@ -127,7 +126,7 @@ fn violation(calls: &[Operation<Call, Answer>], retried: &BTreeMap<usize, Durati
             .wrong(WrongFact::Result(calls[put].moment())),
         None => STORE_NOT_LINEARIZABLE.finding(breach.message).wrong(WrongFact::Reply(calls[breach.bad].moment())),
     };
-    Some(finding.evidence(cited.chain(denied.map(|put| retried[&put]))))
+    Some(finding.evidence(cited))
 }
 
 fn for_checker(operation: &Operation<Call, Answer>) -> versioned::Operation {
@@ -151,6 +150,7 @@ fn check_method(testbed: &Testbed, message: &ObservedMessage<'_>, methods: &[&st
 
 #[cfg(test)]
 mod tests {
+    use labsim::time::Duration;
     use testbed::History;
 
     use super::*;
@@ -166,10 +166,7 @@ mod tests {
                 labsim::thread::sleep(Duration::from_millis(1));
                 calls.end(index, answer);
             }
-            (
-                violation(&calls, &[(0, Duration::ZERO)].into()).unwrap(),
-                Vec::from_iter(calls.iter().map(Operation::moment)),
-            )
+            (violation(&calls, &[0].into()).unwrap(), Vec::from_iter(calls.iter().map(Operation::moment)))
         });
         outcome.result.unwrap()
     }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use labrpc::{CallPhase, Diversion, ObservedMessage};
-use labsim::time::Duration;
 use testbed::{FaultRule, Leg, MessageId, narrate};
 
 #[derive(Default)]
@@ -23,8 +22,6 @@ struct Counts {
     replies: u64,
     /// The number of requests since the client's latest call began.
     attempts: u64,
-    /// When the latest call was last retried, if at all.
-    last_retry: Option<Duration>,
 }
 
 impl Traffic {
@@ -36,12 +33,11 @@ impl Traffic {
     pub(super) fn begin_call(&mut self, client: u64) {
         let counts = self.clients.entry(client).or_default();
         counts.attempts = 0;
-        counts.last_retry = None;
     }
 
-    /// Returns when `client` last retried its latest call, or `None` if it sent at most one request for that call.
-    pub(super) fn last_retry_of(&self, client: u64) -> Option<Duration> {
-        self.clients.get(&client)?.last_retry
+    /// Returns true if `client` has sent more than one request for its latest call.
+    pub(super) fn has_retried(&self, client: u64) -> bool {
+        self.clients.get(&client).is_some_and(|counts| counts.attempts > 1)
     }
 
     /// Records a request from `client` or a reply to it. Returns the fault to apply to the message, if any.
@@ -55,7 +51,7 @@ impl Traffic {
                     let server = message.server;
                     let text =
                         || format!("C{client} sends attempt {} of its call to {}", counts.attempts, server.name());
-                    counts.last_retry = Some(narrate(text));
+                    narrate(text);
                 }
                 self.methods.insert(message.method);
                 self.arrivals.insert(message.call, 0);

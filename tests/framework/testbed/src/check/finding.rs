@@ -235,8 +235,8 @@ impl Finding {
     }
 
     /// Makes the narrated event at the time `at` the main location of the report, as a place to start. That event needs
-    /// the field `place`, and `label` says what happened there. If `at` is `None`, the report marks no line, and `label`
-    /// should say where to look.
+    /// the field `place`, and `label` says what happened there. If `at` is `None`, the report marks no line, and shows
+    /// `label` as its guess, unless the finding has another.
     #[must_use]
     pub fn origin(self, at: Option<Duration>, label: impl Into<String>) -> Self {
         Self { blame: Some(Box::new(Blame { at, place: None, label: label.into() })), ..self }

@@ -254,11 +254,9 @@ impl RecoveryCheck {
         }
         let has_saved = super::has_past(&disk::image_of(model.group.node(server)));
         let Some(field) = self.restored.missing(promise).filter(|_| has_saved) else { return finding };
-        let advice = format!(
-            "{server} has synced its disk, so check that the saved data contains the new {field} and that \
-             `Raft::new` restores it"
-        );
-        finding.origin(None, advice)
+        let guess =
+            format!("the data that {server} has synced lacks the new {field}, or `Raft::new` does not restore it");
+        finding.origin(None, guess)
     }
 
     /// Returns the line of the constructor at which a restarted server replaces the contents of its disk, if it does so.

@@ -230,7 +230,7 @@ pub fn show(command: &Bytes) -> String {
 /// Formats two different commands. If [`show`] omits all the bytes in which they differ, adds the first such byte.
 fn show_both(one: &Bytes, other: &Bytes) -> [String; 2] {
     let commands = [one, other];
-    let shown = commands.map(|command| show(command));
+    let shown = commands.map(show);
     match one.iter().zip(other).position(|(one, other)| one != other) {
         Some(offset) if shown[0] == shown[1] => {
             commands.map(|command| format!("{} with {:02x} at offset {offset}", shown[0], command[offset]))

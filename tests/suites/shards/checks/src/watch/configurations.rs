@@ -61,8 +61,14 @@ impl Configurations {
         proposals.chain(self.claims.iter().filter(move |(claimed, _)| *claimed == number).map(|(_, at)| *at))
     }
 
-    /// Checks that the Installs with this number all belong to one configuration.
-    pub(super) fn check_installs(&self, number: ConfigNumber, shards: &[ShardHistory]) -> Option<Finding> {
+    /// Checks that the Installs with this number all belong to one configuration. `called_at` is the start of the
+    /// controller's call that has sent the last phase.
+    pub(super) fn check_installs(
+        &self,
+        number: ConfigNumber,
+        shards: &[ShardHistory],
+        called_at: Option<Duration>,
+    ) -> Option<Finding> {
         let rivals = self.proposed.get(&number).filter(|rivals| rivals.len() > 1)?;
         let answers = shards.iter().flat_map(ShardHistory::first_answers);
         let installs = answers.filter(|done| (done.step.kind, done.step.number) == (StepKind::Install, number));
@@ -80,9 +86,9 @@ impl Configurations {
             last.group, last.step
         );
         let first = published.map_or(installs[0].at, |(_, at)| *at);
-        let finding =
-            Finding::quoting(Code::TwoConfigurations, text).evidence(self.moments_of(number).chain([first, last.at]));
-        Some(finding.origin(None, "check how a controller claims the number of a configuration"))
+        let moments = self.moments_of(number).chain(called_at).chain([first, last.at]);
+        let finding = Finding::quoting(Code::TwoConfigurations, text).evidence(moments);
+        Some(finding.origin(None, "the bug is in how a controller claims the number of a configuration"))
     }
 }
 

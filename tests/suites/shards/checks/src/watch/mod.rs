@@ -278,6 +278,7 @@ impl Watcher {
             Reply::WrongVersion => Reply::WrongVersion,
             Reply::Unknown => Reply::Unknown,
         });
+        let called_at = rpc.called_at;
         let (route, begun, arrived, floor) = (rpc.route.clone(), rpc.begun, rpc.open.1, rpc.current_before);
         match (rpc.purpose.clone(), route.group, reply) {
             (Purpose::Read(shard) | Purpose::Write(shard), Some(group), Reply::Done(_)) => {
@@ -291,7 +292,7 @@ impl Watcher {
                 self.add(warning);
                 if is_first {
                     self.last_step_at = labsim::elapsed();
-                    let finding = self.configurations.check_installs(step.number, &self.shards);
+                    let finding = self.configurations.check_installs(step.number, &self.shards, called_at);
                     self.add(finding);
                 }
             }
