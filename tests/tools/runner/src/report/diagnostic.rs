@@ -187,6 +187,14 @@ impl Diagnostic<'_> {
         self.render_with(excerpt.as_ref(), style)
     }
 
+    /// Renders the diagnostic without the rows that contain only the gutter's bar.
+    pub(super) fn render_compact(&self, style: Style) -> String {
+        let plain = self.render(Style { has_color: false, ..style });
+        let text = self.render(style);
+        let rows = text.split_inclusive('\n').zip(plain.lines());
+        rows.filter(|(_, plain)| plain.trim() != "|").map(|(row, _)| row).collect()
+    }
+
     fn render_with(&self, excerpt: Option<&Excerpt>, style: Style) -> String {
         let level = if self.is_warning { Level::WARNING } else { Level::ERROR };
         let title = at_most(wrapped(self.title, title_width(self.code), 0), style.limit(TITLE_LINES_MAX)).join("\n");

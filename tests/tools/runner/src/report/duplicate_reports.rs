@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use super::diagnostic::{COLUMNS, Style, wrapped};
+use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, wrapped};
+use super::run_facts::{command, runs_of};
 use super::run_report::{full_report, repeated_report};
+use super::test_command::test_command;
 use crate::run::{FailureSignature, Report, Run};
 use grading::check::{Class, CodeDefinition, Kind, Signature};
 use grading::suites::handout_steps;
@@ -98,6 +100,20 @@ impl FullReports {
         }
         (*earliest != own).then(|| earliest.1.clone())
     }
+}
+
+/// Formats a brief report of a failed run that refers to `first_test`, where the same bug is reported in full.
+pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> String {
+    let Some(finding) = report.run.finding() else { return String::new() };
+    let title = format!("see {first_test}");
+    let code = finding.definition().name();
+    // Only a full report traces a violation to its origin, so this line may not be at fault.
+    let place = finding.place.as_deref().filter(|_| finding.class() != Class::Safety);
+    let command =
+        if style.is_cargo_test { test_command(report.run.job, runs_of(report), false) } else { command(report, style) };
+    let notes = vec![Note::verbatim("report", [command])];
+    let source_lines = SourceLines::None;
+    Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines, notes }.render_compact(style)
 }
 
 /// What a report says about the cause of a failure, without the numbers that differ between runs.
@@ -240,8 +256,7 @@ mod tests {
     fn a_folded_report_has_a_command_and_no_empty_gutter() {
         for finding in [Finding::new(Code::NotLinearizable), Finding::new(Code::Panic).place(Some(Location::caller()))]
         {
-            let text =
-                crate::report::repeated(&Run::sample("count_2b", 1, Some(finding)).into(), "a", Style::default());
+            let text = repeated(&Run::sample("count_2b", 1, Some(finding)).into(), "a", Style::default());
             assert!(text.lines().last().is_some_and(|line| line.contains("= report: ")), "{text}");
             assert!(!text.lines().any(|line| line.trim() == "|"), "{text}");
         }

@@ -17,7 +17,7 @@ use guide::stub::Stub;
 
 use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_title, wrapped};
 use super::possible_causes::explanation;
-use super::run_facts::{command, runs_of};
+use super::run_facts::runs_of;
 use super::run_json::{FindingFields, RunSummary};
 use super::run_report::screen;
 use super::source_excerpt::split_place;
@@ -448,25 +448,6 @@ pub(crate) fn warnings(report: &Report, style: Style, mut is_wanted: impl FnMut(
         text += "\n";
     }
     text
-}
-
-/// Formats a brief report of a failed run that refers to `first_test`, where the same bug is reported in full.
-pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> String {
-    let Some(finding) = report.run.finding() else { return String::new() };
-    let title = format!("see {first_test}");
-    let code = finding.definition().name();
-    // Only a full report traces a violation to its origin, so this line may not be at fault.
-    let place = finding.place.as_deref().filter(|_| finding.class() != Class::Safety);
-    let command =
-        if style.is_cargo_test { test_command(report.run.job, runs_of(report), false) } else { command(report, style) };
-    let notes = vec![Note::verbatim("report", [command])];
-    let source_lines = SourceLines::None;
-    let text =
-        Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines, notes }.render(style);
-    // The renderer draws an empty gutter above the note, even if there is no source to separate it from.
-    let mut lines = Vec::from_iter(text.split_inclusive('\n'));
-    lines.remove(lines.len() - 2);
-    lines.concat()
 }
 
 #[cfg(test)]

@@ -1,7 +1,5 @@
 //! Finds the steps of the student's code that handled or produced a message, by their order within a thread.
 
-use std::collections::BTreeSet;
-
 use super::Run;
 use crate::events::Action::{Lock, Put, Request, Spawn, Take};
 use crate::events::What::{Call, Compact, Deadline, Deliver, Flow, Invoke, Restart, Timer};
@@ -19,12 +17,8 @@ impl<'a> Run<'a> {
         }
 
         // Without a view, skip helpers that other threads call too, such as one that only checks for `kill`.
-        let name = self.trace.thread_name(arrival);
-        let of_others =
-            self.trace.events.iter().filter(|event| event.does(Lock) && self.trace.thread_name(event) != name);
-        let shared = BTreeSet::from_iter(of_others.map(|section| section.place()));
         let mut sections = handler.filter(is!(Flow(Lock)));
-        sections.clone().find(|section| !shared.contains(&section.place())).or_else(|| sections.next())
+        sections.clone().find(|section| !self.is_lock_helper(section)).or_else(|| sections.next())
     }
 
     /// Returns the last critical section before `event` in its thread, or else in the thread that spawned or woke it.

@@ -391,6 +391,21 @@ fn a_put_that_erases_a_claim_is_shown_and_is_not_called_a_claim() {
 }
 
 #[test]
+fn a_rival_install_is_shown_with_the_call_that_sent_it() {
+    let found = stories(|run| {
+        run.watcher.propose(&config(2, 3), Duration::ZERO);
+        run.change(2);
+        labsim::thread::sleep(Duration::from_millis(1));
+        run.watcher.call_begins(&"controller0".into(), None);
+        labsim::thread::sleep(Duration::from_millis(1));
+        run.step_with(3, (Install, 2), DATA, OK);
+    });
+    let (finding, story) = &found[0];
+    assert_eq!(finding.code, TwoConfigurations);
+    assert!(story.iter().any(|line| line.starts_with("controller0 calls ")), "{story:#?}");
+}
+
+#[test]
 fn an_outdated_phase_is_attributed_to_its_controller_and_not_to_the_group_that_refuses_it() {
     let mut found = stories(|run| {
         labsim::thread::sleep(Duration::from_millis(1));
