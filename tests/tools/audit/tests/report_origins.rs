@@ -94,7 +94,7 @@ fn a_mixed_snapshot_is_traced_to_its_sender() {
     Report::of("snapshot-read-late", "run swarm_2d --seed 0")
         .marks("\"InstallSnapshot\"")
         .says("sends snapshot data up to entry")
-        .says("= noticed at: ");
+        .says("= noticed after: ");
 }
 
 #[test]

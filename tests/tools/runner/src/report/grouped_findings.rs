@@ -358,7 +358,7 @@ impl Bug {
     fn brief(&self) -> String {
         let Occurrence { sentence, place, arguments, flags, .. } = &self.occurrences[0];
         let level = if self.is_warning { "warning" } else { "error" };
-        let noticed = if self.class == Class::Safety { "noticed at " } else { "" };
+        let noticed = if self.class == Class::Safety { "noticed after " } else { "" };
         let place = place.as_deref().and_then(split_place);
         let place = place.map_or(String::new(), |(file, line, _)| format!(" ({noticed}{file}:{line})"));
         let title = wrapped(&format!("{level}[{}]: {sentence}{place}", self.name), COLUMNS, 2).join("\n");
@@ -389,7 +389,7 @@ impl Bug {
         let first = &self.occurrences[0];
         let mut place = first.place.as_deref();
         // Only a full report traces a violation to its origin, so this line may not be at fault.
-        let mut notes = vec![Note::of("noticed at", place.take_if(|_| self.class == Class::Safety), 0)];
+        let mut notes = vec![Note::of("noticed after", place.take_if(|_| self.class == Class::Safety), 0)];
         if self.class == Class::Warning {
             notes.push(Note::of("why", CodeDefinition::find(&self.name).map(CodeDefinition::reason), 0));
             notes.push(Note::of("guess", &first.guess, 0));
@@ -412,7 +412,7 @@ impl Bug {
         let seen = (self.runs > 1).then(|| format!("in {} runs of {tests}", self.runs));
         let other = |case: &Occurrence| {
             let what = match (&case.place, case.figure == self.occurrences[0].figure) {
-                (Some(place), true) if self.class == Class::Safety => format!("noticed at {place}"),
+                (Some(place), true) if self.class == Class::Safety => format!("noticed after {place}"),
                 (Some(place), true) => format!("at {place}"),
                 (Some(place), false) => format!("{}, at {place}", case.sentence),
                 (None, _) => case.sentence.clone(),

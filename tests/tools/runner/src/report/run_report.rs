@@ -41,7 +41,8 @@ pub(crate) fn full_report(report: &Report, style: Style) -> String {
 pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let elsewhere = vec![Note::of("see", [format!("the same bug as in {earlier}, above")], 0)];
-    let is_shown = |note: &Note| ["note", "noticed", "noticed at", "run", "see", "page", "again"].contains(&note.name);
+    let is_shown =
+        |note: &Note| ["note", "noticed", "noticed after", "run", "see", "page", "again"].contains(&note.name);
     render(report, finding, Layout { elsewhere, ..Layout::default() }, &is_shown, style)
 }
 
@@ -139,7 +140,7 @@ fn render(
     let moved = traced.filter(|traced| traced.place != finding.place);
     let mut notes = vec![
         Note::of("origin", traced.filter(|traced| traced.place.is_none()).map(|traced| &traced.label), 0),
-        Note::of("noticed at", moved.and(finding.place.as_ref()), 0),
+        Note::of("noticed after", moved.and(finding.place.as_ref()), 0),
         Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", rule_of(finding), 0),
@@ -429,7 +430,7 @@ mod tests {
         for (place, expected) in [(Some("origin.rs:1:1"), "--> origin.rs:1:1"), (None, "= origin: label")] {
             report.origin = serde_json::from_value(serde_json::json!({ "place": place, "label": "label" })).unwrap();
             let text = full_report(&report, Style::default());
-            assert!(text.contains(expected) && text.contains("= noticed at: noticed.rs:2:1"), "{text}");
+            assert!(text.contains(expected) && text.contains("= noticed after: noticed.rs:2:1"), "{text}");
             assert!(!text.contains("--> noticed.rs"), "{text}");
         }
     }

@@ -57,7 +57,9 @@ pub(super) fn story(report: &Report, room: usize) -> Vec<String> {
     }
     let line = |same: &[(Duration, &String)]| {
         let times = if same.len() > 1 { format!(", {} times", same.len()) } else { String::new() };
-        format!("{} {}{times}", timestamp(same[0].0), same[0].1)
+        let [first, last] = [same[0].0, same[same.len() - 1].0].map(timestamp);
+        let until = if first == last { String::new() } else { format!(" until {}", last.trim_start()) };
+        format!("{first} {}{times}{until}", same[0].1)
     };
     let mut lines: Vec<String> = shown.chunk_by(|one, next| one.1 == next.1).map(line).collect();
     let room = room.max(2);

@@ -103,7 +103,13 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
     let first = (faults.len().saturating_sub(EVENTS_MAX)..faults.len()).find(fits).unwrap_or(faults.len());
     let mut lines = run.lines(&faults[first..]);
     if let Some(earliest) = faults[..first].iter().min_by_key(|fault| fault.event.number).filter(|_| is_shrunk) {
-        let text = format!("{first} more crashes, restarts, snapshots and lost replies start here (see the run page)");
+        let kinds = BTreeSet::from_iter(faults[..first].iter().map(|fault| match fault.event.what {
+            Crash | Restart => "crashes or restarts",
+            Snapshot(_) => "snapshots",
+            Loss { .. } => "lost replies",
+            _ => "injected faults",
+        }));
+        let text = format!("{first} more events start here: {} (see the run page)", Vec::from_iter(kinds).join(", "));
         lines.push(Step { place: None, ..step(earliest.event, text) });
     }
     for line in lines {

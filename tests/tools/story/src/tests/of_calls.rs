@@ -144,12 +144,12 @@ fn a_lost_write_is_not_told_from_a_wrong_read() {
     assert_eq!(
         story.beside,
         [
-            "the read is in the log 2 times, from entry 2 to entry 3",
-            "the record cannot tell a wrong state, such as a lost write, from a wrong read"
+            "the later call is in the log 2 times, from entry 2 to entry 3",
+            "the tests cannot tell whether the service's state, its reply or the client's use of it is wrong"
         ]
     );
     assert!([write[0], reads[1]].iter().all(|section| story.steps.iter().any(|step| step.event == *section)));
-    assert_eq!((&*origin.label, origin.is_proven), ("the service handles both the write and the read here", false));
+    assert_eq!((&*origin.label, origin.is_proven), ("the service handles the entries of both calls here", false));
 }
 
 #[test]

@@ -89,6 +89,15 @@ fn a_rejected_request_is_not_the_source_of_an_entry() {
 }
 
 #[test]
+fn two_entries_that_were_both_committed_properly_get_no_guess() {
+    let mut run = Run::default();
+    run.commits(0, 2, 1, 7);
+    run.commits(1, 2, 2, 8);
+    let (story, origin) = run.explain(3, 1);
+    assert_eq!((story.hint, &*origin.label), (None, "unknown; the servers have no `View`"));
+}
+
+#[test]
 fn an_acknowledgment_from_an_earlier_term_leads_to_the_section_that_won_the_election() {
     let mut run = Run::default();
     run.elects(0, 1, 2);

@@ -31,8 +31,10 @@ impl<'a> Walk<'a> {
             Some((result, ending)) => {
                 let mut text = format!("C{client}'s {}, called at {}, returns", quote(what, None), seconds(invoke.at));
                 text.extend(outcome(ending).map(|value| format!(" {}", quote(&value, other))));
-                // A call that has gone smoothly needs only one line.
+                // A call that has gone smoothly needs only one line. After a retry, a clerk may reinterpret the reply.
+                let may_differ = matches!(ending, Ending::Reply(_)) && call.requests.len() > 1;
                 if let [Request { arrivals, is_answered: true, .. }] = notable[..]
+                    && !may_differ
                     && let [arrival] = arrivals[..]
                     && let Some(own) = arrival.entry().filter(|_| !self.run.is_replaced(arrival))
                 {

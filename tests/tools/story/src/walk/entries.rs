@@ -15,7 +15,7 @@ use crate::facts::Verdict;
 
 /// The longest time from a leader's commit until its service applies the entry, unless the applier is slow.
 const APPLY_DELAY: Duration = Duration::from_millis(20);
-const COMMITTING_CODE: &str = "the code that advances the commit index; a `View` would locate it";
+const COMMITTING_CODE: &str = "the code that initializes or advances the commit index; a `View` would locate it";
 
 impl<'a> Walk<'a> {
     /// Finds out which of two servers had no right to apply its command.
@@ -46,9 +46,8 @@ impl<'a> Walk<'a> {
         }
         match self.run.before.iter().find(is!(Probe { lacks: Some(Promise::Entry(lacking)) } if lacking >= index)) {
             Some(probe) => back(Wrong::Disk(probe)),
-            None => {
-                self.suspect("the code that grants votes, removes entries or saves the log; a `View` would locate it")
-            }
+            // Almost any bug can lead here, so a list of suspects would mislead.
+            None => Some(Hop::Stop(Origin::unknown((!self.run.has_views()).then_some("the servers have no `View`")))),
         }
     }
 

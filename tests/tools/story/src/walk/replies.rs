@@ -13,7 +13,7 @@ use crate::events::sentences::entry;
 use crate::events::{Ending, Event};
 use crate::facts::ClientCall;
 
-const BEFORE_REPLY: &str = "the last step before the wrong reply";
+const BEFORE_REPLY: &str = "the last recorded step before the wrong reply";
 
 /// A reply, with the arrivals of the requests that it may answer for.
 struct Answer<'a> {
@@ -208,8 +208,9 @@ impl<'a> Walk<'a> {
             self.pass(timer, "'s handler stops waiting, because its wait has timed out");
         }
         self.tell(Weight::Path, reply, format!("{}, although {fact}", self.trace.sentence(reply)?));
-        let stop =
-            run.step_producing(reply).and_then(|step| self.mark(step, "the last step before the premature reply"));
+        let stop = run
+            .step_producing(reply)
+            .and_then(|step| self.mark(step, "the last recorded step before the premature reply"));
         stop.or_else(|| self.suspect(&format!("the handler of `{method}`")))
     }
 

@@ -125,9 +125,11 @@ impl<'a> Walk<'a> {
         reads.sort_unstable();
         if let [first, .., last] = reads[..] {
             let count = reads.len();
-            self.story.beside.push(format!("the read is in the log {count} times, from entry {first} to entry {last}"));
+            self.story
+                .beside
+                .push(format!("the later call is in the log {count} times, from entry {first} to entry {last}"));
         }
-        let why = "the record cannot tell a wrong state, such as a lost write, from a wrong read";
+        let why = "the tests cannot tell whether the service's state, its reply or the client's use of it is wrong";
         let read = reads.iter().rev().find_map(|read| self.show_handling(state.seen, *read));
         // A read that is not in the log is not executed where entries are.
         match (write, read.unwrap_or(write)) {
@@ -136,7 +138,7 @@ impl<'a> Walk<'a> {
                 let entries = if read.number == write.number {
                     format!("entry {index}")
                 } else {
-                    "both the write and the read".to_owned()
+                    "the entries of both calls".to_owned()
                 };
                 self.mark(read, format!("the service handles {entries} here"))
             }
