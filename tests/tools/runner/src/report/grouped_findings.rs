@@ -501,7 +501,7 @@ mod tests {
             .for_each(|test| bugs.add(run(test, 0, Some(finding(Code::TermFalls, 1 + test as u32 % 5)), Vec::new())));
         let text = rendered(bugs);
         assert_eq!(titles(&text), ["error[term-falls"]);
-        for part in ["in 30 runs of 30 tests", "at raft/src/gone.rs:2:1", "at 2 more lines", "rule: Monotone"] {
+        for part in ["in 30 runs of 30 tests", "after raft/src/gone.rs:2:1", "at 2 more lines", "rule: Monotone"] {
             assert!(text.contains(part), "{part}: {text}");
         }
         assert!(text.ends_with("again: cargo lab run initial_election_2a --seed 0\n"), "{text}");
