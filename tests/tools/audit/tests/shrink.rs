@@ -166,7 +166,7 @@ fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
     student.lab(
         &format!("shrink {FAILING} -o 1.run --jobs 1"),
         10,
-        &["every remaining line is needed", "are released", "links are repaired", "has counted it in term"],
+        &["every remaining line is needed", "are released", "links are repaired", "for S3 from 0 to 1"],
     );
     student.lab(&format!("shrink {FAILING} -o 3.run --jobs 3 --json"), 10, &["\"minimal\":true"]);
     assert_eq!(student.read("1.run"), student.read("3.run"));

@@ -38,13 +38,16 @@ pub(super) fn stacks(run: &Run) -> String {
     text
 }
 
-/// Formats the steps that led to a failure, with their source lines. Returns nothing if the failure is the only step.
-pub(super) fn steps(story: &Story) -> Vec<String> {
+/// Formats the steps that led to a failure, with their source lines other than the one at `omitted`. Returns nothing
+/// if the failure is the only step.
+pub(super) fn steps(story: &Story, omitted: Option<&str>) -> Vec<String> {
     if story.steps.len() < 2 {
         return Vec::new();
     }
     let line = |step: &Step| {
-        let place = step.place.as_ref().map_or(String::new(), |place| format!(" ({place})"));
+        let is_omitted = |line: &&String| omitted.is_some_and(|place| place.starts_with(&format!("{line}:")));
+        let place =
+            step.place.as_ref().filter(|line| !is_omitted(line)).map_or(String::new(), |place| format!(" ({place})"));
         format!("{} {}{place}", timestamp(step.at), step.text.replace('\n', " "))
     };
     story.steps.iter().map(line).collect()

@@ -5,7 +5,7 @@
 //! was omitted. With `--verbose`, it includes every note and has no length limit.
 
 use grading::check::{Class, Code, Finding, Kind};
-use story::Story;
+use story::{Origin, Story};
 
 use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suits_as_title};
 use super::own_output::Excerpts;
@@ -25,6 +25,8 @@ const FACT_LINES_MAX: usize = 8;
 /// The rows around the marked source line. Four are enough for the two most relevant statements and their folds.
 const SECTION_ROWS_MIN: usize = 4;
 const SECTION_ROWS_MAX: usize = 8;
+/// The most steps of a story that leaves room for all other notes.
+const SHORT_STORY_STEPS: usize = 4;
 const CALLERS_MAX: usize = 3;
 /// The height of the note that says what a report omits.
 const OMITTED_LINES_MAX: usize = 3;
@@ -146,13 +148,13 @@ fn render(
         Note::of("rule", rule_of(finding), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.definition().reason()), 0),
         Note::of("evidence", run_facts::evidence(finding), 0),
-        Note::of("story", run_facts::steps(story), MOMENT_WIDTH),
+        Note::of("story", run_facts::steps(story, None), MOMENT_WIDTH),
         Note::of("note", run_facts::symptom(report), 0),
         Note::of("possible cause", further_causes(&report.run, leading), 2),
         Note::of("guess", story.hint.as_ref().or(finding.guess.as_ref()), 0),
         output.printed(style),
     ];
-    let details_at = notes.len();
+    let mut details_at = notes.len();
     // A sweep lists its warnings by itself, and the steps have no such list.
     let is_step = report.run.job.case.test.handout_step().is_some();
     if is_step || style.is_verbose {
@@ -186,12 +188,23 @@ fn render(
         source_lines: SourceLines::Around { extra_rows: style.limit(SECTION_ROWS_MAX) },
         notes,
     };
-    let details = details(report, finding, story, &output, style);
+    let mut details = details(report, finding, story, &output, style);
     if let Some(height) = height {
         // One more line is likely to be needed for the note that says what is omitted.
         let excess = (diagnostic.render(style).lines().count() + 1).saturating_sub(height);
         let extra_rows = SECTION_ROWS_MAX.saturating_sub(excess).max(SECTION_ROWS_MIN);
         diagnostic.source_lines = SourceLines::Around { extra_rows };
+
+        // A long story displaces what the excerpt and `lab explain` also say.
+        if diagnostic.render(style).lines().count() >= height && story.steps.len() > SHORT_STORY_STEPS {
+            let steps = Note::of("story", run_facts::steps(story, diagnostic.place), MOMENT_WIDTH);
+            diagnostic.notes.iter_mut().filter(|note| note.name == "story").for_each(|note| *note = steps.clone());
+            let why = diagnostic.notes.extract_if(.., |note| note.name == "why");
+            details.splice(..0, why);
+            details_at -= 1;
+            diagnostic.label =
+                label.strip_suffix(Origin::SECTION).map(|it| it.trim_end_matches(": ")).or(diagnostic.label);
+        }
     }
     let room = height.unwrap_or(usize::MAX).saturating_sub(diagnostic.render(style).lines().count());
     diagnostic.notes.splice(details_at..details_at, fitted(&details, room, report, &output, style));
@@ -402,6 +415,26 @@ mod tests {
         let text = full_report(&report, Style::default().under_cargo_test(false));
         let words = Vec::from_iter(text.split_whitespace()).join(" ");
         assert!(words.contains("servers (set LAB_VERBOSE=1); 1 note, 16 printed lines (use --nocapture)"), "{text}");
+    }
+
+    #[test]
+    fn a_long_story_displaces_the_reason_and_the_repetitions_of_the_marked_line() {
+        let mut finding = Finding::new(Code::TermFalls);
+        finding.place = Some("a.rs:7:1".to_owned());
+        let mut report = Report::from(Run::sample("reelection_2a", 0, Some(finding)));
+        for (count, has_room) in [(5, true), (40, false)] {
+            let step = |place: &str| story::Step {
+                event: 1,
+                at: Default::default(),
+                text: "S0 acts".to_owned(),
+                place: Some(place.to_owned()),
+            };
+            let steps = [vec![step("a.rs:7"); count], vec![step("a.rs:70")]].concat();
+            report.story = Some(Story { steps, ..Story::default() });
+            let text = full_report(&report, Style::default());
+            assert_eq!(["= why: ", "(a.rs:7)"].map(|part| text.contains(part)), [has_room; 2], "{text}");
+            assert!(text.contains("(a.rs:70)"), "{text}");
+        }
     }
 
     #[test]

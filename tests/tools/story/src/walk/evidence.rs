@@ -175,7 +175,9 @@ impl<'a> Walk<'a> {
                 !reply.is_request && !reply.is_rejection() && run.peer().is_none_or(|peer| reply.from == peer);
             is_meant && (1..term).contains(&run.term_asked(reply))
         };
-        let arrival = run.last(server, |event| event.arrived().is_some_and(is_stale))?;
+        // Of several such replies, the one that has changed the leader's progress matters.
+        let inputs = run.events_of(server).rev().filter(is!(Progress(_))).filter_map(|it| self.trace.trigger(it));
+        let arrival = inputs.chain(run.events_of(server).rev()).find(|event| event.arrived().is_some_and(is_stale))?;
         let send = self.trace.sending_of(arrival.arrived()?)?;
         self.show(Evidence, send);
         self.show(Context, self.end_of_office(send));
@@ -328,7 +330,8 @@ impl<'a> Walk<'a> {
             Some((event, all.iter().find(|progress| progress.server == peer).map(index)))
         }));
         let changes = shown.windows(2).rev().filter(|pair| pair[0].1 != pair[1].1 && pair[1].1.is_some());
-        for pair in changes.take(2) {
+        // The line of a change already has the initial value.
+        for (_, pair) in changes.take(2).enumerate().filter(|(age, pair)| *age == 0 || pair[0].1.is_some()) {
             let (event, now) = (pair[1].0, pair[1].1.unwrap_or_default());
             let before = pair[0].1.map_or(String::new(), |before| format!(" from {before}"));
             self.tell(Evidence, event, format!("{leader} sets its {name} for {peer}{before} to {now}"));
