@@ -135,6 +135,14 @@ pub fn set_class(number: u64, class: Class) {
     }
 }
 
+/// Keeps the events around the time `moment`, even if the event log fills up. Call it at the start of a run.
+#[doc(hidden)]
+pub fn keep_around(moment: std::time::Duration) {
+    if is_on() {
+        dispatch::on_world(|world| world.record.lock().focus = Some(moment));
+    }
+}
+
 /// Returns the number of the calling thread's last event, or 0 if there is none. That event will be the cause of the
 /// next one that the thread records.
 pub fn last() -> u64 {

@@ -51,6 +51,18 @@ pub(crate) enum WaitKind {
 }
 
 impl WaitKind {
+    /// Returns the value of an event's `waits_for` field.
+    pub(super) fn recorded_name(self) -> &'static str {
+        match self {
+            Self::Lock(_) | Self::BehindWriter(_) => "lock",
+            Self::Condvar | Self::Condition => "condvar",
+            Self::Receive | Self::Select => "receive",
+            Self::Send | Self::HandOver => "send",
+            Self::Once(_) | Self::Barrier | Self::Park | Self::Join(_) => "thread",
+            Self::Sleep | Self::World | Self::Ready | Self::Failed => "time",
+        }
+    }
+
     /// Returns true if a wait of this kind, or a loop around it, could last forever when it depends on a crashed node.
     /// Waits for locks and threads cannot, because a crash releases the node's locks and terminates its threads.
     pub(super) fn may_outlast_a_crash(self) -> bool {
@@ -179,6 +191,8 @@ pub(super) struct Slot {
     pub(super) section_event: u64,
     /// The `flow` event that spawned this thread, or the `section_event` of the thread that last woke it.
     pub(super) waker_event: u64,
+    /// The `flow` event for the thread's latest wait, or 0.
+    pub(super) wait_event: u64,
 }
 
 impl Slot {
@@ -256,6 +270,7 @@ impl Slot {
             waker_section: None,
             section_event: 0,
             waker_event: 0,
+            wait_event: 0,
         }
     }
 }

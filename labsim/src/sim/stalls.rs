@@ -97,7 +97,8 @@ impl Core {
 
     fn record_stall(&self, kind: &'static str, unlock: &Unlock<'_>) {
         if self.config.record {
-            let fields = vec![("target", unlock.node.into()), ("place", self.recorded_place(unlock.section))];
+            let mut fields = vec![("target", unlock.node.into()), ("place", self.recorded_place(unlock.section))];
+            fields.extend(self.stack_field());
             self.emit(Class::Milestone, kind, Causes::Aside, fields);
         }
     }

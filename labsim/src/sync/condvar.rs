@@ -203,7 +203,12 @@ impl Condvar {
         self.enter(place);
         let woken = wake();
         if is_simulated {
-            sim::with(|core| core.point(place));
+            sim::with(|core| {
+                if core.config.record {
+                    core.record_notification(place);
+                }
+                core.point(place);
+            });
         }
         woken
     }

@@ -2,9 +2,11 @@
 //!
 //! When the number of events exceeds the limit by 25%, the recorder drops the oldest `Detail` events, followed by the
 //! oldest `Normal` events. Milestones are never dropped. The remaining events show the end of the run in full, along
-//! with an outline of the whole run.
+//! with an outline of the whole run. If the recorder has a focus, it reserves half of the limit for the events around that
+//! time, a quarter for the latest events, and a little for the first ones.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::panic::Location;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +29,8 @@ pub(crate) struct Recorder {
     events: Vec<(Class, Event)>,
     threads: Vec<ThreadName>,
     emitted: u64,
+    /// The time around which no events are dropped.
+    pub(crate) focus: Option<Duration>,
     /// A cache of source locations as text, keyed by address. It is never iterated, so its order cannot affect a run.
     places: BTreeMap<usize, Arc<str>>,
 }
@@ -92,14 +96,21 @@ impl Recorder {
     }
 
     /// Reduces the number of stored events to `limit` by dropping the oldest `Detail` events, and then the oldest
-    /// `Normal` events. Milestones are never dropped.
+    /// `Normal` events. Milestones and the events around the focus are never dropped.
     fn drop_excess(&mut self) {
-        let count = |class| self.events.iter().filter(|(known, _)| *known == class).count();
+        let focused = self.focused_numbers();
+        // The first events show which threads a node starts with, and the latest show what they are doing at the end.
+        let limit = self.limit as u64;
+        let middle = self.focus.map_or(0..u64::MAX, |_| limit / 32..self.emitted.saturating_sub(limit / 4));
+        let is_reserved = |event: &Event| focused.contains(&event.number) || !middle.contains(&event.number);
+        let droppable = self.events.iter().filter(|(_, event)| !is_reserved(event));
+        let count = |class| droppable.clone().filter(|(known, _)| *known == class).count();
         let excess = self.events.len().saturating_sub(self.limit);
         let mut details = count(Class::Detail).min(excess);
         let mut others = count(Class::Normal).min(excess - details);
-        self.events.retain(|(class, _)| {
+        self.events.retain(|(class, event)| {
             let left = match class {
+                _ if is_reserved(event) => return true,
                 Class::Detail => &mut details,
                 Class::Normal => &mut others,
                 Class::Milestone => return true,
@@ -108,6 +119,15 @@ impl Recorder {
             *left = left.saturating_sub(1);
             is_kept
         });
+    }
+
+    /// Returns the numbers of the events around the focus. Until the run reaches it, those are the latest events.
+    fn focused_numbers(&self) -> Range<u64> {
+        let Some(focus) = self.focus else { return 0..0 };
+        let first = self.events.get(self.events.partition_point(|(_, event)| event.at < focus));
+        let middle = first.map_or(self.emitted, |(_, event)| event.number);
+        let reach = self.limit as u64 / 4;
+        middle.saturating_sub(reach)..middle + reach
     }
 
     /// Removes and returns the events of a finished run. Adds an event for `failure` if none has been recorded.

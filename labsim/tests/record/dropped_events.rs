@@ -160,3 +160,18 @@ fn a_record_is_serialized() {
     assert_eq!(whole["events"].as_array().unwrap().len(), record.events.len());
     assert_eq!(whole["dropped"], 0);
 }
+
+#[test]
+fn a_full_record_keeps_the_events_around_its_focus_and_at_its_end() {
+    let record = limited(|| {
+        record::keep_around(500 * MS);
+        emit_many(Class::Normal, "early", 1000);
+        emit_many(Class::Detail, "before", 20);
+        thread::sleep(1000 * MS);
+        emit_many(Class::Detail, "after", 20);
+        emit_many(Class::Normal, "late", 1000);
+        emit_many(Class::Detail, "last", 20);
+    });
+    assert_eq!(["before", "after", "last"].map(|kind| count(&record, kind)), [20; 3]);
+    assert_eq!(record.events.len(), LIMIT);
+}

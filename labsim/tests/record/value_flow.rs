@@ -52,3 +52,24 @@ fn only_a_failed_run_has_stacks() {
         assert!(!spawn.fields.iter().any(|(_, value)| matches!(value, Value::Numbers(_))), "addresses are left");
     }
 }
+
+#[test]
+fn a_wait_is_recorded_once_with_its_end_and_the_section_that_notifies() {
+    let record = recorded(0, || {
+        follow();
+        let shared = std::sync::Arc::new((labsim::sync::Mutex::new(true), labsim::sync::Condvar::new()));
+        let theirs = shared.clone();
+        thread::spawn("notifier", move || {
+            // Meanwhile, the simulator repeatedly wakes the waiter to check its condition.
+            (0..20).for_each(|_| thread::sleep(1000 * MS));
+            *theirs.0.lock() = false;
+            theirs.1.notify_all();
+        });
+        shared.1.wait_while(&mut shared.0.lock(), |must_wait| *must_wait);
+    });
+    let waits = Vec::from_iter(record.events.iter().filter(|event| event.text_of("waits_for") == Some("condvar")));
+    assert_eq!(waits.len(), 1);
+    assert!(matches!(waits[0].field("until_us"), Some(Value::Fraction(until)) if *until >= 20e6), "{waits:?}");
+    let sections = record.events.iter().filter(|event| event.kind == flow::KIND && event.field("lock").is_some());
+    assert_eq!(Vec::from_iter(sections.map(|section| section.field("notifies").is_some())), [false, true, false]);
+}

@@ -29,7 +29,7 @@ impl Core {
         drop(table);
         if self.config.record {
             self.reach(Moment::Section(place));
-            self.record_section(place);
+            self.record_section(serial, place);
         }
     }
 

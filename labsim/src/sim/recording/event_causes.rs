@@ -104,30 +104,36 @@ impl Core {
         self.world.record.lock().place(place)
     }
 
-    /// Records a `lock_wait` event if the running thread begins to wait for a lock. Returns its number, or 0 if none is
-    /// recorded.
+    /// Records that the running thread begins to wait. Returns the event's number, or 0 if none is recorded.
     #[inline]
     pub(in crate::sim) fn record_wait(&self, why: WaitKind, place: CallSite) -> u64 {
-        if self.config.record
-            && let WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) = why
-            && !self.is_quiet()
-        {
-            let mut fields = vec![("place", self.recorded_place(place)), ("lock", serial.into())];
-            if let Some((holder, taken)) = self.holder(serial) {
-                let (name, incarnation) = self.name_and_incarnation(holder);
-                fields.push(("holder", name.into()));
-                fields.push(("holder_node", incarnation.map(|incarnation| incarnation.node).into()));
-                fields.push(("holder_place", self.recorded_place(taken)));
-            }
-            return self.emit(Class::Detail, "lock_wait", Causes::Aside, fields);
-        }
-        0
+        if self.config.record { self.emit_wait(why, place) } else { 0 }
     }
 
-    /// Adds the end time to the `lock_wait` event with this number.
+    #[cold]
+    fn emit_wait(&self, why: WaitKind, place: CallSite) -> u64 {
+        if self.is_quiet() || matches!(why, WaitKind::World | WaitKind::Failed) {
+            return 0;
+        }
+        let (WaitKind::Lock(serial) | WaitKind::BehindWriter(serial)) = why else {
+            return self.record_own_wait(why, place);
+        };
+        let mut fields = vec![("place", self.recorded_place(place)), ("lock", serial.into())];
+        if let Some((holder, taken)) = self.holder(serial) {
+            let (name, incarnation) = self.name_and_incarnation(holder);
+            fields.push(("holder", name.into()));
+            fields.push(("holder_node", incarnation.map(|incarnation| incarnation.node).into()));
+            fields.push(("holder_place", self.recorded_place(taken)));
+        }
+        self.emit(Class::Detail, "lock_wait", Causes::Aside, fields)
+    }
+
+    /// Adds the end time to the event with this number, which began a wait.
     #[cold]
     pub(in crate::sim) fn record_wait_end(&self, event: u64) {
-        self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now() as f64 / 1000.0))]);
+        if !self.was_woken_to_check() {
+            self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now() as f64 / 1000.0))]);
+        }
     }
 
     /// Adds a `timer` event to the run's record, because the running thread's wait has timed out. The wait began at the

@@ -31,13 +31,17 @@ impl Core {
         nanos: u64,
         held: &[Held],
     ) -> Vec<Field> {
-        let lock = |held: &Held| vec![("lock", held.serial.into()), ("place", self.recorded_place(held.place))].into();
         vec![
             ("name", name.to_owned().into()),
             ("node", incarnation.map(|incarnation| incarnation.node).into()),
             ("at_us", Value::Fraction(nanos as f64 / 1000.0)),
-            ("holds", Value::List(held.iter().map(lock).collect())),
+            self.held_locks_field(held),
         ]
+    }
+
+    pub(super) fn held_locks_field(&self, held: &[Held]) -> Field {
+        let lock = |held: &Held| vec![("lock", held.serial.into()), ("place", self.recorded_place(held.place))].into();
+        ("holds", Value::List(held.iter().map(lock).collect()))
     }
 
     /// Lists the threads for the `fail` event: the failing one, then lock holders, then those that wait without a
@@ -60,18 +64,11 @@ impl Core {
             return self.recorded_thread(&thread.name, thread.incarnation, self.now(), &thread.held);
         }
         let mut fields = self.recorded_thread(&thread.name, thread.incarnation, thread.since, &thread.held);
-        let waits_for = match thread.why {
-            WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) => {
-                fields.push(("lock", serial.into()));
-                "lock"
-            }
-            WaitKind::Condvar | WaitKind::Condition => "condvar",
-            WaitKind::Receive | WaitKind::Select => "receive",
-            WaitKind::Send | WaitKind::HandOver => "send",
-            WaitKind::Once(_) | WaitKind::Barrier | WaitKind::Park | WaitKind::Join(_) => "thread",
-            WaitKind::Sleep | WaitKind::World | WaitKind::Ready | WaitKind::Failed => "time",
-        };
-        fields.extend([("waits_for", waits_for.into()), ("place", self.recorded_place(thread.place))]);
+        if let WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) = thread.why {
+            fields.push(("lock", serial.into()));
+        }
+        fields.push(("waits_for", thread.why.recorded_name().into()));
+        fields.push(("place", self.recorded_place(thread.place)));
         fields
     }
 }

@@ -1,10 +1,12 @@
-//! Records how values move through the program's own code, so that a report can follow a wrong value to its origin.
+//! Records how values move through the program's own code, and where that code waits. A report uses these events to
+//! follow a wrong value to its origin, and to explain a lack of progress.
 //!
-//! Each movement is recorded as an event of kind `flow`, with a `place` and an `action`:
+//! Each step is recorded as an event of kind `flow`, with a `place` and an `action`:
 //!
 //! | `action` | further fields | when |
 //! |---|---|---|
-//! | `lock` | | a critical section begins, or resumes after a wait |
+//! | `lock` | `lock`; `notifies`, if the thread notifies a `Condvar` before its next section | a critical section begins, or resumes after a wait |
+//! | `wait` | `waits_for`; `until_us`, if the wait has ended | a thread sleeps, or blocks on anything but a lock |
 //! | `put`, `take` | `channel`, `type`, `variant` | a thread starts sending on a channel, or has received a message |
 //! | `encode`, `decode` | `digest` | labrpc converts a value to bytes, or back |
 //! | `load` | `digest` | a thread reads a file from its disk |
@@ -13,7 +15,8 @@
 //!
 //! A channel accepts any type, so only the type's name and the position of an enum's variant are known. `waker` is the
 //! number of the event that spawned this thread, or the last `lock` event of the thread that last woke it. `is_locked`
-//! is present while the thread holds a lock, and `server` during a direct call into a node.
+//! is present while the thread holds a lock, and `server` during a direct call into a node. A `wait` or a `call` under a
+//! lock also has `holds`. [`record`](crate::record) describes that field and `waits_for`.
 //!
 //! `stack` lists the program's source lines, outermost first. Reading debug information is slow, so only the record of
 //! a failed run has this field.
@@ -31,6 +34,7 @@ use crate::base::execution_mode::{Mode, mode};
 use crate::base::ids::{CallSite, Incarnation};
 use crate::base::stack_traces;
 use crate::sim::core::Core;
+use crate::sim::slot::WaitKind;
 use crate::world::recorder::ADDRESSES;
 
 /// The kind of the events that this module records.
@@ -84,9 +88,13 @@ fn if_recorded(body: impl FnOnce(&Core)) {
 }
 
 impl ValueFlow {
-    /// Captures the running thread's return addresses. The recorder resolves them when the run is over.
     fn stack(&mut self, place: CallSite) -> Option<Field> {
-        (self.stacks < STACKS_MAX && (self.needs_stack)(place.file())).then(|| {
+        (self.needs_stack)(place.file()).then(|| self.capture_stack())?
+    }
+
+    /// Captures the running thread's return addresses. The recorder resolves them when the run is over.
+    fn capture_stack(&mut self) -> Option<Field> {
+        (self.stacks < STACKS_MAX).then(|| {
             self.stacks += 1;
             (ADDRESSES, stack_traces::addresses_without_lock().into())
         })
@@ -106,12 +114,38 @@ impl Core {
         self.record_flow("spawn", place, &|flow| Vec::from_iter(flow.stack(place))).unwrap_or(0)
     }
 
-    /// Records that the running thread has taken a lock.
+    /// Records that the running thread has taken the lock with this serial number.
     #[cold]
-    pub(in crate::sim) fn record_section(&self, place: CallSite) {
-        if let Some(event) = self.record_flow("lock", place, &|_| Vec::new()) {
+    pub(in crate::sim) fn record_section(&self, lock: u32, place: CallSite) {
+        if let Some(event) = self.record_flow("lock", place, &|_| vec![("lock", lock.into())]) {
             self.threads.borrow_mut().slots[self.running.slot() as usize].section_event = event;
         }
+    }
+
+    /// Marks the running thread's latest critical section as one that notifies a `Condvar`.
+    #[cold]
+    pub(crate) fn record_notification(&self, place: CallSite) {
+        let table = self.threads.borrow();
+        let thread = table.slots.get(self.running.slot() as usize);
+        if let Some(thread) = thread.filter(|_| !stack_traces::is_provided(place.file())) {
+            self.world.record.lock().amend(thread.section_event, vec![("notifies", true.into())]);
+        }
+    }
+
+    /// Records that the running thread begins to wait. Returns the event's number, or 0 if there is none.
+    pub(super) fn record_own_wait(&self, why: WaitKind, place: CallSite) -> u64 {
+        let slot = self.running.slot() as usize;
+        // A thread that was woken only to check its condition continues its earlier wait.
+        if why != WaitKind::Condition || !self.was_woken_to_check() {
+            let event = self.record_flow("wait", place, &|_| vec![("waits_for", why.recorded_name().into())]);
+            self.threads.borrow_mut().slots[slot].wait_event = event.unwrap_or(0);
+        }
+        self.threads.borrow().slots[slot].wait_event
+    }
+
+    /// Returns the running thread's stack as the field of an event, if `flow` events are recorded.
+    pub(in crate::sim) fn stack_field(&self) -> Option<Field> {
+        self.recording.value_flow.borrow_mut().as_mut()?.capture_stack()
     }
 
     /// Records that the running thread puts `message` into the channel with this serial number, or takes it out.
@@ -160,6 +194,9 @@ impl Core {
         let thread = table.slots.get(self.running.slot() as usize)?;
         fields.extend(thread.host.map(|host| ("server", host.node.into())));
         fields.extend((!thread.held.is_empty()).then(|| ("is_locked", true.into())));
+        if matches!(action, "wait" | "call") && !thread.held.is_empty() {
+            fields.push(self.held_locks_field(&thread.held));
+        }
         fields.extend(thread.waker_field());
         drop(table);
         Some(self.emit(Class::Detail, KIND, Causes::Aside, fields))
