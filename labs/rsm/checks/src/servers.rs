@@ -6,9 +6,7 @@ use grading::harness::{RaftGroup, for_declared_timeouts};
 use grading::student::Start;
 use labsim::channel::{self, Receiver};
 use labsim::time::Duration;
-use labsim::watch::waiting_thread_infos;
 use raft::{ApplyMsg, Raft};
-use testbed::Finding;
 
 pub(crate) const MS: Duration = Duration::from_millis(1);
 pub(crate) const SECOND: Duration = Duration::from_secs(1);
@@ -95,21 +93,4 @@ pub(crate) fn outage(group: &RaftGroup) {
     (0..group.count()).for_each(|server| group.crash(server));
     group.run_for(SECOND);
     group.heal();
-}
-
-/// Points `finding` at the source line where a thread has been blocked since before `since`. Only considers threads
-/// whose server and name satisfy `is_wanted`.
-pub(crate) fn at_blocked_thread(
-    finding: Finding,
-    group: &RaftGroup,
-    since: Duration,
-    is_wanted: impl Fn(usize, &str) -> bool,
-) -> Finding {
-    for server in 0..group.count() {
-        let mut threads = waiting_thread_infos(group.node(server).id()).into_iter();
-        if let Some(thread) = threads.find(|thread| thread.since < since && is_wanted(server, &thread.name)) {
-            return finding.origin_line(thread.place.to_string(), &format!("S{server} is still waiting here"));
-        }
-    }
-    finding
 }

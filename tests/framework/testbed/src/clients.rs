@@ -63,7 +63,6 @@ impl<C: Display, R: Display> Clients<C, R> {
             if labsim::elapsed() >= open.called_at.max(begun) + patience {
                 let finding = stuck.finding(format!("{open} after {} s", patience.as_secs_f64()));
                 let finding = finding.evidence([open.called_at]).waited_since(open.called_at);
-                let finding = finding.wrong(WrongFact::StuckCall(open.called_at));
                 drop(history);
                 self.testbed.end(finding);
             }

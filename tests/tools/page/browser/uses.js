@@ -16,6 +16,12 @@ const twoOrdersOfLocksAreDrawn = async (page) => {
   assert.deepEqual([await count(page, "#locks path"), await count(page, "#picture .pin"), await count(page, "#markup")], [2, 2, 0]);
 };
 
+const aStallIsMarked = async (page) => {
+  assert.match(await text(page, "#steps"), /sends Work\(7\) \d+ times/);
+  assert.ok(await count(page, "#picture .repeated") > 1, "the repetitions are drawn");
+  assert.ok(await count(page, "#picture .lasts") > 0, "the stall has a red edge");
+};
+
 const theNeighbourIsMarked = async (page) => {
   assert.match(await text(page, "#neighbour"), /^The run passes without: S1 crashes/);
   await page.locator("#neighbour").click();
@@ -189,6 +195,7 @@ const uses = [
   ["red/version-1.html", theViolatedRuleIsSelected],
   ["red/version-2.html", theViolatedRuleIsSelected],
   ["red/deadlock.html", twoOrdersOfLocksAreDrawn],
+  ["red/stall.html", aStallIsMarked],
   ["red/smaller.html", theNeighbourIsMarked],
   ["red/newer.html", theBannerSays(/version 9/)],
   ["red/damaged.html", theBannerSays(/line 31/)],

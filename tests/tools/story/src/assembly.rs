@@ -1,14 +1,15 @@
-//! Combines the walk, the explainers and the overview into the story of a run.
+//! Combines the walk, the analysis of stalls, the explainers and the overview into the story of a run.
 
 use grading::check::{Class, Code, Finding, Kind};
 use labsim::record::Record;
 
 use crate::events::descriptions::seconds;
 use crate::events::sentences::entry;
-use crate::events::{GroupRecord, Trace, topology};
+use crate::events::{GroupRecord, Trace, add_fields, server_id, topology};
 use crate::facts::Run;
-use crate::findings::{headline, micros};
+use crate::findings::headline;
 use crate::overview::{fault_summary, highlights, needed_faults, server_table};
+use crate::stall::Stall;
 use crate::walk::{Walk, is_about_raft};
 use crate::{Origin, Story, explain};
 
@@ -29,6 +30,19 @@ impl Story {
     /// Builds the story of `finding` and finds its origin, as [`of_finding`](Self::of_finding) and [`Origin::of`] do.
     #[doc(hidden)]
     pub fn with_origin(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
+        let (story, origin, _) = Self::with_repetitions(record, servers, finding);
+        (story, origin)
+    }
+
+    /// Like [`with_origin`](Self::with_origin), and adds the field `is_repetition` to the requests that a stall repeats.
+    #[doc(hidden)]
+    pub fn annotating(record: &mut Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
+        let (story, origin, repetitions) = Self::with_repetitions(record, servers, finding);
+        add_fields(record, repetitions.into_iter().map(|send| (send, ("is_repetition", true.into()))).collect());
+        (story, origin)
+    }
+
+    fn with_repetitions(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>, Vec<u64>) {
         let group = GroupRecord::of_finding(record, servers, finding);
         let mut local = finding.clone();
         if local.group.take() != group.layout.name {
@@ -37,14 +51,16 @@ impl Story {
         let [whole_trace, group_trace] = [record, &group.record].map(Trace::new);
         let whole = Run::new(&whole_trace, topology(record, servers), finding);
         let Some((whole, of_group)) = whole.zip(Run::new(&group_trace, group.topology(), &local)) else {
-            return (Self { headline: headline(finding), ..Self::default() }, None);
+            return (Self { headline: headline(finding), ..Self::default() }, None, Vec::new());
         };
 
         // Raft's rules concern one group, but a call may pass through several.
         let is_narrated = whole.cited().any(|event| event.narration().is_some());
         let is_in_group = of_group.group.is_raft && is_about_raft(finding) && !is_narrated;
         let mut walk = Walk::new(if is_in_group { &of_group } else { &whole });
-        let origin = explain::origin(&whole).or_else(|| walk.find_origin());
+        let isolated = group.nodes(&of_group.cluster.isolated()).into_iter().filter(|_| group.layout.is_raft);
+        let stall = Stall::of(&whole, isolated.map(server_id));
+        let origin = explain::origin(&whole).or_else(|| walk.find_origin()).or_else(|| stall.as_ref()?.origin());
         let is_traced = walk.has_path();
         let mut story = match explain::story(&of_group).filter(|_| !is_narrated) {
             Some(explained) if is_in_group => walk.added_to(explained).in_group(&group),
@@ -53,14 +69,15 @@ impl Story {
             None => walk.into_story(),
         };
 
-        needed_faults::add(&mut story.steps, &whole, is_traced);
+        stall.iter().for_each(|stall| stall.add_to(&mut story));
+        needed_faults::add(&mut story.steps, &whole, is_traced, stall.as_ref().is_some_and(Stall::has_clues));
         story.beside.extend(no_op(&of_group));
-        story.beside.extend(explain::blocked_calls::describe(&whole_trace, finding));
+        story.beside.extend(explain::mistyped_calls::describe_unknown_method(&whole));
         story.add_finding(finding, &local);
         if !is_narrated || finding.group.is_some() && finding.code != Code::Registered {
             story.add_state(&of_group, &group);
         }
-        (story, origin)
+        (story, origin, stall.iter().flat_map(Stall::repeated_requests).map(|send| send.number).collect())
     }
 
     /// Adapts a story about one server group to a run with several groups. It prefixes each line with the group's name,
@@ -82,7 +99,6 @@ impl Story {
         }
         self.rule = finding.rule_id().and_then(|rule| rule.statement());
         self.hint = self.hint.take().or_else(|| finding.guess.clone());
-        self.since_us = self.since_us.or_else(|| micros(finding.waited_since?));
     }
 
     /// Adds the state of a group's servers, and its last faults if it has failed to make progress.

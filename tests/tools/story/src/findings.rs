@@ -5,6 +5,8 @@ use std::time::Duration;
 use grading::check::{Code, Finding, Rule};
 use raft_interface::ServerId;
 
+use crate::events::Event;
+use crate::events::descriptions::source_line;
 use crate::facts::Run;
 use crate::{Fact, Field, Step, step};
 
@@ -60,6 +62,11 @@ impl Run<'_> {
         self.last_step(
             waited.map_or_else(|| headline(self.finding), |it| format!("The test gives up after waiting {it:.1} s")),
         )
+    }
+
+    /// Creates a step that has a location only if the student wrote that line.
+    pub(crate) fn line(&self, event: Event<'_>, text: String) -> Step {
+        Step { place: self.own_place(event).map(source_line), ..step(event, text) }
     }
 
     /// Creates a step at the event of the finding.

@@ -9,7 +9,8 @@
 //! | [`events`] | Decodes, links and describes events, and reads and writes event files | |
 //! | `facts` | Answers questions about a run, such as where an entry came from | `events` |
 //! | `walk` | Tells the story of a broken rule, and finds its origin | `facts` |
-//! | `explain` | Explains stalls, timers, traffic and panics | `walk` |
+//! | `stall` | Finds what is blocked, what repeats and what is silent while a run makes no progress | `facts` |
+//! | `explain` | Explains deadlocks, timeouts, timers, traffic and panics | `walk` |
 //! | `overview` | Describes a run as a whole: its faults, its servers and its highlights | `facts` |
 //! | `assembly.rs` | Combines these into a story | all |
 //!
@@ -31,6 +32,7 @@ mod facts;
 mod findings;
 mod origin;
 mod overview;
+mod stall;
 mod story;
 #[cfg(test)]
 mod tests;

@@ -29,7 +29,7 @@ pub struct Story {
     /// If the failure is that something took too long, such as electing a leader: when the waiting began, in
     /// microseconds from the start of the run.
     pub since_us: Option<u64>,
-    /// Extra lines that a report prints with the finding, such as the calls that are blocked, or the log of a server that
+    /// Extra lines that a report prints with the finding, such as a call of an unknown method, or the log of a server that
     /// panicked.
     pub beside: Vec<String>,
     /// The state of the servers at the failure: a heading, and a line for each.

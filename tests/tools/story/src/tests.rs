@@ -201,29 +201,6 @@ fn too_many_messages_are_summed_up_2b() {
     );
 }
 
-/// The explanation of a missing heartbeat to S2 names the RPC to S1 whose reply the leader still waits for.
-#[test]
-fn a_silent_leader_is_shown_with_its_unanswered_call() {
-    let mut written = begun();
-    becomes(&mut written, 0, "leader", 2);
-    for (peer, call) in [(2, 1), (1, 2), (2, 3), (1, 4)] {
-        written.message("send", (0, peer), ("AppendEntries", "request", call), 0, &[]);
-        if call < 4 {
-            written.message("deliver", (peer, 0), ("AppendEntries", "reply", call), 0, &[]);
-        }
-    }
-    let story = end(written, 9, 0, &finding(Code::HeartbeatLate, 0).peer(S2).by_omission());
-    assert_eq!(
-        texts(&story),
-        [
-            "S0 becomes the leader of term 2",
-            "S0 sends S2 its last message",
-            "S0 calls AppendEntries on S1; no reply has arrived yet",
-            "S0 has sent S2 nothing for 3 ms",
-        ]
-    );
-}
-
 #[test]
 fn any_other_failure_is_shown_with_its_causes() {
     let mut written = begun();

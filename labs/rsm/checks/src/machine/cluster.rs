@@ -16,7 +16,7 @@ use testbed::{Testbed, narrate};
 use super::counter::{Counter, Increment, end_run};
 use super::ledger::{Call, Label, Ledger};
 use crate::codes::{NO_SUBMIT_SUCCEEDS, REPLICA_BEHIND, SUBMIT_NEVER_RETURNS};
-use crate::servers::{MS, SECOND, at_blocked_thread, call_timeout, leader, start_raft, wait_until};
+use crate::servers::{MS, SECOND, call_timeout, leader, start_raft, wait_until};
 
 /// The name of the threads on which the test calls `submit`.
 pub(super) const SUBMIT_THREAD: &str = "submit";
@@ -227,9 +227,7 @@ impl Cluster {
             let note = "Raft's `start` still accepts commands; after `kill`, it must return `StartError::Killed`";
             finding = finding.notes(vec![note.to_owned()]);
         }
-        self.end(at_blocked_thread(finding, self, labsim::elapsed(), |own, name| {
-            own == server && name == SUBMIT_THREAD
-        }));
+        self.end(finding);
     }
 
     /// Waits until the machines of all connected servers have applied every command that any machine has applied.

@@ -13,7 +13,7 @@ use testbed::{ClientHandle, Clients, Code, FaultRule, Finding, Leg, Operation, T
 
 use super::traffic::Traffic;
 use crate::codes::{APPLIED_PUT_DENIED, CLERK_NEVER_RETURNS, STORE_NOT_LINEARIZABLE};
-use crate::servers::{at_blocked_thread, call_timeout, start_raft};
+use crate::servers::{call_timeout, start_raft};
 
 /// The servers and clients of one run. Clones refer to the same run.
 #[derive(Clone)]
@@ -87,12 +87,7 @@ impl Cluster {
     fn report_stuck_call(&self, call: &Operation<Call, Answer>) -> ! {
         self.judge_history(); // Prefer to report a wrong result, if there is one.
         let message = format!("{call} after {} s", call_timeout().as_secs());
-        let finding = CLERK_NEVER_RETURNS.finding(message).evidence([call.called_at]).waited_since(call.called_at);
-        let finding = finding.wrong(WrongFact::StuckCall(call.called_at));
-        // An RPC handler's thread is named after its method.
-        let handlers = self.traffic.lock().methods.clone();
-        let since = labsim::elapsed() - call_timeout() / 2;
-        self.end(at_blocked_thread(finding, self, since, |_, name| handlers.contains(name)))
+        self.end(CLERK_NEVER_RETURNS.finding(message).evidence([call.called_at]).waited_since(call.called_at))
     }
 
     /// Ends the run unless the calls so far are linearizable.

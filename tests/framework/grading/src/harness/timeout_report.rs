@@ -65,7 +65,9 @@ impl RaftGroup {
             finding.notes.append(&mut lines);
         }
         finding.notes.extend(diagnosis.facts.into_iter().chain(lines));
-        if let Some(idle) = among.first().filter(|_| diagnosis.is_idle && blocked.is_empty()) {
+        // Once a server has sent a request, the report follows the thread that sent it. Until then, any may be at fault.
+        let has_never_sent = diagnosis.is_idle && self.network().traffic().calls() == 0;
+        if let Some(idle) = among.first().filter(|_| has_never_sent && blocked.is_empty()) {
             let mut threads = watch::threads::of_raft(self.node(idle.0 as usize).id()).peekable();
             if threads.peek().is_some() {
                 finding.notes.push(format!("threads on {idle} that are waiting to be woken:"));

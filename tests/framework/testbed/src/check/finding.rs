@@ -242,7 +242,11 @@ impl Finding {
         Self { blame: Some(Box::new(Blame { at, place: None, label: label.into() })), ..self }
     }
 
-    /// Marks the finding as a timeout of a wait that began at `since`.
+    /// Marks the finding as a stall: the test has waited without progress from the time `since` on.
+    ///
+    /// The message only has to say what the test waited for. The report examines the events since that time, shows what
+    /// is blocked, what repeats and what has gone silent, and marks a line of the student's code. If several machines
+    /// are stuck, it prefers the one named with [`on_node`](Self::on_node), and those of the [`evidence`](Self::evidence).
     #[must_use]
     pub fn waited_since(self, since: Duration) -> Self {
         Self { waited_since: Some(since), ..self.by_omission() }

@@ -16,7 +16,7 @@ pub enum WrongFact {
     Reply(Duration),
     /// The result of a call, which does not follow from the replies that its caller received.
     Result(Duration),
-    /// A call that has not returned, and that may keep repeating a request.
+    /// A call that has not returned. It has the effect of [`waited_since`](super::Finding::waited_since) on a story.
     StuckCall(Duration),
     /// A file that is incomplete or has the wrong name. The time is that of its last narrated change.
     File(Duration),

@@ -350,6 +350,8 @@ impl CatchUp {
         let lacks_snapshot = last.index > 0 && last == log.base && !other.contains(last);
         let helps = if lacks_snapshot {
             format!("{peer} needs entries that exist only in {leader}'s snapshot, which requires an InstallSnapshot")
+        } else if first == last {
+            "the leader must retry with an earlier entry (Leaders.3)".to_owned()
         } else {
             format!("{next} (Leaders.3)")
         };
@@ -532,8 +534,7 @@ mod tests {
     /// that it lacks.
     #[test]
     fn a_follower_that_needs_the_snapshot_is_named_2d() {
-        for (base, helps) in [(8, "S2 needs entries that exist only in S0's snapshot"), (7, "the leader waited up to")]
-        {
+        for (base, helps) in [(8, "S2 needs entries that exist only in S0's snapshot"), (7, "the leader must retry")] {
             let mut run = Run::new();
             run.shows(&view(S0, 1, &[1; 9]).leads().commits(9).applied(9).with_snapshot(id(1, base)));
             run.shows(&view(S2, 1, &[1, 1]));

@@ -50,6 +50,7 @@ mod scenario_steps;
 mod shrunk_runs;
 mod single_server;
 mod stale_read_example;
+mod stall_stories;
 mod starter;
 mod std_hints;
 mod testbed;

@@ -70,7 +70,8 @@ fn a_clerk_that_stays_with_a_leader_that_is_cut_off_is_blamed() {
         ["not contacting the leader", "is cut off", "leader of term 2"].iter().all(|part| message.contains(part)),
         "{message}"
     );
-    assert_eq!(story.iter().filter(|step| step.starts_with("C0 sends Ask to S")).count(), 2, "{story:?}");
+    let repetition = story.iter().find(|step| step.starts_with("C0 sends Ask ")).expect("the story shows the request");
+    assert!(repetition.contains(" times to S") && repetition.contains("the latest leader is S"), "{story:?}");
 }
 
 #[test]

@@ -113,9 +113,9 @@ const pictureOf = (run, drawn, axis, colour) => {
     const towards = drawn.columnOf(sent.to) > drawn.columnOf(sent.from) ? 1 : -1;
     const [x, y] = [columnX(drawn.columnOf(sent.from)) + 10 * towards, axis.heightOf(sent)];
     const term = sent.term ?? 0;
-    const style = `--c:${colour(term)}`;
+    const style = `--c:${sent.is_repetition ? "var(--red)" : colour(term)}`;
     const isStep = [sent, ...arrived].some((event) => stepOf.has(event.number));
-    const names = `message${isStep ? " step" : ""}${sent.leg === "reply" ? " reply" : ""}${sent.method === "RequestVote" ? " vote" : ""}`;
+    const names = `message${isStep ? " step" : ""}${sent.is_repetition ? " repeated" : ""}${sent.leg === "reply" ? " reply" : ""}${sent.method === "RequestVote" ? " vote" : ""}`;
     for (const event of arrived) {
       const [endX, endY] = [columnX(drawn.columnOf(sent.to)) - 10 * towards, axis.heightOf(event)];
       add("path", { class: names, style, d: `M${x} ${y}L${endX} ${endY}` });

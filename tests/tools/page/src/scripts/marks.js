@@ -60,7 +60,7 @@ const messagesOf = (run, clients = new Map()) => {
 // Of the messages, those to draw, and the heartbeats that are only counted.
 const sorted = (run, named, all, ofClient) => {
   const led = effective(run);
-  const matters = (message) => message.sent.diverted || [message.sent, ...message.arrived].some((event) => led.has(event.number) || named.has(event.number));
+  const matters = (message) => message.sent.diverted || message.sent.is_repetition || [message.sent, ...message.arrived].some((event) => led.has(event.number) || named.has(event.number));
   const callOf = (message) => `${message.sent.call} ${Math.min(message.sent.from, message.sent.to)}`;
   const calls = new Set(all.filter(matters).map(callOf));
   const isRequest = ({ sent }) => sent.method === "AppendEntries" && sent.leg === "request";

@@ -31,9 +31,16 @@ pub(crate) fn collect<T>(stop: Option<usize>, record: impl FnOnce() -> T) -> (T,
 
 /// Observes the current run, if it was started inside [`collect`].
 pub(crate) fn install() {
-    if VISITS.lock().is_some() {
+    if let Some(visits) = &mut *VISITS.lock() {
+        // A run that fills its record may be recorded a second time.
+        visits.all.clear();
         labsim::moments::observe(visit);
     }
+}
+
+/// Returns true if a debugger is waiting for a moment of the current run.
+pub(crate) fn has_stop() -> bool {
+    VISITS.lock().as_ref().is_some_and(|visits| visits.stop.is_some())
 }
 
 fn visit(moment: Moment, thread: u32) {

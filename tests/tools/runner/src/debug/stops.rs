@@ -111,7 +111,10 @@ impl Timeline<'_> {
         let origin = self.report.origin.as_ref().filter(|origin| origin.event.is_some());
         if let Some(origin) = origin {
             let event = self.record.event(origin.event?)?;
-            return self.stop(event, origin.place.as_deref(), node_of(event), title);
+            return Some(Stop {
+                lists_threads: is_blocked,
+                ..self.stop(event, origin.place.as_deref(), node_of(event), title)?
+            });
         }
         // A history is judged in the test's own code, where there is nothing to inspect.
         let is_unmarked = finding.class() == Class::Safety && self.report.marked_place().is_none();
@@ -156,6 +159,8 @@ impl Timeline<'_> {
 
     /// Returns the stop at the last critical section that began at `place` before `event`, or else at that event.
     fn stop(&self, event: &Event, place: Option<&str>, node: Option<u64>, title: String) -> Option<Stop> {
+        // A wait on a Condvar shares its line with the sections that follow earlier waits.
+        let place = place.filter(|_| event.text_of("action") != Some("wait"));
         // A printed line is an event without a moment, so the next event stands in for it.
         let is_event = |visit: &Visit| matches!(visit.moment, Moment::Event(number) if number >= event.number);
         let at_event = self.visits.iter().position(is_event)?;

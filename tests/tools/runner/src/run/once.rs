@@ -16,7 +16,7 @@ use labsim::load;
 use labsim::record::Record;
 use labsim::shrink::Trial;
 use labsim::{Config, FailureKind, Trace};
-use story::Story;
+use story::{Origin, Story};
 
 use super::job::{Job, Mode};
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
@@ -26,8 +26,8 @@ use super::{determinism, logger, machine_delay, printed_lines, variable};
 /// How many threads a run may have at once. Linux lets a process map some 32,000 stacks, and
 /// another run may be in the same process.
 const THREAD_LIMIT: usize = 10_000;
-/// The most events in a record. About half of them are `flow` events.
-const RECORD_LIMIT: usize = 400_000;
+/// The most events in a record. About two thirds of them are `flow` events.
+const RECORD_LIMIT: usize = 800_000;
 
 /// How long to wait after the OS refuses to start a thread, so that other threads can end.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
@@ -80,13 +80,29 @@ pub(crate) fn until_known<E>(mut attempt: impl FnMut() -> Result<Report, E>) -> 
 pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     let options = RunOptions { record: true, watching: Watching::Promises, trial, ..RunOptions::default() };
     let (run, _, mut record) = attempt(job, options);
-    let servers = run.stats.servers;
-    story::events::complete(&mut record, servers);
-    super::provided_code::annotate(&mut record, &run);
-    let explained = run.finding().map(|finding| Story::with_origin(&record, servers, finding));
-    let (story, origin) = explained.map_or((None, None), |(story, origin)| (Some(story), origin));
+    let (mut story, mut origin) = explain(&run, &mut record);
+
+    // A full record drops its oldest details, but the cause of a stall is at its start, which is known only now. A run
+    // that someone is watching must not happen twice.
+    let is_watched = PRINTS_NOTES.load(Ordering::Relaxed) || crate::debug::moments::has_stop();
+    let focus = story.as_ref().and_then(|story| story.since_us).map(Duration::from_micros);
+    if focus.is_some() && record.dropped > 0 && run.has_ended_cleanly() && !is_watched {
+        let (again, _, focused) = attempt(job, RunOptions { focus, ..options });
+        if again.is_same_as(&run) {
+            record = focused;
+            (story, origin) = explain(&run, &mut record);
+        }
+    }
     let transcript = run.failure().map(|_| Transcript::of(&record));
     (Report { story, origin, transcript, ..run.into() }, record)
+}
+
+/// Completes the record of a run. If the run has failed, returns its story and the line to mark.
+fn explain(run: &Run, record: &mut Record) -> (Option<Story>, Option<Origin>) {
+    story::events::complete(record, run.stats.servers);
+    super::provided_code::annotate(record, run);
+    let (story, origin) = run.finding().map(|finding| Story::annotating(record, run.stats.servers, finding)).unzip();
+    (story, origin.flatten())
 }
 
 /// Simulates a job, and returns the run with its trace.
@@ -115,12 +131,14 @@ struct RunOptions<'a> {
     real: bool,
     trace: bool,
     record: bool,
+    /// The time around which a full record keeps its events.
+    focus: Option<Duration>,
     watching: Watching,
 }
 
 /// Runs a job once, and returns the result with its trace and its recorded events.
 fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
-    let RunOptions { real, watching, .. } = options;
+    let RunOptions { real, watching, focus, .. } = options;
     let (artifacts, log) = (RunArtifacts::default(), FindingLog::new(job.strictness));
     let decider = options.trial.map(|trial| Decider::new(trial.kept.clone()));
     let (theirs, their_decider, their_log) = (artifacts.clone(), decider.clone(), log.clone());
@@ -136,6 +154,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
         their_log.install();
         crate::debug::moments::install();
         grading::events::follow_values();
+        focus.into_iter().for_each(labsim::record::keep_around);
         let (test, setup) = (job.case.test, job.case.setup().under(job.seed));
         test.play(&Setup { watching, ..setup }, theirs, job.case.file.map(|file| &file.script));
     };

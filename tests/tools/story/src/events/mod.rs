@@ -32,6 +32,8 @@
 //! | `snapshot` | `made_in` | The `flow` event of the critical section in which the service created the snapshot |
 //! | `sync` | `request` | The `deliver` event of the request that led to the sync |
 //!
+//! If a run ends in a stall, each `send` that its story describes as repeated also has the field `is_repetition`.
+//!
 //! Boundary: This module reads and writes events. It does not decide whether a run is correct.
 
 mod cause_chains;

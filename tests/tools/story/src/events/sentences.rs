@@ -193,6 +193,20 @@ fn contents(request: Message<'_>) -> String {
     }
 }
 
+/// Quotes the message in `event`, without its sender and receiver.
+pub(crate) fn gist(event: Event<'_>) -> String {
+    let Some(message) = event.message() else { return String::new() };
+    match (message.body, event.retry_hint()) {
+        (Body::Other(_), _) => says(message, None),
+        (Body::VoteRequest { last }, _) => format!("RequestVote(term {}, {})", message.term, log(last)),
+        _ if message.is_request => format!("{}({})", message.method, contents(message)),
+        (_, Some(hint)) if message.is_rejection() => format!("\"no, retry at {hint}\""),
+        _ if message.is_rejection() => "\"no\"".to_owned(),
+        (Body::SnapshotReply, _) => "a reply".to_owned(),
+        _ => "\"yes\"".to_owned(),
+    }
+}
+
 /// Quotes a message that is not one of Raft's. The quote shows where it differs from `other`.
 pub(crate) fn says(message: Message<'_>, other: Option<Message<'_>>) -> String {
     fn text<'a>(message: Message<'a>) -> Option<&'a str> {

@@ -1,34 +1,32 @@
-//! Explains the findings that have no wrong value to follow: stalls, timers, traffic and panics.
+//! Explains the findings that have no wrong value to follow: deadlocks, timeouts, timers, traffic and panics.
 //!
 //! A finding's code selects a list of *explainers*. Each recognizes one pattern of events, and returns `None` if the run
-//! does not match it.
+//! does not match it. If the finding is a lack of progress, [`stall`](crate::stall) adds its clues to that story.
 //!
 //! | File | Topic |
 //! |---|---|
-//! | `timed_out_waits.rs` | Tests that timed out while waiting |
-//! | `stuck_clerks.rs` | Calls that never return, or that are slow |
-//! | `blocked_calls.rs`, `blocked_locks.rs` | Unknown methods, handlers that never reply, and locks that are never released |
-//! | `threads.rs` | Deadlocks, stuck threads and busy loops |
+//! | `calls.rs` | The calls that a test has waited for |
+//! | `timeouts.rs` | The fault before a wait |
+//! | `threads.rs` | Deadlocks and busy loops |
 //! | `timers.rs` | Election timers that expire too early, too late or never |
 //! | `traffic.rs` | Messages that were sent too often, too late or never |
-//! | `log_growth.rs` | Logs that outgrow a limit |
-//! | `panics.rs`, `mistyped_calls.rs` | Panics |
+//! | `log_growth.rs`, `waste.rs` | Logs that outgrow a limit, and other wasted resources |
+//! | `panics.rs`, `mistyped_calls.rs` | Panics, and calls that cannot succeed |
 
-pub(crate) mod blocked_calls;
-mod blocked_locks;
+mod calls;
 mod log_growth;
-mod mistyped_calls;
+pub(crate) mod mistyped_calls;
 mod panics;
-mod stuck_clerks;
 mod threads;
-mod timed_out_waits;
+mod timeouts;
 mod timers;
 mod traffic;
+mod waste;
 
 use grading::check::{Class, Code};
 use raft_interface::ServerId;
 
-use crate::events::Event;
+use crate::events::{Event, What};
 use crate::facts::Run;
 use crate::walk::{Subject, Walk};
 use crate::{Origin, Step, Story, step};
@@ -49,37 +47,34 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
     match code {
         ElectionTooEarly | ElectionTooLate | NoElection | NoNewElection => &[timers::restarts],
         TimeoutNotRedrawn => &[timers::repeated_elections],
-        FirstHeartbeatLate | HeartbeatLate => &[traffic::silent],
+        FirstHeartbeatLate | HeartbeatLate => &[|run| Some(about(run, &[Subject::Office]))],
         LostRequestNotResent | CommandSentLate | RetryLate | SlowBacktracking => &[traffic::exchange],
         BatchTooLong => &[traffic::long_batch],
         MessageStorm | MachineLimit => &[traffic::too_much, traffic::storm],
         LimitExceeded | SoftLimitExceeded => &[traffic::too_much, log_growth::longest_log],
         NoSnapshotMade | SnapshotNotInstalled => &[log_growth::longest_log],
-        Thrift => &[traffic::too_much, timed_out_waits::wasted],
-        TooSlow => &[stuck_clerks::slowest, timed_out_waits::last_command],
+        Thrift => &[traffic::too_much, waste::story],
+        TooSlow => &[calls::slowest, |run| Some(about(run, &[Subject::LastCommand]))],
         WaitUnderLock | MissedNotification | BusyLoop | OutsideWorld | CallFromOtherNode => &[threads::running],
         Deadlock | ThreadStuck => &[threads::lock_cycle, threads::waiting, threads::running],
-        ApplyLate => &[threads::not_applied],
-        ThreadLeftAfterKill => &[threads::left_after_kill],
-        NoLeader | MajorityWithoutLeader | RemovedServerDisrupts => &[timed_out_waits::elections],
-        NoProgress | ClerkGivesUp => {
-            &[timed_out_waits::blocked_thread, stuck_clerks::cited, traffic::exchange, timed_out_waits::elections]
-        }
-        ClerkStuck => &[stuck_clerks::tries],
-        TimeLimit => &[timed_out_waits::unfinished],
+        ApplyLate => &[|run| Some(about(run, &[Subject::Indexes]))],
+        ThreadLeftAfterKill => &[|run| Some(run.story([run.described_last(run.server()?, is!(What::Kill))]))],
+        NoLeader | MajorityWithoutLeader | RemovedServerDisrupts => &[timeouts::story],
+        NoProgress | ClerkGivesUp | ClerkStuck => &[calls::cited, traffic::exchange, timeouts::story],
+        TimeLimit => &[calls::unfinished],
         Panic | PanicBelowSnapshot => &[mistyped_calls::story, panics::impossible],
         TestFails | TestFindsViolation | ExpectationMissed => &[panics::impossible, traffic::too_much],
         _ => &[],
     }
 }
 
-/// Returns the line of a call that cannot succeed, or of a thread that panics or blocks others.
+/// Returns the line of a call that cannot succeed, or of a thread that panics.
 pub(crate) fn origin(run: &Run<'_>) -> Option<Origin> {
     let finding = run.finding;
     let mark = |event: Event<'_>, place: &str, label| {
         run.is_own(place).then(|| Origin::start(place, label, Some(event.number)))
     };
-    if let Some(rejection) = blocked_calls::unknown_method(run.trace, finding).filter(|_| finding.thread.is_none()) {
+    if let Some(rejection) = mistyped_calls::unknown_method(run).filter(|_| finding.thread.is_none()) {
         return mark(rejection, rejection.place()?, "the server has no method with this name");
     }
     if finding.class() == Class::Safety || finding.blame.is_some() {
@@ -91,7 +86,7 @@ pub(crate) fn origin(run: &Run<'_>) -> Option<Origin> {
     if finding.code == Code::Panic && !finding.place.as_deref().is_some_and(|place| run.is_own(place)) {
         return run.end.stack().iter().rev().find_map(|line| mark(run.end, line, "this call panics"));
     }
-    blocked_locks::origin(run.trace, finding).filter(|origin| origin.place.as_deref().is_some_and(|it| run.is_own(it)))
+    None
 }
 
 /// Tells a story from the evidence about `subjects`.

@@ -6,7 +6,7 @@ use grading::check::{Code, Rule};
 use raft_interface::ServerId;
 
 use super::at_most;
-use crate::events::What::{Append, Applied, Commit, Kill, Note, Role, Snapshot, ThreadBegin, ThreadEnd};
+use crate::events::What::{Note, ThreadBegin};
 use crate::events::descriptions::source_line;
 use crate::events::{Event, Held, Thread, Wait};
 use crate::facts::Run;
@@ -69,55 +69,11 @@ pub(super) fn waiting<'a>(run: &'a Run<'a>) -> Option<Story> {
     if !is_stuck && all.first().is_some_and(|own| own.waits_for.is_none() && !own.holds.is_empty()) {
         return None;
     }
-    let mut waiters: Vec<&Thread> = all.iter().filter(|thread| !is_stuck || thread.is_blamed(run)).collect();
+    let mut waiters = Vec::from_iter(all.iter().take(if is_stuck { 1 } else { all.len() }));
     waiters.sort_by_key(|thread| thread.node.is_none());
-    // The thread that should release a stuck thread has usually stopped at about the same time, on the same server.
-    if let Some(&stuck) = waiters.first().filter(|_| is_stuck) {
-        let others = all.iter().filter(|thread| thread.node == stuck.node && !thread.is_blamed(run));
-        let mut others = Vec::from_iter(others);
-        others.sort_by_key(|thread| (thread.waits_for == Some(Wait::Condvar), thread.at().abs_diff(stuck.at())));
-        waiters.splice(1..1, others);
-    }
     let steps: Vec<Step> = waiters.iter().filter_map(|thread| thread.wait(run, &all)).take(WAITING_SHOWN).collect();
     let since = steps.iter().map(|step| step.at).max()?;
     Some(Story { since_us: micros(since), ..run.story(steps.into_iter().map(Some)) })
-}
-
-/// Explains why a committed entry was not applied. It shows whether the thread that applied the previous entry has
-/// ended, or what it is waiting for.
-pub(super) fn not_applied<'a>(run: &'a Run<'a>) -> Option<Story> {
-    let (server, all) = (run.server()?, run.end.threads());
-    let applied = run.last(server, is!(Applied { .. }));
-    let applier = applied.and_then(|applied| {
-        let name = run.trace.thread_name(applied);
-        let end = run.last(server, |event| matches!(event.what, ThreadEnd) && event.thread == applied.thread);
-        let wait = || all.iter().find(|thread| thread.node == Some(server) && thread.name == name)?.wait(run, &all);
-        end.map(|end| step(end, format!("Thread `{name}` of {server} ends"))).or_else(wait)
-    });
-    let commit = run.described_last(server, is!(Commit { .. }));
-    let mut steps = vec![applied.and_then(|applied| run.described(applied)), applier];
-    // The applier is unknown until it has applied something, so show the threads that the commit did not wake.
-    if let (None, Some(commit)) = (applied, &commit) {
-        let asleep = all.iter().filter(|thread| thread.node == Some(server) && thread.at() <= commit.at);
-        steps.extend(
-            asleep.filter(|thread| thread.name != "service").take(WAITING_SHOWN).map(|thread| thread.wait(run, &all)),
-        );
-    }
-    steps.push(commit);
-    Some(Story { since_us: run.finding.since.and_then(micros), ..run.story(steps) })
-}
-
-/// Explains a thread that survives `kill`. It shows when the thread began to wait, and when `kill` was called.
-pub(super) fn left_after_kill<'a>(run: &'a Run<'a>) -> Option<Story> {
-    let mut story = run.story([blamed_wait(run), run.described_last(run.server()?, is!(Kill))]);
-    story.steps.last_mut()?.place = run.finding.place.as_deref().map(source_line);
-    Some(story)
-}
-
-/// Returns an explanation step that says when the thread named by the finding began to wait.
-pub(super) fn blamed_wait(run: &Run<'_>) -> Option<Step> {
-    let all = run.end.threads();
-    all.iter().find(|thread| thread.is_blamed(run))?.wait(run, &all)
 }
 
 /// Returns an explanation step that says where the test's own thread waits, if it waits without a timeout.
@@ -147,12 +103,7 @@ pub(super) fn running<'a>(run: &'a Run<'a>) -> Option<Story> {
     ];
     let place = run.finding.place.as_deref().or(end.place()).map(source_line);
     let mut facts = Vec::new();
-    if rule == Some(Rule::Stuck) {
-        // The thread's condition has come true, and this is the last change of its server.
-        steps.push(node.and_then(|server| {
-            run.described_last(server, is!(Kill | Commit { .. } | Role { .. } | Append { .. } | Snapshot(_)))
-        }));
-    } else if let Some(held) = all.first().and_then(|thread| thread.holds.last()) {
+    if let Some(held) = all.first().and_then(|thread| thread.holds.last()) {
         let waiter = all.iter().find(|thread| thread.lock == Some(held.lock));
         let holds = format!("{who} holds the lock that it took at {}", source_line(&held.place));
         steps.extend([waiter.and_then(|thread| thread.wait(run, &all)), Some(run.last_step(holds.clone()))]);
@@ -180,26 +131,13 @@ fn full_name(run: &Run<'_>, name: &str, node: Option<ServerId>) -> String {
 }
 
 impl Thread {
-    /// True if the finding is about this thread.
-    fn is_blamed(&self, run: &Run<'_>) -> bool {
-        let finding = run.finding;
-        let line = |place: &Option<String>| place.as_deref().map(source_line);
-        let is_there = finding.node.is_none_or(|node| self.node == Some(ServerId(node)));
-        let is_it = if finding.place.is_some() {
-            line(&finding.place) == line(&self.place)
-        } else {
-            finding.thread.as_ref() == Some(&self.name)
-        };
-        is_there && is_it
-    }
-
     /// The thread that holds the lock for which this one waits.
     fn blocked_by<'a>(&self, all: &'a [Self]) -> Option<(&'a Self, &'a Held)> {
         all.iter().find_map(|other| Some((other, other.holds.iter().find(|held| Some(held.lock) == self.lock)?)))
     }
 
     /// Returns a story line that says what this thread does: its name, followed by the text `does`, at the source line
-    /// `place`. Locking and waiting have no recorded events, so the line links to the last earlier event of the
+    /// `place`. A wait in the test's own code has no event, so the line links to the last earlier event of the
     /// thread's node.
     fn step(&self, run: &Run<'_>, does: &str, place: Option<&str>) -> Option<Step> {
         let until = || run.before.iter().chain([run.end]).rev().filter(|event| event.at <= self.at());
@@ -218,12 +156,8 @@ impl Thread {
     fn wait(&self, run: &Run<'_>, all: &[Self]) -> Option<Step> {
         let what = match (self.waits_for?, self.blocked_by(all)) {
             (_, Some((holder, _))) => &format!("for a lock that `{}` holds", holder.name),
-            (Wait::Lock, _) => "for a lock",
-            (Wait::Condvar, _) => "on a Condvar",
-            (Wait::Receive, _) => "for a message",
-            (Wait::Send, _) => "to send on a channel",
-            (Wait::Thread, _) => "for another thread",
             (Wait::Time, _) => return None,
+            (wait, _) => wait.words(),
         };
         self.step(run, &format!("starts waiting {what} and never resumes"), self.place.as_deref())
     }

@@ -9,12 +9,11 @@ use std::time::Duration;
 use raft_interface::ServerId;
 
 use super::STEPS_MAX;
-use crate::events::What::{Deliver, Loss, Role, Send};
+use crate::events::What::{Deliver, Loss, Send};
 use crate::events::descriptions::{message, span};
 use crate::events::{Body, Event, Message};
 use crate::facts::Run;
-use crate::findings::micros;
-use crate::{Fact, Field, Step, Story, step};
+use crate::{Step, Story, step};
 
 /// The length of the time window in which requests are counted to find a message storm.
 const WINDOW: Duration = Duration::from_millis(100);
@@ -39,39 +38,6 @@ pub(super) fn storm<'a>(run: &'a Run<'a>) -> Option<Story> {
     summed_up(run, begun..begun + WINDOW).filter(|_| most.len() >= STORM)
 }
 
-/// Explains why a leader sends a peer nothing. It shows its last message to that peer, and an RPC that still has no
-/// reply.
-pub(super) fn silent<'a>(run: &'a Run<'a>) -> Option<Story> {
-    let (leader, peer) = (run.server()?, run.peer()?);
-    let won = run.last(leader, is!(Role { .. }))?;
-    let term = won.won_term()?;
-    // The request that ends the silence may be the event at which it is noticed.
-    let is_earlier = |event: Event<'_>| event.number > won.number && event.at < run.end.at;
-    let own = || requests(run).rev().filter(|(event, sent)| sent.from == leader && is_earlier(event));
-    let last = own().find(|(_, sent)| sent.to == peer).map(|(event, _)| event);
-    let since = last.unwrap_or(won);
-    let open =
-        own().take_while(|(event, _)| event.number >= since.number).find(|(_, sent)| reply(run, *sent).is_none());
-    let silence =
-        format!("{leader} has sent {peer} nothing for {} ms", run.end.at.saturating_sub(since.at).as_millis());
-    let steps = [
-        run.described(won),
-        last.map(|sent| step(sent, format!("{leader} sends {peer} its last message"))),
-        open.map(|(event, sent)| {
-            step(event, format!("{leader} calls {} on {}; no reply has arrived yet", sent.method, sent.to))
-        }),
-    ];
-    Some(Story {
-        headline: format!("{leader} is the leader, but {peer} does not hear from it"),
-        facts: vec![
-            Fact::about(leader, won, Field::Role, format!("{leader} leads term {term}")),
-            Fact::about(leader, run.end, Field::Message, silence.clone()),
-        ],
-        since_us: micros(since.at),
-        ..run.story_until(&mut steps.into_iter(), run.last_step(silence))
-    })
-}
-
 /// Explains why a follower does not catch up with its leader. It shows whether the last request with the missing entry
 /// was answered or lost, or else how the leader began to replicate. It ends with the last request and reply between the
 /// two.
@@ -86,10 +52,8 @@ pub(super) fn exchange<'a>(run: &'a Run<'a>) -> Option<Story> {
         (None, Some(index)) => {
             vec![run.described(won), run.source_of(leader, index, None, run.end).and_then(|it| run.described(it))]
         }
-        (None, None) => {
-            let first = finding.waited_since.and_then(|since| own().find(|(event, _)| event.at >= since));
-            vec![run.described(won), first.and_then(|(event, _)| run.described(event))]
-        }
+        (None, None) if finding.waited_since.is_some() => return None,
+        (None, None) => vec![run.described(won)],
     };
     let last_reply = run.last(leader, is!(Deliver(reply) if reply.from == peer && !reply.is_request));
     let last = [own().next_back().map(|(event, _)| event), last_reply.filter(|reply| reply.number > won.number)];
@@ -114,16 +78,12 @@ pub(super) fn long_batch<'a>(run: &'a Run<'a>) -> Option<Story> {
 
 /// Returns an explanation step for what became of `request`: its reply, or the loss of the request or of the reply.
 fn fate(run: &Run<'_>, request: Message<'_>) -> Option<Step> {
-    if let Some(reply) = reply(run, request) {
+    if let Some(reply) = run.answer_to(request) {
         return run.described(reply);
     }
     let loss = run.before.iter().rfind(is!(Loss { call, .. } if call == request.call))?;
     let what = if matches!(loss.what, Loss { is_request: true, .. }) { "The" } else { "The reply to the" };
     Some(step(loss, format!("{what} request with {} is lost", span(&request.indexes()))))
-}
-
-fn reply<'a>(run: &Run<'a>, request: Message<'_>) -> Option<Event<'a>> {
-    run.last(request.from, is!(Deliver(reply) if reply.call == request.call && !reply.is_request))
 }
 
 /// Builds a story that summarizes the requests sent during `time`, for a failure of too much traffic. Each of the

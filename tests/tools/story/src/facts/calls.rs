@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Run;
 use crate::events::What::{self, Deliver, Flow, Invoke};
-use crate::events::{Action, Ending, Event, Key, LossCause};
+use crate::events::{Action, Ending, Event, Key, LossCause, Message};
 
 /// A client's call.
 pub(crate) struct ClientCall<'a> {
@@ -85,6 +85,12 @@ impl<'a> Run<'a> {
         let message = send.sent().filter(|message| message.is_request)?;
         let arrivals = self.trace.of_call(message.call).filter(is!(Deliver(copy) if copy.is_request)).collect();
         Some(Request { send, digest: self.request_digest(send), arrivals, is_answered: false })
+    }
+
+    /// Returns the event in which the reply to `request` reaches its caller before the finding.
+    pub(crate) fn answer_to(&self, request: Message<'_>) -> Option<Event<'a>> {
+        let answer = self.trace.of_call(request.call).find(is!(Deliver(reply) if !reply.is_request));
+        answer.filter(|answer| answer.number < self.end.number)
     }
 
     /// Returns why the reply that is sent in `reply` did not reach its caller, if it is known not to have.

@@ -7,7 +7,7 @@ use grading::topology::{GroupLayout, Topology};
 use labsim::node::NodeId;
 use raft_interface::{Index, ServerId};
 
-use crate::events::What::{Boot, Crash, End, Flow, Other, Restart, Role, Warning};
+use crate::events::What::{Boot, Crash, End, Flow, Other, Restart, Role, Waits, Warning};
 use crate::events::{ClusterState, Event, ServerState, Trace, TypedEvent};
 
 /// The recorded events of a run, up to a finding.
@@ -74,6 +74,11 @@ impl<'a> Run<'a> {
         file.ends_with(".rs") && !file.starts_with('/') && !file.starts_with("library/") && !is_provided
     }
 
+    /// Returns the location of `event`, if the student wrote that line.
+    pub(crate) fn own_place(&self, event: Event<'a>) -> Option<&'a str> {
+        event.place().or(event.site()).filter(|place| self.is_own(place))
+    }
+
     /// Returns the server that the finding names, or else the one whose thread was running. If the finding is that
     /// something did not happen, the running thread only noticed that, and does not count.
     pub(crate) fn server(&self) -> Option<ServerId> {
@@ -105,7 +110,8 @@ impl<'a> Run<'a> {
     /// Returns the event that the check was looking at when it raised the finding.
     pub(crate) fn noticed(&self) -> Option<Event<'a>> {
         let mut own = self.trace.in_thread_before(self.end).take_while(|event| event.at == self.end.at);
-        own.find(|event| !matches!(event.what, Flow(_) | Other | Warning | End)).filter(|_| !self.finding.is_omission)
+        own.find(|event| !matches!(event.what, Flow(_) | Waits(_) | Other | Warning | End))
+            .filter(|_| !self.finding.is_omission)
     }
 
     /// Returns the events at the times that the finding cites.

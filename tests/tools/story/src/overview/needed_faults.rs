@@ -70,8 +70,8 @@ struct Faults<'a> {
 }
 
 /// Inserts into `steps`, the story of a run, the faults that it lacks. `is_traced` means that the steps already show the
-/// path of the wrong value.
-pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool) {
+/// path of the wrong value. `has_clues` means that they explain a stall, which leaves little room.
+pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool, has_clues: bool) {
     let Some(run) = Faults::new(whole, steps) else { return };
     let finding = whole.finding;
     let is_shrunk = whole.trace.events.iter().any(is!(Decision));
@@ -95,14 +95,17 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
     faults.retain(|fault| !run.told.contains(&fault.event.number));
     faults.sort_by_key(|fault| (fault.weight, fault.event.number));
 
-    let room = if is_shrunk { LINES_MAX } else { LINES_MAX_UNSHRUNK };
+    faults.retain(|fault| !has_clues || fault.weight == Weight::OwnFault);
+    let room = if is_shrunk && !has_clues { LINES_MAX } else { LINES_MAX_UNSHRUNK };
     if is_above_raft(finding) && (has_raft || finding.code != Code::Registered) {
         run.keep_those_of_the_service(&mut faults, is_traced);
     }
     let fits = |first: &usize| run.lines(&faults[*first..]).len() <= room;
     let first = (faults.len().saturating_sub(EVENTS_MAX)..faults.len()).find(fits).unwrap_or(faults.len());
     let mut lines = run.lines(&faults[first..]);
-    if let Some(earliest) = faults[..first].iter().min_by_key(|fault| fault.event.number).filter(|_| is_shrunk) {
+    if let Some(earliest) =
+        faults[..first].iter().min_by_key(|fault| fault.event.number).filter(|_| is_shrunk && !has_clues)
+    {
         let kinds = BTreeSet::from_iter(faults[..first].iter().map(|fault| match fault.event.what {
             Crash | Restart => "crashes or restarts",
             Snapshot(_) => "snapshots",
@@ -321,7 +324,12 @@ impl<'a> Faults<'a> {
                 (Words::Sentence(text), _) if same.len() > 1 => format!("{text}, {} times", same.len()),
                 (Words::Sentence(text), _) => text.clone(),
             };
-            step(same[0].event, text)
+            // A service's thread may stall inside Raft, and then the line that calls Raft matters.
+            let line = step(same[0].event, text);
+            let is_of_service = same[0].event.is_in_raft() && is_above_raft(self.run.finding);
+            let mut callers = same[0].event.stack().into_iter().filter(|_| is_of_service);
+            let caller = callers.rfind(|place| !place.starts_with("raft/") && self.run.is_own(place));
+            Step { place: caller.map(str::to_owned).or(line.place), ..line }
         };
         faults.chunk_by(is_joined).map(line).collect()
     }

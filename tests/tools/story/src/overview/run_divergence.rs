@@ -10,8 +10,8 @@ use std::time::Duration;
 use labsim::record::Record;
 
 use crate::events::What::{
-    self, Apply, Boot, Call, Decision, Deliver, End, Installed, Kill, Link, LockWait, Loss, Members, Preempt, Role,
-    Send, Term, ThreadBegin, ThreadEnd, Vote, Write,
+    self, Apply, Boot, Call, Decision, Deliver, End, Installed, Kill, Link, Loss, Members, Preempt, Role, Send, Term,
+    ThreadBegin, ThreadEnd, Vote, Waits, Write,
 };
 use crate::events::descriptions::{exactly, seconds, source_line};
 use crate::events::{Event, Trace};
@@ -140,7 +140,7 @@ fn sentence<'a>(trace: &'a Trace<'a>, event: Event<'a>) -> String {
         Deliver(_) => format!("{node} receives {words}"),
         ThreadBegin => format!("`{thread}` of {node} begins"),
         Preempt => format!("`{thread}` of {node} is preempted"),
-        ThreadEnd | LockWait => format!("`{thread}` of {node} {words}"),
+        ThreadEnd | Waits(_) => format!("`{thread}` of {node} {words}"),
         Boot(_) | Vote { .. } | Apply { .. } | What::Result { .. } | Write { .. } | Members { .. } => {
             format!("{node} {words}")
         }

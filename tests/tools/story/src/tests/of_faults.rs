@@ -20,7 +20,7 @@ fn restarts(written: &mut Written, server: u32, term: u64, terms: &[u64], cause:
 }
 
 /// Ends the events with `finding`, which is raised in the critical section of the last event.
-fn end_in_same_section(mut written: Written, node: u32, finding: &Finding) -> Story {
+pub(super) fn end_in_same_section(mut written: Written, node: u32, finding: &Finding) -> Story {
     let last = written.0.len();
     written.add(node, "violation", last as u64, &[("provided", Value::List(Vec::new()))]);
     written.0[last].at = written.0[last - 1].at;
@@ -211,15 +211,6 @@ fn a_vote_counts_in_the_term_of_its_request() {
         texts(&end(written, 0, 0, &finding(Code::TooFewVotes, 0).term(2).actual(2)))[1..],
         ["S0 receives S1's vote for term 2; the reply has term 1", "S0 becomes the leader of term 2"]
     );
-}
-
-#[test]
-fn a_late_heartbeat_is_not_counted_as_the_last_message() {
-    let mut written = begun();
-    becomes(&mut written, 0, "leader", 2);
-    written.message("send", (0, 2), ("AppendEntries", "request", 1), 0, &[]);
-    let story = end_in_same_section(written, 0, &finding(Code::FirstHeartbeatLate, 0).peer(S2).by_omission());
-    assert_eq!(texts(&story), ["S0 becomes the leader of term 2", "S0 has sent S2 nothing for 1 ms"]);
 }
 
 #[test]

@@ -189,12 +189,11 @@ fn a_rejection_without_a_retry_is_shown_with_its_request() {
 }
 
 #[test]
-fn an_entry_that_is_not_applied_has_the_end_of_the_applier() {
+fn a_late_entry_is_shown_with_the_commit_index_and_the_applied_index() {
     let mut written = cluster();
     written.add(0, "applied", 0, &numbers([("index", 1)]));
-    written.add(0, "thread_end", 0, &[]);
     commits(&mut written, 0, 0, 1, 2);
-    let steps = ["S0 sets its last applied index to 1", "Thread `work` of S0 ends", "S0 commits up to entry 2"];
+    let steps = ["S0 sets its last applied index to 1", "S0 commits up to entry 2"];
     let facts = ["S0 knew that index 2 was committed", "its service had received nothing after index 1"];
     check(written, &finding(Code::ApplyLate, 0).actual(1).expected(2), &steps, &facts);
 }

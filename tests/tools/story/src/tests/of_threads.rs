@@ -80,19 +80,3 @@ fn a_lock_that_is_taken_twice_has_both_lines() {
     let story = story(&["a"], |_, locks| drop((locks[0].lock(), locks[0].lock())));
     assert!(facts(&story)[1].starts_with("it takes that lock again, at "), "{story:?}");
 }
-
-#[test]
-fn a_stuck_thread_is_shown_with_the_other_waiting_threads_of_its_server() {
-    let outcome = simulate(Config::seed(1).record(true), || {
-        let node = Node::new("S0");
-        node.spawn("applier", thread::park);
-        node.spawn("service", thread::park).join()
-    });
-    let mut stuck = finding(Code::ThreadStuck, 0);
-    stuck.thread = Some("applier".to_owned());
-    let text = texts(&Story::of_finding(&outcome.record, 1, Some(&stuck))).concat();
-    assert!(
-        text.contains("`applier` of S0 starts waiting") && text.contains("`service` of S0 starts waiting"),
-        "{text}"
-    );
-}

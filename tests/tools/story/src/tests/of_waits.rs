@@ -1,6 +1,7 @@
 //! Tests the explanations of runs in which a test timed out while it waited for a leader or for progress.
 
-use super::of_servers::{WON, answer, cluster, heartbeat};
+use super::of_faults::end_in_same_section;
+use super::of_servers::{WON, cluster, heartbeat};
 use super::*;
 
 fn waited(code: Code, since_ms: u64) -> Finding {
@@ -16,22 +17,15 @@ fn cuts(written: &mut Written, server: u64, peers: &[u64]) -> u64 {
     links.fold(0, |_, (from, to)| written.add(0, "cut", 0, &numbers([("from", from), ("to", to)])))
 }
 
-/// The explanation of a missing leader shows the partition of S0, and the split votes of the other two, term after
-/// term.
 #[test]
-fn a_wait_for_a_leader_has_the_fault_and_the_elections() {
+fn a_wait_for_a_leader_shows_the_fault_and_equal_timeouts() {
     let mut written = begun();
     let since = cuts(&mut written, 0, &[1, 2]);
-    for term in 2..=5 {
-        (0..3).for_each(|server| campaigns(&mut written, server, term));
-    }
     let story =
         end(written, 0, 0, &with(waited(Code::NoLeader, since).peer(S2).actual(3), |finding| finding.node = Some(1)));
-    let rounds = [2, 3, 5].map(|term| format!("S1 and S2 become candidates in term {term}; nobody is elected"));
     assert_eq!(texts(&story)[0], "S0 is cut off from a majority");
-    assert_eq!(lead_up(&story)[1..], rounds);
     assert_eq!(story.headline, "No agreement after 10 s; the test gives up");
-    assert_eq!(texts(&story)[4], "The test gives up after waiting 0.0 s");
+    assert_eq!(texts(&story)[1], "The test gives up after waiting 0.0 s");
     assert_eq!(facts(&story), ["S1 asks for votes every 3 ms", "S2 asks for votes every 3 ms"]);
     assert_eq!(story.faults.last().map(String::as_str), Some("0.007 S0 | S1 S2"));
 }
@@ -67,7 +61,7 @@ fn a_majority_is_that_of_the_configuration() {
 }
 
 #[test]
-fn a_cut_that_is_healed_when_the_wait_begins_is_no_step() {
+fn a_cut_that_heals_before_the_wait_is_not_shown() {
     let mut written = begun();
     written.add(1, "crash", 0, &[]);
     written.add(1, "restart", 0, &[]);
@@ -80,24 +74,53 @@ fn behind() -> Finding {
     with(waited(Code::NoProgress, 0).peer(S1).term(2), |finding| finding.node = Some(0))
 }
 
-#[test]
-fn a_follower_that_stays_behind_has_the_first_request_and_the_last_exchange() {
-    let mut written = cluster();
-    for prev in [2, 2, 1] {
-        heartbeat(&mut written, "send", (prev, 2));
-        answer(&mut written, 2, false);
+/// Sends a request in term 2 from a line of the student's code, and delivers its reply if `reply` has any fields.
+fn exchanges(written: &mut Written, (from, to): (u32, u32), method: &'static str, reply: &[(&'static str, Value)]) {
+    let call = written.0.len() as u64;
+    let common = [("term", 2_u64.into()), ("site", "raft/src/peer.rs:7:1".into())];
+    written.message("send", (from, to), (method, "request", call), 0, &common);
+    if !reply.is_empty() {
+        written.message("deliver", (to, from), (method, "reply", call), 0, &[&common, reply].concat());
     }
-    // The reply to a chunk of a snapshot is neither a yes nor a no.
-    written.message("deliver", (1, 0), ("SnapshotChunk", "reply", 7), 0, &[("says", "Refused".into())]);
-    let story = end(written, 0, 0, &behind());
-    let [first, last] =
-        [2, 1].map(|prev| format!("S0 sends S1 a request of term 2: a heartbeat after entry {prev} of term 2"));
-    assert_eq!(lead_up(&story), [WON, &first, &last, "S0 receives S1's reply Refused"]);
-    assert!(story.servers[2].contains("follower"), "{story:?}");
 }
 
 #[test]
-fn a_request_that_is_not_sent_again_has_its_loss() {
+fn a_repeated_rejection_is_quoted_once_with_its_hint_and_heartbeats_are_omitted() {
+    let mut written = cluster();
+    for _ in 0..20 {
+        exchanges(&mut written, (0, 1), "AppendEntries", &numbers([("retry_at", 1)]));
+    }
+    let story = end(written, 0, 0, &behind());
+    assert_eq!(lead_up(&story), ["S0 sends AppendEntries(a heartbeat) 20 times to S1, and gets \"no, retry at 1\""]);
+    assert!(story.servers[2].contains("follower"), "{story:?}");
+
+    let mut written = begun();
+    (0..20).for_each(|_| exchanges(&mut written, (0, 1), "AppendEntries", &[("success", true.into())]));
+    assert_eq!(end(written, 0, 0, &behind()).steps.len(), 1);
+}
+
+#[test]
+fn a_single_broadcast_is_not_a_repetition() {
+    let mut written = begun();
+    (1..4).for_each(|peer| exchanges(&mut written, (0, peer), "RequestVote", &[("granted", true.into())]));
+    exchanges(&mut written, (0, 4), "RequestVote", &[]);
+    written.add(0, "violation", 0, &[]);
+    let story = Story::of_finding(&written.record(), 5, Some(&waited(Code::NoLeader, 0)));
+    assert_eq!(story.steps.len(), 1, "{story:?}");
+}
+
+#[test]
+fn a_silent_leader_is_shown_with_its_last_request_before_the_late_one() {
+    let mut written = begun();
+    becomes(&mut written, 0, "leader", 2);
+    [2, 1, 1, 2].into_iter().for_each(|peer| exchanges(&mut written, (0, peer), "AppendEntries", &[]));
+    let late = finding(Code::HeartbeatLate, 0).peer(S2).since(Duration::from_millis(6)).by_omission();
+    let silence = "S0 sends AppendEntries to S2, and then no other for 0.003 s; its thread `work` keeps running";
+    assert_eq!(lead_up(&end_in_same_section(written, 0, &late)), [WON, silence]);
+}
+
+#[test]
+fn a_request_that_is_never_resent_is_shown_with_its_loss() {
     let mut written = cluster();
     written.message(
         "send",
@@ -125,8 +148,9 @@ fn a_follower_that_keeps_its_own_vote_is_not_a_candidate() {
     campaigns(&mut written, 2, 1);
     becomes(&mut written, 2, "follower", 2);
     written.add(2, "vote", 0, &numbers([("candidate", 2), ("term", 2)]));
-    let story = end(written, 0, 0, &waited(Code::NoLeader, Default::default()));
-    assert_eq!(lead_up(&story), ["S2 becomes a candidate in term 1; nobody is elected"]);
+    let record = written.record();
+    let trace = events::Trace::new(&record);
+    assert_eq!(Vec::from_iter(trace.events.iter().filter_map(|event| event.candidacy())), [1]);
 }
 
 #[test]
@@ -147,5 +171,4 @@ fn without_views_the_story_is_told_from_messages() {
             "S1 sends S2 a request of term 2: a heartbeat; this is its first request as the leader of term 2",
         ]
     );
-    assert!(texts(&story(waited(Code::NoProgress, Default::default())))[0].starts_with("S1 sends S2 a request"));
 }

@@ -8,10 +8,6 @@ use grading::check::Code;
 use super::{Hop, Walk, Weight, Wrong, back};
 use crate::events::What::{self, Restart};
 use crate::events::{Action, Event, Key};
-use crate::facts::ClientCall;
-
-/// The number of replies to the same request from which a call counts as repeated.
-const REPEATS_MIN: usize = 10;
 
 impl<'a> Walk<'a> {
     /// The function that the test called has turned the replies into this result.
@@ -69,28 +65,6 @@ impl<'a> Walk<'a> {
             Some(section) => self.mark(section, "the last critical section before the request is sent"),
             None => self.suspect("the code that builds this request"),
         }
-    }
-
-    /// Stops at the request that a call keeps repeating although it gets replies.
-    pub(super) fn behind_stuck_call(&mut self, call: &ClientCall<'a>) -> Option<Hop<'a>> {
-        // A check that has found a blocked thread knows better.
-        if self.run.finding.place.is_some() {
-            return Some(Hop::AsReported);
-        }
-        let trace = self.trace;
-        let exchanges = Vec::from_iter(call.requests.iter().filter_map(|request| {
-            let arrival = *request.arrivals.first()?;
-            Some((request.digest?, request.send, arrival, trace.reply_to(arrival)?))
-        }));
-        // Followers reject every request, so only a reply after a log entry shows what a service makes of it.
-        let has_raft = self.run.topology.groups.iter().any(|group| group.is_raft);
-        let served = exchanges.iter().filter(|(_, _, arrival, _)| !has_raft || self.run.is_committed(arrival));
-        let &(digest, send, _, reply) = served.clone().next_back()?;
-        let count = exchanges.iter().filter(|(other, ..)| *other == digest).count();
-        served.rev().filter(|(other, ..)| *other == digest).nth(REPEATS_MIN - 1)?;
-
-        self.show(Weight::Path, reply);
-        self.mark_line(send, send.site()?, format!("this call repeats the same request, and is answered {count} times"))
     }
 
     /// A worker that sends a request after its last change to a file has left that file unfinished.

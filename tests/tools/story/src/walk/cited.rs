@@ -74,7 +74,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Shows what became of a request and of its first duplicate. The quote shows where it differs from `other`.
-    pub(crate) fn show_request(&mut self, send: Event<'a>, other: Option<Message<'a>>) -> Option<()> {
+    fn show_request(&mut self, send: Event<'a>, other: Option<Message<'a>>) -> Option<()> {
         let request = send.sent()?;
         let arrivals = self.run.request(send)?.arrivals;
         let [client, server] = [request.from, request.to].map(|node| self.trace.name(node));

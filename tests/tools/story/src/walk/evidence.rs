@@ -29,7 +29,6 @@ impl<'a> Walk<'a> {
                 self.show_latest(cited.map(|event| run.trace.request_for(event).unwrap_or(event)));
             }
             Subject::LastCommand => self.show_last_command()?,
-            Subject::Values => self.show_values()?,
             Subject::Snapshots => {
                 self.show_snapshots(run.server().or_else(|| run.before.iter().rfind(is!(Snapshot(_)))?.node)?)
             }
@@ -116,7 +115,7 @@ impl<'a> Walk<'a> {
                 self.show(Evidence, crash);
                 self.show(Evidence, own.rfind(is!(Boot(_))).filter(|boot| boot.number > crash.number));
             }
-            Subject::Cited | Subject::LastCommand | Subject::Values | Subject::Snapshots => {}
+            Subject::Cited | Subject::LastCommand | Subject::Snapshots => {}
         }
         Some(())
     }

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use super::Walk;
 use crate::events::Event;
-use crate::events::descriptions::source_line;
 use crate::{Step, Story};
 
 /// The most lines of a story, without the faults that the run needs. A race of two controllers needs this many.
@@ -37,14 +36,9 @@ impl<'a> Walk<'a> {
         }
     }
 
-    pub(crate) fn show_evidence(&mut self, event: Event<'a>) {
-        self.show(Weight::Evidence, event);
-    }
-
     /// Adds a line in place of any other for `event`.
     pub(super) fn tell(&mut self, weight: Weight, event: Event<'a>, text: String) {
-        let place = event.place().or(event.site()).filter(|place| self.run.is_own(place));
-        let step = Step { event: event.number, at: event.at, text, place: place.map(source_line) };
+        let step = self.run.line(event, text);
         match self.lines.iter_mut().find(|line| line.step.event == event.number) {
             Some(known) => *known = Line { weight: known.weight.max(weight), step },
             None => self.lines.push(Line { weight, step }),

@@ -59,8 +59,6 @@ enum Wrong<'a> {
     Result(Event<'a>),
     /// The reply that ended this call.
     Answer(ClientCall<'a>),
-    /// That this call never returns.
-    StuckCall(ClientCall<'a>),
     /// The file that is last changed in this event.
     File(Event<'a>),
     Request(Event<'a>),
@@ -138,7 +136,6 @@ impl<'a> Walk<'a> {
         match wrong {
             Wrong::Result(result) => self.behind_result(result),
             Wrong::Answer(call) => self.behind_answer(&call),
-            Wrong::StuckCall(call) => self.behind_stuck_call(&call),
             Wrong::File(change) => self.behind_file(change),
             Wrong::Request(send) => self.behind_request(send),
             Wrong::Reply(send) => self.behind_reply(send),

@@ -63,7 +63,6 @@ impl<'a> Walk<'a> {
                 let result = call_at(at).next().and_then(|call| call.result).map(|(result, _)| result);
                 result.or_else(|| self.narrations(at).next()).map(Wrong::Result)
             }
-            WrongFact::StuckCall(at) => call_at(at).next_back().map(Wrong::StuckCall),
             WrongFact::File(at) => self.narrations(at).next().map(Wrong::File),
             _ => None,
         }

@@ -56,8 +56,6 @@ pub(crate) enum Subject {
     Restart,
     /// What has become of the last leader's last command.
     LastCommand,
-    /// The values that a test's own watcher records.
-    Values,
 }
 
 /// Returns true if the story of `finding` concerns the Raft state of one group.

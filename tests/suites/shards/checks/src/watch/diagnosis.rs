@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use linear::Operation;
 use shard_config::{GroupId, ShardId, shard_of};
-use testbed::check::{Code, Finding, WrongFact};
+use testbed::check::{Code, Finding};
 
 use super::shard_history::{AnsweredStep, Turn};
 use super::{Purpose, Rpc, Watcher, remark};
@@ -44,11 +44,7 @@ impl Watcher {
         let waits = format!("{caller}'s {} did not return", call.method);
         let conclude = |code, text: String, moments: Vec<Duration>| {
             let now = remark(|| format!("{caller} {}", text.split(';').next().unwrap_or_default()));
-            let mut finding = Finding::quoting(code, format!("{waits}: it {text}"));
-            // In the other cases, both the retries and their rejections may be correct.
-            if matches!(code, Code::OwnShardRefused | Code::ClerkStuck | Code::CallsFormerOwner) {
-                finding = finding.wrong(WrongFact::StuckCall(call.since));
-            }
+            let finding = Finding::quoting(code, format!("{waits}: it {text}"));
             Diagnosis::Found(Box::new(finding.evidence(moments.into_iter().chain([call.since, now]))))
         };
 

@@ -44,7 +44,6 @@ impl SingleServer {
         );
         let finding =
             Finding::quoting(Code::CallNeverReturns, message).evidence([call.called_at]).waited_since(call.called_at);
-        let finding = finding.wrong(WrongFact::StuckCall(call.called_at));
         drop(history);
         self.end_in_any_case(finding);
     }

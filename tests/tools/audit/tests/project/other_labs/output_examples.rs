@@ -105,7 +105,7 @@ fn prints(_: &Lab) {
 
 fn prints_much(_: &Lab) {
     labsim::note!("kept", "before the flood");
-    (0..260_000).for_each(|_| log::info!(target: "raft", "x"));
+    (0..510_000).for_each(|_| log::info!(target: "raft", "x"));
     print!("{}", "x\n".repeat(300_000));
     println!("the last line");
 }

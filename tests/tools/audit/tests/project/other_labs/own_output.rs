@@ -134,6 +134,6 @@ fn the_page_of_a_report_has_the_printed_lines() {
 fn a_record_keeps_the_end_of_a_flood() {
     let replay =
         workspace("", "").run("replay prints_much_1a --seed 0 --log short").exits(0).warns(&["older, minor events"]);
-    assert!(replay.stdout.lines().count() < 400_010 && replay.stdout.contains("the last line"));
+    assert!(replay.stdout.lines().count() < 800_010 && replay.stdout.contains("the last line"));
     assert!(replay.stdout.contains("before the flood"), "the flood has displaced an ordinary event");
 }

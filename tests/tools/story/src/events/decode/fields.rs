@@ -8,7 +8,7 @@ use raft_interface::{EntryId, Index, ServerId, Shown};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::{Action, TypedEvent};
+use super::{Action, TypedEvent, What};
 
 /// The position of `Snapshot` among the variants of `ApplyMsg`.
 const SNAPSHOT_VARIANT: u64 = 1;
@@ -55,7 +55,7 @@ pub(crate) struct Thread {
 }
 
 /// What a thread waits for.
-#[derive(Clone, Copy, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Wait {
     Lock,
@@ -77,6 +77,25 @@ impl Thread {
     /// Returns the time at which the thread began to wait.
     pub(crate) fn at(&self) -> Duration {
         from_micros(self.at_us).unwrap_or_default()
+    }
+}
+
+impl Wait {
+    /// Returns the words that follow "waits".
+    pub(crate) fn words(self) -> &'static str {
+        match self {
+            Self::Lock => "for a lock",
+            Self::Condvar => "on a Condvar",
+            Self::Receive => "for a message",
+            Self::Send => "to send on a channel",
+            Self::Thread => "for another thread",
+            Self::Time => "in a sleep",
+        }
+    }
+
+    /// Returns true if an idle thread may wait in this way for its next task.
+    pub(crate) fn is_for_input(self) -> bool {
+        !matches!(self, Self::Lock | Self::Send)
     }
 }
 
@@ -181,6 +200,36 @@ impl<'a> TypedEvent<'a> {
         is(self.raw, "is_locked")
     }
 
+    /// Returns the lock that the thread takes, or begins to wait for.
+    pub(crate) fn lock(&self) -> Option<u64> {
+        self.raw.number_of("lock")
+    }
+
+    /// Returns the locks that the thread holds during this wait or request.
+    pub(crate) fn held_locks(&self) -> Vec<Held> {
+        structure(self.raw, "holds").unwrap_or_default()
+    }
+
+    /// Returns true if the thread notifies a Condvar in or after this critical section.
+    pub(crate) fn notifies(&self) -> bool {
+        is(self.raw, "notifies")
+    }
+
+    /// Returns what the thread begins to wait for in this event.
+    pub(crate) fn wait(&self) -> Option<Wait> {
+        if let What::Waits(wait) = self.what { Some(wait) } else { None }
+    }
+
+    /// Returns the time at which that wait ends, if it ever does.
+    pub(crate) fn wait_end(&self) -> Option<Duration> {
+        moment(self.raw, "until_us")
+    }
+
+    /// Returns the index from which a follower's rejection asks the leader to retry.
+    pub(crate) fn retry_hint(&self) -> Option<Index> {
+        self.raw.number_of("retry_at")
+    }
+
     pub(crate) fn channel(&self) -> Option<u64> {
         self.raw.number_of("channel")
     }
@@ -259,7 +308,7 @@ pub(super) fn ending(result: &Event) -> Ending<'_> {
     }
 }
 
-fn structure<T: DeserializeOwned>(event: &Event, name: &str) -> Option<T> {
+pub(super) fn structure<T: DeserializeOwned>(event: &Event, name: &str) -> Option<T> {
     serde_json::from_value(serde_json::to_value(event.field(name)?).ok()?).ok()
 }
 

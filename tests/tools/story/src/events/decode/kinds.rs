@@ -8,8 +8,8 @@ use labsim::record::Event;
 use raft_config::Configuration;
 use raft_interface::{EntryId, PeerProgress, RoleName, ServerId, Shown, Term};
 
-use super::fields::{ending, is, moment, numbers, texts};
-use super::{Action, Body, LossCause, Message, Promise, What, WholeState};
+use super::fields::{ending, is, moment, numbers, structure, texts};
+use super::{Action, Body, LossCause, Message, Promise, Wait, What, WholeState};
 use crate::events::state_replay::ServerState;
 
 pub(super) fn decode(event: &Event) -> What<'_> {
@@ -52,7 +52,7 @@ pub(super) fn decode(event: &Event) -> What<'_> {
             let promise = |name| if name == "vote" { Promise::Vote } else { Promise::Entry(number("index")) };
             What::Probe { lacks: event.text_of("lacks").map(promise) }
         }
-        "check" => What::Check(text("what")),
+        "check" => What::Check,
         "group" => {
             let is_raft = is(event, "is_raft");
             What::Group { name: event.text_of("name"), first: number("first"), servers: number("servers"), is_raft }
@@ -86,11 +86,12 @@ pub(super) fn decode(event: &Event) -> What<'_> {
         "clock" => What::Clock,
         "decision" => What::Decision,
 
+        "flow" if text("action") == "wait" => What::Waits(structure(event, "waits_for").unwrap_or(Wait::Time)),
         "flow" => What::Flow(action(text("action"))),
         "timer" => What::Timer { waited: Duration::from_micros(number("waited_us")) },
         "thread" => What::ThreadBegin,
         "thread_end" => What::ThreadEnd,
-        "lock_wait" => What::LockWait,
+        "lock_wait" => What::Waits(Wait::Lock),
         "preempt" => What::Preempt,
         "stall" => What::Stall,
         "stall_end" => What::StallEnd,

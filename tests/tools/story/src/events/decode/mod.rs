@@ -74,7 +74,7 @@ pub(crate) enum What<'a> {
     Invoke { client: u64, what: &'a str },
     Result { invoke: u64, ending: Ending<'a> },
     Probe { lacks: Option<Promise> },
-    Check(&'a str),
+    Check,
     Group { name: Option<&'a str>, first: u64, servers: u64, is_raft: bool },
     Membership { first_members: Option<usize> },
     Recovery,
@@ -103,7 +103,7 @@ pub(crate) enum What<'a> {
     Timer { waited: Duration },
     ThreadBegin,
     ThreadEnd,
-    LockWait,
+    Waits(Wait),
     Preempt,
     Stall,
     StallEnd,
@@ -250,10 +250,11 @@ impl<'a> TypedEvent<'a> {
         )
     }
 
-    /// Returns true for an event that exists only so that a wrong value can be followed. Logs and comparisons omit it.
+    /// Returns true for an event that exists only so that a failure can be explained. Logs and comparisons omit it.
     pub(crate) fn is_for_tracing(&self) -> bool {
         use What::{Compact, Flow, Membership, Probe};
         matches!(self.what, Flow(_) | Probe { .. } | Compact { .. } | Membership { .. }) && self.narration().is_none()
+            || self.wait().is_some_and(|wait| wait != Wait::Lock)
     }
 }
 

@@ -1,12 +1,16 @@
-//! Explains a client's call that never returns, or that takes too long.
+//! Shows the calls that a test has waited for, or that took too long.
+
+use std::collections::BTreeMap;
 
 use raft_interface::RoleName;
 
-use crate::Story;
+use super::threads;
 use crate::events::Event;
 use crate::events::What::{self, Crash, Role};
+use crate::events::descriptions::seconds;
 use crate::facts::{ClientCall, Run};
 use crate::walk::Walk;
+use crate::{Story, step};
 
 /// Shows what the servers have done with the calls that the finding cites.
 pub(super) fn cited<'a>(run: &'a Run<'a>) -> Option<Story> {
@@ -27,21 +31,23 @@ fn is_left_waiting<'a>(run: &Run<'a>, call: &ClientCall<'a>) -> Option<bool> {
     Some(is_deposed && run.trace.reply_to(arrival).is_none() && !later.any(is!(Crash)))
 }
 
-/// Shows the call, the requests that the finding cites, and the election of the leader that the clerk does not ask.
-pub(super) fn tries<'a>(run: &'a Run<'a>) -> Option<Story> {
-    let mut walk = Walk::new(run);
-    for event in run.cited() {
+/// Says what a test is waiting for when its time is over: its latest open call, or else a thread.
+pub(super) fn unfinished<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let mut open = BTreeMap::new();
+    for event in run.before {
         match event.what {
-            What::Invoke { .. } => walk.show_evidence(event),
-            What::Send(request) if request.is_request && run.group_of(event).is_none() => {
-                _ = walk.show_request(event, None)
-            }
-            _ => {}
-        }
+            What::Call { server, .. } => open.insert(event.number, format!("`start` on {}", run.trace.name(server))),
+            What::Invoke { client, what } => open.insert(event.number, format!("C{client}'s {what}")),
+            What::Return { call, .. } | What::Result { invoke: call, .. } => open.remove(&call),
+            _ => None,
+        };
     }
-    let elected = run.peer().and_then(|leader| run.last(leader, |event| event.won_term().is_some()));
-    elected.into_iter().for_each(|elected| walk.show_evidence(elected));
-    Some(walk.with_subjects(&[]))
+    let (what, wait) = match open.pop_last() {
+        Some((event, call)) => ("call", step(run.trace.event(event)?, format!("{call} is called and never returns"))),
+        None => ("thread", threads::wait_of_test(run)?),
+    };
+    let note = format!("the test is waiting for a {what}: at {}s, {}", seconds(wait.at), wait.text);
+    Some(Story { beside: vec![note], ..run.story([Some(wait)]) })
 }
 
 /// Shows the call that took longest.

@@ -1,0 +1,40 @@
+//! Shows the circumstances of a wait that has timed out.
+
+use crate::events::Event;
+use crate::events::What::{Crash, Link};
+use crate::events::descriptions::listed;
+use crate::facts::Run;
+use crate::{Field, Relation, Step, Story, step};
+
+/// Shows the fault before the wait.
+pub(super) fn story<'a>(run: &'a Run<'a>) -> Option<Story> {
+    run.finding.waited_since?;
+    let mut story = run.story([fault(run)]);
+    // The diagnosis has found two servers whose timers never differ.
+    if let (Some(one), Some(other), Some(millis)) = (run.server(), run.peer(), run.finding.actual) {
+        story.facts =
+            run.facts(Field::Role, [one, other].map(|server| format!("{server} asks for votes every {millis} ms")));
+        (story.facts[1].server, story.relation) = (other.0.into(), Relation::Same);
+    }
+    Some(story)
+}
+
+/// Returns an explanation step for the last crash or partition that is still in effect when the test begins to wait.
+fn fault(run: &Run<'_>) -> Option<Step> {
+    let since = run.finding.waited_since?;
+    let cluster = run.cluster_after(|event| event.at <= since);
+    let holds = |event: &Event<'_>| match event.what {
+        Crash => event.node.is_some_and(|server| cluster.is_down(server)),
+        Link { from, to, is_cut, .. } => is_cut && cluster.cut_links().contains(&(from, to)),
+        _ => false,
+    };
+    let fault = run.before.iter().filter(|event| event.at <= since).rfind(holds)?;
+    let mut isolated = cluster.isolated();
+    isolated.retain(|server| cluster.configuration(*server).is_voter(server.0));
+    match (&fault.what, &isolated[..]) {
+        (Crash, _) => run.described(fault),
+        (_, []) => None,
+        (_, [one]) => Some(step(fault, format!("{one} is cut off from a majority"))),
+        (_, all) => Some(step(fault, format!("{} are cut off from a majority", listed(all)))),
+    }
+}

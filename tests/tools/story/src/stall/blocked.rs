@@ -1,0 +1,158 @@
+//! Finds threads that wait although others need them. An idle thread may wait forever, so a wait alone is not a clue.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use grading::check::Code;
+
+use super::threads::{Thread, times};
+use super::{Clue, Rank, Stall};
+use crate::Origin;
+use crate::events::Action::{Lock, Put, Take};
+use crate::events::What::{self, Deliver, Flow, Kill, Loss, ThreadEnd, Waits};
+use crate::events::descriptions::{seconds, source_line};
+use crate::events::{Event, Wait};
+
+/// The most threads that a line lists as waiting for a lock.
+const WAITERS_SHOWN: usize = 2;
+/// The most locks whose holders are looked up. Each takes a pass over the record.
+const LOCKS_MAX: usize = 16;
+
+impl<'a> Stall<'a> {
+    /// Adds up the waits for each lock, and describes the holders of those that were needed for long.
+    pub(super) fn held_locks(&self) -> Vec<Clue<'a>> {
+        let mut by_lock = BTreeMap::<_, Vec<_>>::new();
+        for &wait in self.events.iter().filter(is!(Waits(Wait::Lock))).filter(|wait| self.end_of(wait) >= self.since) {
+            by_lock.entry(wait.lock()).or_default().push(wait);
+        }
+        let needed = by_lock.values().filter(|waits| self.time_covered(waits) >= self.long);
+        needed.take(LOCKS_MAX).filter_map(|waits| self.holder(waits)).collect()
+    }
+
+    /// Describes the wait or RPC that kept a lock from these `waits`. If the holder waited for another lock, that lock has
+    /// the clue. If it waited for a slow disk, it is not at fault.
+    fn holder(&self, waits: &[Event<'a>]) -> Option<Clue<'a>> {
+        let longest = *waits.iter().max_by_key(|wait| self.end_of(wait).saturating_sub(wait.at))?;
+        let held_in = |event: Event<'a>| event.held_locks().into_iter().find(|it| Some(it.lock) == longest.lock());
+        let section = self.trace.before(longest).find(|event| event.does(Lock) && event.lock() == longest.lock())?;
+        let meanwhile = self.trace.after(section).take_while(|event| event.at <= self.end_of(longest));
+        let (blocking, held) = meanwhile.filter_map(|event| Some((event, held_in(event)?))).last()?;
+        let alike = self.events_of(blocking.node).filter(|it| it.place() == blocking.place() && held_in(it).is_some());
+        let alike = Vec::from_iter(alike.filter(|it| it.at >= self.since || it.number == blocking.number));
+        let first =
+            *alike.first().filter(|_| self.run.is_own(&held.place) && self.time_covered(&alike) >= self.long / 2)?;
+
+        let mut waiters = waits.to_vec();
+        waiters.sort_by_key(|it| (it.place() == Some(&held.place), Reverse(self.end_of(it).saturating_sub(it.at))));
+        let mut places = BTreeSet::new();
+        let waiters = waiters.into_iter().filter(|wait| places.insert(wait.place())).map(|wait| {
+            let place = self.run.own_place(wait).map_or(String::new(), |place| format!(" ({})", source_line(place)));
+            format!("`{}`{place}", self.trace.thread_name(wait))
+        });
+        let total = format!("; threads wait for it during {} s of the stall", seconds(self.time_covered(waits)));
+        let text = format!(
+            "{} {}{} while it holds a lock that blocks {}{}",
+            self.who(first),
+            first.wait().map_or("makes an RPC".to_owned(), |wait| format!("waits {}", wait.words())),
+            times(alike.iter().filter(|other| self.trace.thread_name(other) == self.trace.thread_name(first)).count()),
+            Vec::from_iter(waiters.take(WAITERS_SHOWN)).join(" and "),
+            if self.long.is_zero() { "" } else { &total },
+        );
+        let mut clue = self.clue(Rank::HeldLock, first, text, "this waits while holding a lock");
+        if first.wait().is_none() || clue.mark.is_none() {
+            let label =
+                format!("this lock is held during {}", if first.wait().is_none() { "an RPC" } else { "a wait" });
+            clue.mark = Some(Origin::start(&held.place, label, Some(first.number)));
+        }
+        Some(clue)
+    }
+
+    fn end_of(&self, wait: Event<'_>) -> Duration {
+        wait.wait_end().unwrap_or(Duration::MAX).min(self.run.end.at)
+    }
+
+    /// Returns how much of the stall is covered by at least one of `waits`, which are in order.
+    fn time_covered(&self, waits: &[Event<'_>]) -> Duration {
+        let mut total = Duration::ZERO;
+        let mut reached = self.since;
+        for wait in waits {
+            total += self.end_of(wait).saturating_sub(wait.at.max(reached));
+            reached = reached.max(self.end_of(wait));
+        }
+        total
+    }
+
+    /// Describes the threads that have work to do, owe a reply or a result, or are named by the finding.
+    pub(super) fn blocked_threads(&self) -> Vec<Clue<'a>> {
+        let receivers = self.neglectful_receivers();
+        let mut clues = self.late_appliers();
+        let results =
+            BTreeMap::from_iter(self.events.iter().filter(is!(What::Result { .. })).map(|it| (it.node, it.number)));
+        let mut seen = BTreeSet::new();
+        for thread in self.threads.values() {
+            let Some(&last) = thread.iter().rfind(is!(Flow(_) | Waits(_) | Deliver(_))) else { continue };
+            // A client that has finished its call elsewhere no longer needs the reply.
+            let is_needed = |it: &Event<'_>| results.get(&it.arrived().map(|request| request.from)) < Some(&it.number);
+            let request = self.unanswered_request(thread).filter(is_needed);
+            let is_waiting = self.last_waits(thread).is_some();
+            let is_named = self.run.finding.thread.is_some() && last.place() == self.run.finding.place.as_deref();
+            let is_expected = self.is_expected(last) || last.node == self.run.server();
+            let rank = match last.wait() {
+                Some(Wait::Lock) => Rank::Doubtful,
+                _ if receivers.contains(&last.thread) && is_expected && is_waiting => Rank::PendingWork,
+                _ if request.is_some() => Rank::BlockedHandler,
+                _ if !is_waiting => continue,
+                _ if is_named && last.node == self.run.server().or(self.run.end.node) => Rank::PendingWork,
+                _ if is_expected && self.is_of_test(thread) => Rank::BlockedCaller,
+                wait if wait == Some(Wait::Send) || self.run.finding.code == Code::Deadlock => Rank::Doubtful,
+                _ => continue,
+            };
+            // Thousands of threads may be stuck at one line, and the oldest stands for them all.
+            if seen.insert((rank, last.node, last.place())) {
+                clues.extend(self.blocked_thread(rank, thread, request));
+            }
+        }
+        clues
+    }
+
+    fn blocked_thread(&self, rank: Rank, thread: Thread<'_, 'a>, arrival: Option<Event<'a>>) -> Option<Clue<'a>> {
+        let kill = self.events_of(thread[0].node).find(is!(Kill));
+        let in_kill = kill.and_then(|kill| self.trace.in_thread_after(kill).find(is!(Flow(Lock))));
+        let Some(arrival) = arrival else { return self.stopped(rank, thread, in_kill) };
+        let request = format!("{}'s request", self.trace.name(arrival.arrived()?.from));
+        if thread.iter().any(is!(ThreadEnd)) {
+            let text = format!("{} returns without replying to {request}, and no reply follows", self.who(arrival));
+            return Some(self.clue(rank, arrival, text, "")).filter(|_| self.trace.is_complete());
+        }
+        let mut clue = self.stopped(rank, thread, in_kill)?;
+        clue.lines[0].text += &format!("; it has not answered {request}");
+        Some(clue)
+    }
+
+    /// Returns the arrival of the request that `thread` handles, if that request has long had no reply.
+    fn unanswered_request(&self, thread: Thread<'_, 'a>) -> Option<Event<'a>> {
+        let arrival = *thread.iter().find(is!(Deliver(message) if message.is_request))?;
+        let is_dropped = self.trace.of_call(arrival.arrived()?.call).any(is!(Loss { .. }));
+        (self.is_old(arrival) && !is_dropped && self.trace.reply_to(arrival).is_none()).then_some(arrival)
+    }
+
+    /// Returns the threads that last received from a channel in which a later message has long been waiting.
+    fn neglectful_receivers(&self) -> BTreeSet<u32> {
+        let mut channels = BTreeMap::new();
+        for event in &self.events {
+            if event.does(Take) {
+                channels.insert(event.channel(), (event.thread, false));
+            } else if event.does(Put) && self.is_old(event) {
+                channels.entry(event.channel()).and_modify(|(_, is_pending)| *is_pending = true);
+            }
+        }
+        // A thread that collects replies stops when it has enough of them, so only a permanent thread counts.
+        let receivers = BTreeSet::from_iter(channels.into_values().filter(|it| it.1).map(|(thread, _)| thread));
+        self.permanent_threads()
+            .into_iter()
+            .map(|thread| thread[0].thread)
+            .filter(|it| receivers.contains(it))
+            .collect()
+    }
+}

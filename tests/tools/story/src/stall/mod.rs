@@ -1,0 +1,231 @@
+//! Explains a lack of progress, in any lab, from the events since the last progress.
+//!
+//! Each search produces *clues*. A clue states what one client or server did during the stall, and may mark a line. A
+//! stall spreads from its cause to everything that waits for it, so the report marks the clue with the lowest [`Rank`].
+//!
+//! | File | Purpose |
+//! |---|---|
+//! | `threads.rs` | Describes what a thread is doing at the end of the stall |
+//! | `blocked.rs` | Finds threads that wait although others need them |
+//! | `repeating.rs` | Finds exchanges that repeat without effect |
+//! | `silent.rs` | Finds threads that have exited, and servers that have stopped sending |
+//! | `raft.rs` | Sharpens these searches with Raft's rules. The other files know no protocol |
+//!
+//! Boundary: A wait or an exchange that also occurs while all is well is not a clue, and neither is provided code.
+
+mod blocked;
+mod raft;
+mod repeating;
+mod silent;
+mod threads;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use grading::check::{Class, Code, Kind, WrongFact};
+use raft_interface::ServerId;
+
+use crate::events::What::{self, Check, Crash, Kill, Pause, Resume, Return};
+use crate::events::{Event, Trace};
+use crate::facts::Run;
+use crate::findings::micros;
+use crate::{Origin, Step, Story};
+
+/// A wait or a silence counts if it lasts a third of the stall, or this long.
+const LONG: Duration = Duration::from_secs(5);
+/// A run that reaches its time limit within this time of its last progress is only slow.
+const STALL_MIN: Duration = Duration::from_secs(1);
+/// The most lines that clues add to a story.
+const CLUE_LINES_MAX: usize = 3;
+/// The most lines of a story with clues, without the faults that the run needs.
+const LINES_MAX: usize = 6;
+
+/// The kinds of clues. Each can cause those that follow it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    HeldLock,
+    Exit,
+    /// A thread has work to do, such as a message in its channel.
+    PendingWork,
+    Silence,
+    RaftExchange,
+    /// A follower accepts heartbeats, although an entry has yet to be sent or committed.
+    Heartbeat,
+    BlockedHandler,
+    ClientExchange,
+    /// A function that the test has called does not return.
+    BlockedCaller,
+    /// This may be harmless, so a report shows it only if there is no other clue.
+    Doubtful,
+}
+
+struct Clue<'a> {
+    rank: Rank,
+    node: Option<ServerId>,
+    lines: Vec<Step>,
+    mark: Option<Origin>,
+    /// The events that send a repeated request.
+    repetitions: Vec<Event<'a>>,
+}
+
+/// A period without progress, which ends with a finding.
+pub(crate) struct Stall<'a> {
+    run: &'a Run<'a>,
+    trace: &'a Trace<'a>,
+    since: Duration,
+    /// How long a wait or a silence must last to be a clue.
+    long: Duration,
+    /// The events of each node since its last crash, including those before the stall.
+    events: Vec<Event<'a>>,
+    /// The same events, by thread.
+    threads: BTreeMap<u32, Vec<Event<'a>>>,
+    /// The servers that cannot make progress, because they are killed, paused or cut off from a majority.
+    excused: BTreeSet<ServerId>,
+    clues: Vec<Clue<'a>>,
+}
+
+/// Returns the time at which the stall began, or `None` if the run's finding is not about missing progress.
+fn start(run: &Run<'_>) -> Option<Duration> {
+    let finding = run.finding;
+    let progress = run.before.iter().rfind(is!(What::Result { .. } | Return { .. } | Check));
+    let last_progress = progress.map_or(Duration::ZERO, |event| event.at);
+    let is_overdue = finding.is_omission && matches!(finding.kind, Kind::Liveness | Kind::Stuck);
+    if let Some(WrongFact::StuckCall(called_at)) = finding.wrong_fact.as_deref() {
+        return finding.waited_since.or(Some(*called_at));
+    }
+    match finding.code {
+        _ if finding.class() == Class::Safety => None,
+        _ if finding.waited_since.is_some() => finding.waited_since,
+        Code::Deadlock if run.end.threads().first()?.waits_for.is_some() => Some(run.end.at),
+        Code::ThreadStuck | Code::MissedNotification => {
+            Some(run.trace.in_thread_before(run.end).find(|event| event.wait().is_some())?.at)
+        }
+        _ if finding.is_omission && finding.since.is_some() => finding.since,
+        code => ((is_overdue || code == Code::TimeLimit) && last_progress + STALL_MIN <= run.end.at)
+            .then_some(last_progress),
+    }
+}
+
+impl<'a> Stall<'a> {
+    /// Analyzes the stall that `run` ends with, if any. `isolated` lists the servers that cannot reach a majority.
+    pub(crate) fn of(run: &'a Run<'a>, isolated: impl Iterator<Item = ServerId>) -> Option<Self> {
+        let since = start(run)?;
+        let long = LONG.min(run.end.at.saturating_sub(since) / 3);
+        let crashes = BTreeMap::from_iter(run.before.iter().filter(is!(Crash)).map(|crash| (crash.node, crash.number)));
+        let events = Vec::from_iter(run.before.iter().filter(|event| crashes.get(&event.node) < Some(&event.number)));
+        let mut threads = BTreeMap::<_, Vec<_>>::new();
+        let mut excused = BTreeSet::new();
+        for &event in &events {
+            threads.entry(event.thread).or_default().push(event);
+            match event.what {
+                Kill | Pause => excused.extend(event.node),
+                Resume => excused.retain(|node| Some(*node) != event.node),
+                _ => {}
+            }
+        }
+        excused.extend(isolated.filter(|server| Some(*server) != run.server()));
+        let mut stall = Self { run, trace: run.trace, since, long, events, threads, excused, clues: Vec::new() };
+        stall.clues = stall.best_clues();
+        Some(stall)
+    }
+
+    fn best_clues(&self) -> Vec<Clue<'a>> {
+        // A held lock can make a server miss any deadline, whereas the other searches assume a lack of progress.
+        let mut clues = self.held_locks();
+        let finding = self.run.finding;
+        if finding.waited_since.is_some() || matches!(finding.kind, Kind::Liveness | Kind::Stuck | Kind::Deadlock) {
+            let others = [self.exits(), self.blocked_threads(), self.silences(), self.repetitions()];
+            clues.extend(others.into_iter().flatten());
+        }
+
+        // A warning is about particular servers, and the others may be working as usual.
+        let server = self.run.server();
+        let is_warning = finding.class() == Class::Warning;
+        clues.retain(|clue| !is_warning || server.is_none() || clue.node == server);
+        let named = BTreeSet::from_iter(self.run.cited().map(|event| event.node).chain([server]));
+        clues.sort_by_key(|clue| (clue.rank, !named.contains(&clue.node), clue.lines[0].event));
+
+        // Several machines often stall in the same way, and two of them are enough to show that.
+        let is_doubtful = clues.iter().all(|clue| clue.rank == Rank::Doubtful);
+        let mut shown: Vec<Step> = Vec::new();
+        clues.retain_mut(|clue| {
+            let alike = shown.iter().filter(|line| line.place == clue.lines[0].place).count();
+            let is_new = alike < 2 && shown.iter().all(|line| line.event != clue.lines[0].event);
+            let has_room = is_new && (is_doubtful || clue.rank != Rank::Doubtful);
+            let room = if has_room { CLUE_LINES_MAX - shown.len() } else { 0 };
+            clue.lines.truncate(if shown.is_empty() { room } else { room.min(1) });
+            shown.extend_from_slice(&clue.lines);
+            !clue.lines.is_empty()
+        });
+        clues
+    }
+
+    pub(crate) fn has_clues(&self) -> bool {
+        !self.clues.is_empty()
+    }
+
+    pub(crate) fn origin(&self) -> Option<Origin> {
+        let mut clues = self.clues.iter().filter(|it| it.rank != Rank::Doubtful || self.run.finding.place.is_none());
+        clues.find_map(|clue| clue.mark.clone())
+    }
+
+    /// Returns the events that send the requests which the story describes as repeated.
+    pub(crate) fn repeated_requests(&self) -> impl Iterator<Item = Event<'a>> {
+        self.clues.iter().flat_map(|clue| clue.repetitions.iter().copied())
+    }
+
+    /// Adds the clues to a story. They replace its lines about the same events, and its middle if it is too long.
+    pub(crate) fn add_to(&self, story: &mut Story) {
+        story.since_us = story.since_us.or(micros(self.since));
+        if !self.has_clues() || !story.lock_orders.is_empty() {
+            return;
+        }
+        let lines = Vec::from_iter(self.clues.iter().flat_map(|clue| clue.lines.iter().cloned()));
+        let last = story.steps.pop_if(|last| last.event == self.run.end.number);
+        let is_told = |step: &Step| lines.iter().any(|line| line.event == step.event || line.text == step.text);
+        // The fate of a client's single request matters only if its handler is stuck.
+        let is_request = |step: &Step| self.trace.event(step.event)?.sent().map(|sent| !sent.is_of_raft());
+        let needs_requests = self.clues[0].rank == Rank::BlockedHandler;
+        story.steps.retain(|step| !is_told(step) && (needs_requests || is_request(step) != Some(true)));
+        while story.steps.len() + lines.len() >= LINES_MAX {
+            story.steps.remove(1);
+        }
+        story.steps.extend(lines);
+        story.steps.sort_by_key(Step::event_number);
+        story.steps.push(last.unwrap_or_else(|| self.run.finding_step()));
+        if !self.trace.is_complete() {
+            story
+                .beside
+                .push("the run is too long to record completely, so the story covers only recorded events".into());
+        }
+    }
+
+    /// Returns true if `event` happened long before the end of the stall.
+    fn is_old(&self, event: Event<'_>) -> bool {
+        event.at + self.long <= self.run.end.at
+    }
+
+    /// Returns true if the node of `event` should be making progress.
+    fn is_expected(&self, event: Event<'_>) -> bool {
+        event.node.is_none_or(|node| !self.excused.contains(&node))
+    }
+
+    fn events_of(&self, node: Option<ServerId>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone {
+        self.events.iter().copied().filter(move |event| event.node == node)
+    }
+
+    fn mark(&self, event: Event<'a>, label: &str) -> Option<Origin> {
+        Some(Origin::start(self.run.own_place(event)?, label, Some(event.number)))
+    }
+
+    /// Creates a clue with one line, which marks the location of `event`.
+    fn clue(&self, rank: Rank, event: Event<'a>, text: String, label: &str) -> Clue<'a> {
+        let lines = vec![self.run.line(event, text)];
+        Clue { rank, node: event.node, lines, mark: self.mark(event, label), repetitions: Vec::new() }
+    }
+}
+
+/// Removes the numbers from a thread's name or a message, so that those which differ only in a counter are equal.
+fn without_numbers(text: &str) -> String {
+    text.replace(|char: char| char.is_ascii_digit(), "")
+}

@@ -1,0 +1,163 @@
+//! Uses Raft's rules to tell which messages are overdue, which repetitions are normal, and whose turn it is to act.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use grading::check::Code;
+use labsim::node::NodeId;
+use raft_interface::{Index, ServerId};
+
+use super::repeating::Exchange;
+use super::{Clue, Rank, Stall};
+use crate::events::Action::{Put, Take};
+use crate::events::What::{Append, Apply, Commit, Deadline, Installed, Return, Send};
+use crate::events::{Body, Event, Key, Message, Wait};
+
+/// Returns true if a leader has moved on between two requests.
+pub(super) fn differs(one: Message<'_>, other: Message<'_>) -> bool {
+    one.is_of_leader() && (one.term, one.indexes().start) != (other.term, other.indexes().start)
+}
+
+impl<'a> Stall<'a> {
+    /// Returns the event in which the latest election in the group of `server` is won.
+    pub(super) fn latest_leader(&self, server: ServerId) -> Option<Event<'a>> {
+        let (group, _) = self.run.topology.locate(NodeId(server.0))?;
+        let won = self.run.before.iter().filter(|it| it.won_term().is_some() && self.run.group_of(it) == Some(group));
+        won.max_by_key(|event| event.won_term())
+    }
+
+    /// Describes the silence of a server that should ask for votes, or of a leader that should send to a follower.
+    pub(super) fn overdue_raft_request(&self) -> Option<Clue<'a>> {
+        let server = self.run.server()?;
+        let mut own = self.events_of(Some(server));
+        if matches!(self.run.finding.code, Code::NoElection | Code::NoNewElection) {
+            // If the timer has been reset since, the thread that watches it is right to wait.
+            let is_reset = own.clone().any(|event| matches!(event.what, Deadline(_)) && !self.is_old(event));
+            let last = own.rfind(is!(Send(Message { body: Body::VoteRequest { .. }, .. })));
+            return self.silence(last.filter(|_| !is_reset)?, "");
+        }
+        let peer = self.run.peer()?;
+        let won = self.latest_leader(server).filter(|won| won.node == Some(server))?;
+        // The request that ends the silence may be the event at which it is noticed.
+        let mut earlier = own.filter(|event| event.at < self.run.end.at);
+        let last = earlier.rfind(is!(Send(request) if request.is_request && request.to == peer))?;
+        let receiver = format!(" to {}", self.trace.name(peer));
+        self.silence(last, &receiver).filter(|_| self.is_old(last) && last.number >= won.number)
+    }
+
+    /// Decides whether the leader, the candidate or the receiver should have ended a repetition. Returns `None` for
+    /// ordinary heartbeats, and for requests to a server that cannot be reached.
+    pub(super) fn repeated_raft_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
+        let last = all.iter().rfind(|exchange| exchange.answer.is_some())?;
+        let first = all.iter().find(|exchange| exchange.outcome == last.outcome)?;
+        let request = last.request;
+        let sender = self.mark(self.step_choosing(first.send), "this leads to the repeated request");
+        let handler = self.show_answering(first, &mut clue);
+        let section = self.run.section_handling(first.answer?);
+        clue.lines.extend(section.map(|it| self.run.line(it, format!("{} handles the reply", self.who(it)))));
+        let receiver = section.and_then(|it| self.mark(it, "this handles the repeated reply"));
+
+        let mut own = self.events_of(Some(request.from)).filter(|event| self.is_old(event));
+        let is_rejected = last.answer?.arrived()?.is_rejection();
+        clue.rank = Rank::RaftExchange;
+        let mark = match request.body {
+            // The check has measured equal timeouts, or the elections succeed and are repeated anyway.
+            Body::VoteRequest { .. } if self.run.finding.actual.is_some() => sender,
+            Body::VoteRequest { .. } if self.latest_leader(request.to).is_some_and(|won| !self.is_old(won)) => sender,
+            Body::VoteRequest { .. } if is_rejected => handler,
+            // A hint that does not lead back gives the leader nothing to act on.
+            Body::AppendRequest { prev, .. } if is_rejected && last.answer?.retry_hint() > Some(prev.index) => handler,
+            Body::AppendRequest { prev, terms: [], commit } if !is_rejected => {
+                clue.rank = Rank::Heartbeat;
+                if own.any(|event| self.appends_beyond(event, request)) {
+                    clue.lines.truncate(1);
+                    sender
+                } else if commit < prev.index && prev.term == request.term {
+                    receiver
+                } else {
+                    let is_behind = self.run.now(request.to)?.commit < commit.min(prev.index);
+                    Some(handler.filter(|_| is_behind && self.run.has_views())?)
+                }
+            }
+            _ => receiver,
+        };
+        Some(Clue { mark: mark.or(clue.mark), ..clue })
+    }
+
+    /// Returns true if a leader gains an entry in `event` that `heartbeat` should carry.
+    fn appends_beyond(&self, event: Event<'_>, heartbeat: Message<'_>) -> bool {
+        let end = heartbeat.end().index;
+        match &event.what {
+            Append { from, entries } => *from > end && entries.iter().any(|entry| entry.term == heartbeat.term),
+            Return { entry: Some(entry), .. } => entry.index > end && entry.term == heartbeat.term,
+            _ => false,
+        }
+    }
+
+    /// Decides whether the client or the service should have ended a repetition. Only the leader's replies matter.
+    pub(super) fn repeated_service_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
+        let won = self.latest_leader(all[0].request.to)?;
+        clue.lines[0].text += &format!("; the latest leader is {}", self.trace.actor(won));
+        let (served, others): (Vec<_>, Vec<_>) = all.iter().partition(|it| Some(it.request.to) == won.node);
+        let Some(served) = served.iter().find(|it| it.answer.is_some() && it.send.number > won.number) else {
+            // If the client has tried several servers, the whole group may be the wrong one.
+            let is_rotating = all.iter().any(|exchange| Some(exchange.request.to) == won.node);
+            return Some(Clue { mark: self.retry_loop(all[0].send).filter(|_| is_rotating).or(clue.mark), ..clue });
+        };
+        let reply = self.trace.cause(served.answer?)?;
+        let timeout = self.run.timeout_before(reply);
+        let mut server = self.show_answering(served, &mut clue);
+
+        // A service that receives the entry during the handler's wait should end that wait.
+        let index = self.trace.request_for(reply)?.get(Key::Entry);
+        let receipt = self.events_of(won.node).find(|event| index.is_some() && event.received_index() == index);
+        let section = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HandledIn));
+        if let Some(section) = section.filter(|section| timeout.is_some_and(|it| section.number < it.number)) {
+            clue.lines.push(self.run.line(section, format!("{} handles entry {}", self.who(section), index?)));
+            server = self.mark(section, "this does not end the handler's wait").or(server);
+        }
+        let is_refused = timeout.is_some() || others.iter().any(|other| other.outcome == served.outcome);
+        clue.mark = server.filter(|_| is_refused).or_else(|| self.retry_loop(all[0].send)).or(clue.mark);
+        Some(clue)
+    }
+
+    /// Describes the threads that should have passed a committed entry to the service.
+    pub(super) fn late_appliers(&self) -> Vec<Clue<'a>> {
+        let mut applied = BTreeMap::new();
+        let mut appliers = BTreeSet::new();
+        for event in &self.events {
+            if let Apply { index, .. } | Installed { index } = event.what {
+                applied.insert(event.node, index);
+            }
+            if event.does(Take) && event.is_apply_message() && !event.is_in_raft() {
+                applied.insert(event.node, event.received_index().unwrap_or(Index::MAX)); // It may be any entry.
+            }
+            appliers.extend((event.does(Put) && event.is_apply_message()).then(|| self.trace.thread_name(event)));
+        }
+        let mut overdue = BTreeMap::new();
+        for &event in self.events.iter().filter(|event| self.is_old(event) && self.trace.is_complete()) {
+            if self.known_commit(event) > Some(applied.get(&event.node).copied().unwrap_or(0)) {
+                overdue.entry(event.node).or_insert(event);
+            }
+        }
+        let clues = self.permanent_threads().into_iter().filter_map(|thread| {
+            let due = *overdue.get(&thread[0].node).filter(|due| self.is_expected(due))?;
+            // Until a server has applied something, any thread that nobody has woken may be the applier.
+            let last = thread.last().filter(|last| last.is_in_raft() && last.wait() != Some(Wait::Send))?;
+            let is_applier =
+                appliers.contains(self.trace.thread_name(last)) || appliers.is_empty() && self.is_old(last);
+            let mut clue = is_applier.then(|| self.stopped(Rank::PendingWork, thread, Some(due)))??;
+            let text = format!("{} knows that entry {} is committed", self.trace.actor(due), self.known_commit(due)?);
+            clue.lines.push(self.run.line(due, text));
+            Some(clue)
+        });
+        clues.collect()
+    }
+
+    /// Returns the commit index that a server publishes or sends in `event`.
+    fn known_commit(&self, event: Event<'_>) -> Option<Index> {
+        match event.what {
+            Commit { index, .. } => Some(index),
+            _ => Some(event.sent()?.commit()),
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Finds exchanges that repeat without effect, even if they get no reply, and even if a counter in them changes.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use labsim::node::NodeId;
+
+use super::{Clue, Rank, Stall, without_numbers};
+use crate::Origin;
+use crate::events::What::{self, Invoke};
+use crate::events::sentences::gist;
+use crate::events::{Event, Message, Wait};
+
+/// How often a request must be sent to one server to count as repeated.
+const REPEATS_MIN: usize = 3;
+/// The most kinds of replies that a line lists.
+const OUTCOMES_SHOWN: usize = 2;
+
+/// A request and its outcome.
+pub(super) struct Exchange<'a> {
+    pub(super) send: Event<'a>,
+    pub(super) request: Message<'a>,
+    /// The event in which the reply reaches the caller.
+    pub(super) answer: Option<Event<'a>>,
+    /// The reply's text without its numbers.
+    pub(super) outcome: Option<String>,
+}
+
+impl<'a> Stall<'a> {
+    pub(super) fn repetitions(&self) -> Vec<Clue<'a>> {
+        let mut series = BTreeMap::<_, BTreeMap<_, Vec<_>>>::new();
+        let mut open_calls = BTreeMap::new();
+        for &event in &self.events {
+            match event.what {
+                // One call may be part of another, as a lock's reads are. Only the return of the outer one is progress.
+                Invoke { .. } => _ = open_calls.entry(event.node).or_insert(event.number),
+                What::Result { invoke, .. } if open_calls.get(&event.node) == Some(&invoke) => {
+                    open_calls.remove(&event.node);
+                    series.remove(&event.node);
+                }
+                What::Send(request) if request.is_request && event.at >= self.since => {
+                    let group = self.run.topology.locate(NodeId(request.to.0)).map(|(group, _)| group.first);
+                    let receivers = if request.is_of_leader() { Some(request.to.0) } else { group };
+                    series.entry(event.node).or_default().entry((receivers, request.method)).or_default().push(event);
+                }
+                _ => {}
+            }
+        }
+        let series = series.into_values().flat_map(BTreeMap::into_values);
+        series.filter_map(|sends| self.repetition(&sends)).collect()
+    }
+
+    fn exchange(&self, send: Event<'a>) -> Option<Exchange<'a>> {
+        let request = send.sent()?;
+        let answer = self.run.answer_to(request);
+        Some(Exchange { send, request, answer, outcome: answer.map(|answer| without_numbers(&gist(answer))) })
+    }
+
+    /// Describes the requests at the end of `sends` that bring nothing new.
+    fn repetition(&self, sends: &[Event<'a>]) -> Option<Clue<'a>> {
+        self.run.own_place(sends.last()?).filter(|_| self.is_expected(sends[0]))?;
+        let all = Vec::from_iter(sends.iter().filter_map(|send| self.exchange(send)));
+        let last = all.last().filter(|last| !self.is_old(last.send) || last.answer.is_none())?;
+        let usual = BTreeSet::from_iter(all[all.len() / 2..].iter().map(|it| &it.outcome).chain([&None]));
+        let is_new = |it: &Exchange<'_>| !usual.contains(&it.outcome) || super::raft::differs(it.request, last.request);
+        let repeated = all.rsplit(is_new).next().filter(|it| it.first().is_some_and(|it| self.is_old(it.send)))?;
+        repeated.iter().filter(|exchange| exchange.request.to == last.request.to).nth(REPEATS_MIN - 1)?;
+
+        let first = repeated[0].send;
+        let rank = if self.run.group_of(first).is_some() { Rank::Doubtful } else { Rank::ClientExchange };
+        let mut clue = self.clue(rank, first, self.summary(repeated), "this request is repeated");
+        clue.repetitions = repeated.iter().map(|exchange| exchange.send).collect();
+        if last.request.is_of_raft() {
+            return self.repeated_raft_request(repeated, clue);
+        }
+        if self.latest_leader(last.request.to).is_some() {
+            return self.repeated_service_request(repeated, clue);
+        }
+        // A client decides when its call is over. A machine that has no call, such as a worker, does as it is told,
+        // and polls even while all is well.
+        let Some(answered) = repeated.iter().find(|exchange| exchange.answer.is_some()) else { return Some(clue) };
+        let section = self.show_answering(answered, &mut clue);
+        let is_client = self.events_of(first.node).any(is!(Invoke { .. }));
+        clue.rank = if is_client { rank } else { Rank::Doubtful };
+        clue.mark = section.filter(|_| !is_client).or_else(|| self.retry_loop(first)).or(clue.mark);
+        Some(clue)
+    }
+
+    /// Quotes a repeated request once, with its most frequent outcomes.
+    fn summary(&self, all: &[Exchange<'a>]) -> String {
+        let receivers = |exchanges: &[&Exchange<'_>]| {
+            Vec::from_iter(BTreeSet::from_iter(exchanges.iter().map(|it| self.trace.name(it.request.to)))).join(", ")
+        };
+        let everyone = receivers(&Vec::from_iter(all));
+        let mut outcomes = BTreeMap::<_, Vec<_>>::new();
+        all.iter().for_each(|exchange| outcomes.entry(&exchange.outcome).or_default().push(exchange));
+        let mut outcomes = Vec::from_iter(outcomes.into_values().filter(|alike| alike.len() > 1));
+        outcomes.sort_by_key(|alike| Reverse(alike.len()));
+        let outcomes = outcomes.iter().take(OUTCOMES_SHOWN).map(|alike| {
+            let reply = quoted("replies", alike.iter().filter_map(|it| it.answer)).unwrap_or("no reply".to_owned());
+            if alike.len() == all.len() {
+                return format!(", and gets {reply}");
+            }
+            let senders = if receivers(alike) == everyone { "" } else { &format!(" from {}", receivers(alike)) };
+            format!(", and gets {reply} {} times{senders}", alike.len())
+        });
+        let sender = self.trace.actor(all[0].send);
+        let request = quoted("requests", all.iter().map(|it| it.send)).unwrap_or_default();
+        format!("{sender} sends {request} {} times to {everyone}{}", all.len(), String::from_iter(outcomes))
+    }
+
+    /// Adds a line for the step in which a server answers `exchange`, and returns the mark for that step.
+    pub(super) fn show_answering(&self, exchange: &Exchange<'a>, clue: &mut Clue<'a>) -> Option<Origin> {
+        let reply = self.trace.cause(exchange.answer?)?;
+        let arrival = self.trace.request_for(reply)?;
+        let timeout = self.run.timeout_before(reply).filter(|_| reply.thread == arrival.thread);
+        let result = self.run.step_producing(reply).filter(|step| step.number > arrival.number);
+        let step = timeout.or(result).or_else(|| self.run.section_handling(arrival))?;
+        let deed = if timeout.is_some() { "answers after its wait times out" } else { "handles the request" };
+        let mark = self.mark(step, "this answers the repeated request")?;
+        clue.lines.push(self.run.line(step, format!("{} {deed}", self.who(step))));
+        Some(mark)
+    }
+
+    /// Marks the line behind a request that most closely precedes the next sleep. The retry loop contains both.
+    pub(super) fn retry_loop(&self, send: Event<'a>) -> Option<Origin> {
+        let position = |place: &'a str| {
+            let mut parts = place.split(':');
+            parts.next().zip(parts.next()?.parse::<u32>().ok())
+        };
+        let sleep = self.trace.on_node_after(send).find(|event| event.wait() == Some(Wait::Time))?;
+        let (file, sleep_line) = position(sleep.place()?)?;
+        let nearby = self.run.stack_of(send).into_iter().filter_map(|(event, place)| {
+            let (_, line) = position(place).filter(|(other, _)| *other == file)?;
+            Some((sleep_line.wrapping_sub(line), event.number, place))
+        });
+        let (_, event, place) = nearby.min()?;
+        Some(Origin::start(place, "this line leads to the repeated request", Some(event)))
+    }
+}
+
+/// Quotes the first of `messages`, as an example if the others differ from it.
+fn quoted<'a>(plural: &str, mut messages: impl Iterator<Item = Event<'a>>) -> Option<String> {
+    let first = gist(messages.next()?);
+    Some(if messages.all(|other| gist(other) == first) { first } else { format!("{plural} like {first}") })
+}

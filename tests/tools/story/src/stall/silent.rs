@@ -1,0 +1,96 @@
+//! Finds threads that have exited, and servers that have stopped sending.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::threads::Thread;
+use super::{Clue, Rank, Stall};
+use crate::events::Action::{Lock, Request, Spawn, Take};
+use crate::events::What::{Flow, Invoke, ThreadEnd};
+use crate::events::descriptions::seconds;
+use crate::events::{Event, Key, Wait};
+
+impl<'a> Stall<'a> {
+    /// Returns the threads that a server or a client spawned when it started. They usually run as long as it does.
+    pub(super) fn permanent_threads(&self) -> Vec<Thread<'_, 'a>> {
+        let mut first_uses = BTreeMap::new();
+        let mut spawns = BTreeMap::<_, usize>::new();
+        for event in &self.events {
+            let is_server = self.run.group_of(event).is_some();
+            if matches!(event.what, Invoke { .. }) || is_server && event.message().is_some() {
+                first_uses.entry(event.node).or_insert(event.number);
+            } else if event.does(Spawn) && !is_server {
+                *spawns.entry((event.node, event.place())).or_default() += 1;
+            }
+        }
+        let is_at_start = |spawn: Event<'a>| {
+            first_uses.get(&spawn.node).is_none_or(|first| spawn.number < *first)
+                && spawns.get(&(spawn.node, spawn.place())) <= Some(&1)
+                && self.thread_of(spawn).is_some_and(|parent| self.spawn_of(parent).is_none())
+        };
+        self.threads.values().map(Vec::as_slice).filter(|it| self.spawn_of(it).is_some_and(is_at_start)).collect()
+    }
+
+    /// Describes the permanent threads that have exited. One that has never waited for input had only a single task, and
+    /// one whose line other threads reach later has been replaced, like a timer for one term.
+    pub(super) fn exits(&self) -> Vec<Clue<'a>> {
+        let is_input = |it: &&Event<'_>| it.does(Take) || it.does(Request) || it.wait().is_some_and(Wait::is_for_input);
+        let mut threads = self.permanent_threads();
+        let permanent = BTreeSet::from_iter(threads.iter().map(|thread| thread[0].thread));
+        let of_others = self.events.iter().filter(|it| it.wait().is_some() && !permanent.contains(&it.thread));
+        let shared = BTreeSet::from_iter(of_others.map(|wait| (wait.node, wait.place())));
+        threads.retain(|thread| thread.iter().any(is!(ThreadEnd)) && self.is_expected(thread[0]));
+        threads
+            .retain(|thread| thread.iter().find(is_input).is_some_and(|it| !shared.contains(&(it.node, it.place()))));
+        threads.into_iter().filter_map(|thread| self.stopped(Rank::Exit, thread, None)).collect()
+    }
+
+    /// Describes the servers that used to send requests, and have long neither sent nor received one.
+    pub(super) fn silences(&self) -> Vec<Clue<'a>> {
+        if let Some(clue) = self.overdue_raft_request() {
+            return vec![clue];
+        }
+        let mut last_sends = BTreeMap::new();
+        for &event in self.events.iter().filter(|event| event.message().is_some_and(|message| message.is_request)) {
+            if !self.is_old(event) {
+                last_sends.remove(&event.node);
+            } else if event.sent().is_some() && self.run.group_of(event).is_some() && self.is_expected(event) {
+                last_sends.insert(event.node, event);
+            }
+        }
+        last_sends.into_values().filter_map(|send| self.silence(send, "")).collect()
+    }
+
+    /// Describes a server's last request, and what became of the thread that chose to send it.
+    pub(super) fn silence(&self, send: Event<'a>, receiver: &str) -> Option<Clue<'a>> {
+        self.run.own_place(send)?;
+        let choice = self.step_choosing(send);
+        let thread = self.thread_of(choice)?;
+        let request = send.sent()?;
+        let lasted = seconds(self.run.end.at.saturating_sub(send.at));
+        let text =
+            format!("{} sends {}{receiver}, and then no other for {lasted} s", self.trace.actor(send), request.method);
+        // Raft's servers are never idle, but another server may have finished its work before the stall.
+        let rank = if request.is_of_raft() || send.at >= self.since { Rank::Silence } else { Rank::Doubtful };
+        let mut clue = self.clue(rank, choice, text, "this leads to the last request");
+        clue.lines[0].event = send.number;
+        clue.lines[0].at = send.at;
+        if !self.is_old(thread.last()?) && !thread.iter().any(is!(ThreadEnd)) {
+            clue.lines[0].text += &format!("; its thread `{}` keeps running", self.trace.thread_name(choice));
+        } else if let Some(stopped) = self.stopped(rank, thread, None) {
+            clue.lines.extend(stopped.lines);
+            clue.mark = stopped.mark;
+        }
+        Some(clue)
+    }
+
+    /// Returns the critical section or other step that led to a request. It skips a thread that only carries one request.
+    pub(super) fn step_choosing(&self, send: Event<'a>) -> Event<'a> {
+        let is_carrier = self.thread_of(send).is_some_and(|thread| {
+            thread.iter().filter(is!(Flow(Request))).count() == 1
+                && !thread.iter().any(|event| event.wait().is_some_and(Wait::is_for_input))
+        });
+        let step = self.trace.linked(send, Key::Waker).filter(|_| is_carrier).unwrap_or(send);
+        let mut earlier = [step].into_iter().chain(self.trace.in_thread_before(step));
+        earlier.find(|event| event.does(Lock) && self.run.own_place(event).is_some()).unwrap_or(step)
+    }
+}

@@ -1,0 +1,120 @@
+//! Describes what a thread is doing at the end of a stall: it has exited, it waits, or it polls.
+
+use std::collections::BTreeMap;
+
+use super::{Clue, Rank, Stall, without_numbers};
+use crate::events::Action::{Lock, Put, Request, Spawn, Take};
+use crate::events::What::{self, Deliver, Flow, Invoke, Return, Send, ThreadBegin, ThreadEnd, Waits};
+use crate::events::{Event, Key, Wait};
+
+/// The events of one thread, in order. There is at least one.
+pub(super) type Thread<'s, 'a> = &'s [Event<'a>];
+
+impl<'a> Stall<'a> {
+    pub(super) fn thread_of(&self, event: Event<'_>) -> Option<Thread<'_, 'a>> {
+        self.threads.get(&event.thread).map(Vec::as_slice)
+    }
+
+    /// Names the thread of `event`.
+    pub(super) fn who(&self, event: Event<'_>) -> String {
+        let name = self.trace.thread_name(event);
+        event.node.map_or_else(|| format!("`{name}`"), |node| format!("`{name}` of {}", self.trace.name(node)))
+    }
+
+    /// Returns the event in which the program spawns `thread`. The test and the network spawn all other threads.
+    pub(super) fn spawn_of(&self, thread: Thread<'_, 'a>) -> Option<Event<'a>> {
+        self.trace.linked(thread.iter().find(|event| event.is_for_tracing())?, Key::Waker).filter(is!(Flow(Spawn)))
+    }
+
+    /// Returns true if `thread` belongs to the test, and so runs the student's code only during a call.
+    pub(super) fn is_of_test(&self, thread: Thread<'_, 'a>) -> bool {
+        let is_handler = thread.iter().any(is!(Deliver(message) if message.is_request));
+        !is_handler && thread.iter().any(is!(ThreadBegin | Invoke { .. })) && self.spawn_of(thread).is_none()
+    }
+
+    /// Returns the waits at the student's line where `thread` has long been stuck. A thread that polls has several.
+    pub(super) fn last_waits(&self, thread: Thread<'_, 'a>) -> Option<Vec<Event<'a>>> {
+        let last = thread.iter().rfind(|event| event.wait().is_some())?;
+        self.run.own_place(last).filter(|_| last.wait_end().is_none_or(|end| end >= self.run.end.at))?;
+        let is_work = |event: Event<'a>| match event.what {
+            Send(_) | Deliver(_) | Flow(Spawn) | Invoke { .. } | What::Result { .. } | Return { .. } => true,
+            // A poll may use Raft's channels, and a blocked send may be retried.
+            Flow(Take) => event.is_in_raft() == last.is_in_raft(),
+            Flow(Put) => event.is_in_raft() == last.is_in_raft() && event.place() != last.place(),
+            _ => event.is_change() || event.narration().is_some(),
+        };
+        let idle = thread.rsplit(|event| is_work(event)).next()?.iter().copied();
+        if self.is_old(last) {
+            return Some(vec![last]);
+        }
+        let waits = Vec::from_iter(idle.filter(|event| event.wait() == last.wait() && event.place() == last.place()));
+        self.is_old(waits.first()?).then_some(waits)
+    }
+
+    /// Describes a thread that has exited or is stuck. `due` is an event of the critical section that gave it work to do.
+    pub(super) fn stopped(&self, rank: Rank, thread: Thread<'_, 'a>, due: Option<Event<'a>>) -> Option<Clue<'a>> {
+        let step = *thread
+            .iter()
+            .rfind(|event| matches!(event.what, Flow(_) | Waits(_)) && self.run.own_place(event).is_some())?;
+        let who = self.who(step);
+        if let Some(end) = thread.last().filter(is!(ThreadEnd)) {
+            let mut clue = self.clue(rank, step, format!("{who} exits"), "the thread's last step before it exits");
+            clue.lines[0].event = end.number;
+            clue.lines[0].at = end.at;
+            return Some(clue);
+        }
+        if step.does(Request) {
+            let send = thread.iter().rfind(|event| event.message().is_some()).filter(|send| self.is_old(send))?;
+            let request = send.sent()?;
+            let text = format!("{who} calls {} on {}, and gets no reply", request.method, self.trace.name(request.to));
+            return Some(self.clue(rank, send, text, "the thread does nothing after this call"));
+        }
+
+        let waits = self.last_waits(thread)?;
+        let last = *waits.last()?;
+        let what = last.wait()?.words();
+        let text = match waits.len() {
+            1 if last.wait_end().is_none() => format!("{who} starts waiting {what} and never resumes"),
+            count => format!("{who} waits {what}{}, and is still waiting at the end", times(count)),
+        };
+        let mut clue = self.clue(rank, waits[0], text, &format!("{who} is still waiting here"));
+        if let Some(section) = self.missed_waker(thread, last, due) {
+            let deed = if section.notifies() { "notifies a Condvar" } else { "takes the lock" };
+            let outcome = format!("does not wake `{}`", self.trace.thread_name(last));
+            clue.lines.push(self.run.line(section, format!("{} {deed}, but {outcome}", self.who(section))));
+            clue.mark = self.mark(section, &format!("this critical section {outcome}"));
+        }
+        Some(clue)
+    }
+
+    /// Returns the critical section that most likely should have ended a long `wait` on a Condvar.
+    fn missed_waker(&self, thread: Thread<'_, 'a>, wait: Event<'a>, due: Option<Event<'a>>) -> Option<Event<'a>> {
+        wait.wait().filter(|kind| *kind == Wait::Condvar && self.is_old(wait))?;
+        let later = self.events_of(wait.node).filter(|event| event.number > wait.number);
+        let lock = thread.iter().rfind(|event| event.does(Lock) && event.is_in_raft() == wait.is_in_raft())?.lock();
+        let mut sections =
+            later.clone().filter(|it| it.does(Lock) && it.lock() == lock && self.run.own_place(it).is_some());
+        if let Some(due) = due {
+            return sections.rfind(|section| section.thread == due.thread && section.number <= due.number);
+        }
+
+        // Other threads with the waiter's job, and the test's own polls, rarely change what it waits for.
+        let mut by_line = BTreeMap::<_, Vec<_>>::new();
+        sections.for_each(|section| by_line.entry(section.place()).or_default().push(section));
+        let job = |event| without_numbers(self.trace.thread_name(event));
+        let candidates = by_line.values().filter_map(|all| {
+            let last = *all.last()?;
+            let is_poll = all.len() > 1 && self.is_of_test(self.thread_of(last)?);
+            (!is_poll && job(last) != job(wait)).then_some(last)
+        });
+        candidates.max_by_key(|section| {
+            let changes_view = later.clone().any(|event| event.is_change() && event.place() == section.place());
+            (changes_view, !section.notifies(), section.number)
+        })
+    }
+}
+
+/// Says how often something happens, unless it happens only once.
+pub(super) fn times(count: usize) -> String {
+    if count == 1 { String::new() } else { format!(" {count} times") }
+}
