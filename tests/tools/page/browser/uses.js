@@ -195,7 +195,7 @@ const uses = [
   ["red/version-1.html", theViolatedRuleIsSelected],
   ["red/version-2.html", theViolatedRuleIsSelected],
   ["red/deadlock.html", twoOrdersOfLocksAreDrawn],
-  ["red/stall.html", aStallIsMarked],
+  ["red/repetitions.html", aStallIsMarked],
   ["red/smaller.html", theNeighbourIsMarked],
   ["red/newer.html", theBannerSays(/version 9/)],
   ["red/damaged.html", theBannerSays(/line 31/)],

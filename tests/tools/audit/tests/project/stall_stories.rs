@@ -208,7 +208,7 @@ fn the_page_of_a_stall_marks_the_repeated_requests() {
     let (result, record) = run_recorded(TEST, 0);
     let repeated = record.events.iter().filter(|event| event.field("is_repetition").is_some());
     assert_eq!(repeated.filter(|send| send.text_of("method") == Some("Work")).count(), 10, "{:#?}", result.story);
-    let mut page = std::fs::File::create(super::html_pages::failure_path("stall.html")).unwrap();
+    let mut page = std::fs::File::create(super::html_pages::failure_path("repetitions.html")).unwrap();
     tests::report::write_page(&result, &record, &mut page).unwrap();
 }
 
