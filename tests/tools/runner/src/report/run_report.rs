@@ -272,7 +272,7 @@ fn details(report: &Report, finding: &Finding, story: &Story, output: &Excerpts,
         Note::verbatim("after a fix", has_sweep.then(|| shrink::sweep_command(&report.run, style))),
         Note::of("notes", &output.notes, MOMENT_WIDTH),
     ];
-    // When a wait times out, no source line is at fault, and the servers' states are the most useful detail.
+    // When a wait times out, the servers' states are the most useful detail.
     if finding.waited_since.is_some() {
         details[..3].rotate_right(1);
     }

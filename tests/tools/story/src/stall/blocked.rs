@@ -16,7 +16,7 @@ use crate::events::{Event, Wait};
 
 /// The most threads that a line lists as waiting for a lock.
 const WAITERS_SHOWN: usize = 2;
-/// The most locks whose holders are looked up. Each takes a pass over the record.
+/// The maximum number of locks whose holders are looked up. Each lookup scans the record.
 const LOCKS_MAX: usize = 16;
 
 impl<'a> Stall<'a> {
