@@ -1,12 +1,10 @@
 //! Classifies a finding, and turns it into the parts of a story that need no other event.
 
-use std::time::Duration;
-
 use grading::check::{Code, Finding, Rule};
 use raft_interface::ServerId;
 
 use crate::events::Event;
-use crate::events::descriptions::source_line;
+use crate::events::descriptions::{shortened, source_line};
 use crate::facts::Run;
 use crate::{Fact, Field, Step, step};
 
@@ -34,25 +32,13 @@ pub(crate) fn codes_like(finding: &Finding) -> impl Iterator<Item = Code> {
 /// shortened message.
 pub(crate) fn headline(finding: &Finding) -> String {
     let is_quoted = finding.code == Code::Panic || finding.code == Code::OutsideWorld && finding.quoted.is_some();
-    let text = if is_quoted { shortened(&finding.sentence(), PANIC_CHARS_MAX) } else { finding.headline() };
+    let text = if is_quoted { shortened(&finding.sentence(), PANIC_CHARS_MAX, "..") } else { finding.headline() };
     if text.split(' ').next().is_some_and(|word| word.contains("/S")) {
         return text; // It begins with the name of a server.
     }
     let mut chars = text.chars();
     let first: String = chars.next().into_iter().flat_map(char::to_uppercase).collect();
     first + chars.as_str()
-}
-
-/// Truncates a text to `chars_max` characters, and ends it with `..` if it was cut.
-fn shortened(text: &str, chars_max: usize) -> String {
-    if text.chars().count() <= chars_max {
-        return text.to_owned();
-    }
-    text.chars().take(chars_max - 2).chain("..".chars()).collect()
-}
-
-pub(crate) fn micros(moment: Duration) -> Option<u64> {
-    moment.as_micros().try_into().ok()
 }
 
 impl Run<'_> {

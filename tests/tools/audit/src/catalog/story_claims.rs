@@ -10,9 +10,8 @@ use story::Step;
 use story::events::node_of;
 
 /// The words between a server's name and a term, and the role that they claim.
-const ROLE_CLAIMS: [(&str, &str); 17] = [
+const ROLE_CLAIMS: [(&str, &str); 16] = [
     (" becomes a candidate in term ", "candidate"),
-    (" become candidates in term ", "candidate"),
     (" is a candidate in term ", "candidate"),
     (" becomes the leader of term ", "leader"),
     (" stays a leader in term ", "leader"),
@@ -43,32 +42,20 @@ pub(super) fn is_true(step: &Step, record: &Record) -> bool {
         let Some(Ok(term)) = rest.split(|letter: char| !letter.is_ascii_digit()).next().map(str::parse::<u64>) else {
             return true;
         };
-        let names = subject.rsplit([' ', ',']).filter(|word| !["", "and"].contains(word));
-        let servers = names.map_while(|name| record.nodes.iter().position(|node| *node == format!("{group}{name}")));
-        // A line about several servers has the time of the first one.
-        let is_plural = phrase.starts_with(" become ");
-        let (count, until) = if is_plural { (usize::MAX, Duration::MAX) } else { (1, step.at) };
-        servers.take(count).all(|server| {
-            let states = states_between(record, server as u64, step.at, until);
-            states.is_empty() || states.iter().any(|state| state.0.starts_with(role) && state.1 == term)
+        let name = format!("{group}{}", subject.rsplit(' ').next().unwrap_or_default());
+        record.nodes.iter().position(|node| *node == name).is_none_or(|server| {
+            state_at(record, server as u64, step.at).is_none_or(|state| state.0.starts_with(role) && state.1 == term)
         })
     };
     is_in_time && ROLE_CLAIMS.iter().all(holds)
 }
 
-/// Returns the roles and terms that `server` has had from `since` to `until`, at the ends of its critical sections.
-fn states_between(record: &Record, server: u64, since: Duration, until: Duration) -> Vec<(&str, u64)> {
+/// Returns the role and the term of `server` at the end of its last critical section up to `time`.
+fn state_at(record: &Record, server: u64, time: Duration) -> Option<(&str, u64)> {
     let changes = record.events.iter().filter(|event| ["boot", "state", "term", "role"].contains(&event.kind));
-    let mut states: Vec<(&str, u64)> = Vec::new();
-    let mut last_change = None;
-    for event in changes.filter(|event| node_of(event) == Some(server) && event.at <= until) {
-        let role = event.text_of("role").or(states.last().map(|state| state.0)).unwrap_or_default();
-        if last_change.replace(event.at) == Some(event.at) || event.at <= since {
-            states.pop();
-        }
-        states.push((role, event.number_of("term").unwrap_or(0)));
-    }
-    states
+    let mut own = changes.rev().filter(|event| node_of(event) == Some(server) && event.at <= time);
+    let role = own.clone().find_map(|event| event.text_of("role")).unwrap_or_default();
+    Some((role, own.next()?.number_of("term").unwrap_or(0)))
 }
 
 #[cfg(test)]
@@ -94,7 +81,7 @@ mod tests {
             (2, "S0 becomes a candidate in term 1", false),
             (2, "S0 becomes a candidate in term 2", false),
             (1, "S0 becomes the leader of term 1", false),
-            (1, "S1 and S0 become candidates in term 1", false),
+            (1, "S1 becomes a candidate in term 1", false),
         ] {
             assert_eq!(is_true(&story::stepped(roles[nth], text), &outcome.record), expected, "{text}");
         }

@@ -9,7 +9,7 @@ use labsim::record::{Event, Record};
 use raft_interface::{Index, PeerProgress, ServerId, Term};
 
 use super::decode::{Body, Message, TypedEvent, What, logged, node_of, server_id};
-pub(crate) use grading::events::value_formatting::{listed, names, role_name};
+pub(crate) use grading::events::value_formatting::{names, role_name};
 
 /// Describes an event in words, without its time, node and thread.
 pub fn words(record: &Record, event: &Event) -> String {
@@ -141,7 +141,7 @@ pub(super) fn line(record: &Record, event: &Event) -> String {
     }
     let at = exactly(event.at);
     let node = node(record, event);
-    let thread = short(thread(record, event), 18);
+    let thread = shortened(thread(record, event), 18, "~");
     format!("{at:>11} {node:<width$} {thread:<18} {what}", width = node_width(record))
 }
 
@@ -165,7 +165,20 @@ pub(super) fn machine(record: &Record, node: ServerId) -> String {
     record.nodes.get(node.0 as usize).map_or_else(|| node.to_string(), String::clone)
 }
 
-/// Truncates a text to `width` characters, and ends it with `~` if it was cut.
-fn short(text: &str, width: usize) -> String {
-    if text.chars().count() <= width { text.to_owned() } else { text.chars().take(width - 1).chain(['~']).collect() }
+/// Truncates a text to `width` characters, and ends it with `mark` if it was cut.
+pub(crate) fn shortened(text: &str, width: usize, mark: &str) -> String {
+    let kept = text.chars().take(width - mark.len());
+    if text.chars().count() <= width { text.to_owned() } else { kept.chain(mark.chars()).collect() }
+}
+
+/// Removes the numbers from a text, so that texts which differ only in a counter are equal.
+pub(crate) fn without_numbers(text: &str) -> String {
+    text.replace(|char: char| char.is_ascii_digit(), "")
+}
+
+/// Joins words or names as a sentence does, such as `S0, S1 and S2`.
+pub(crate) fn listed(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut items = Vec::from_iter(items.into_iter().map(|item| item.to_string()));
+    let last = items.pop().unwrap_or_default();
+    if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
 }

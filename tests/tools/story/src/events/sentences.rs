@@ -3,13 +3,13 @@
 //! A sentence states only what its event and the events linked to it contain. It names its subject, so that it stays true
 //! when other lines are inserted or omitted.
 
-use raft_interface::{EntryId, Index, RoleName, ServerId};
+use raft_interface::{EntryId, Index, RoleName};
 
 use super::What::{
     Append, Applied, Apply, Boot, Call, Commit, Compact, Crash, Deliver, Installed, Invoke, Kill, Members, Pause,
-    Restart, Resume, Role, Send, Snapshot, Sync, Term, Timer, Truncate, Values, Vote, Write,
+    Restart, Resume, Role, Send, Snapshot, Stall, StallEnd, Sync, Term, Timer, Truncate, Values, Vote, Write,
 };
-use super::descriptions::{of_terms, seconds, span};
+use super::descriptions::{listed, of_terms, role_name, seconds, span};
 use super::{Body, Event, Message, ServerState, Trace};
 
 /// The most characters that a sentence quotes of a message or a value.
@@ -29,7 +29,8 @@ impl<'a> Trace<'a> {
             Kill => return Some(format!("The test calls `kill` on {}", self.actor(event))),
             Send(message) => return Some(self.sending(event, *message)),
             Deliver(message) => return Some(self.arrival(event, *message)),
-            Crash => self.crash(event),
+            Crash if self.unsynced_files(event).is_empty() => " crashes".to_owned(),
+            Crash => format!(" crashes before syncing its writes to `{}`", self.unsynced_files(event).join("`, `")),
             Restart => " restarts".to_owned(),
             Pause => " is paused".to_owned(),
             Resume => " resumes after its pause".to_owned(),
@@ -44,9 +45,8 @@ impl<'a> Trace<'a> {
             Vote { term, .. } if event.candidacy().is_some() => {
                 format!(" becomes a candidate in term {term} and votes for itself")
             }
-            Vote { candidate: Some(candidate), term } => {
-                format!(" votes for {} in term {term}", whom(event.node?, *candidate))
-            }
+            Vote { candidate, term } if *candidate == event.node => format!(" votes for itself in term {term}"),
+            Vote { candidate: Some(candidate), term } => format!(" votes for {candidate} in term {term}"),
             Vote { term, .. } => format!(" withdraws its vote in term {term}"),
             Append { from, entries } => {
                 let terms = Vec::from_iter(entries.iter().map(|entry| entry.term));
@@ -71,6 +71,8 @@ impl<'a> Trace<'a> {
             Timer { waited } => {
                 format!("'s thread `{}` wakes after {} ms", self.thread_name(event), waited.as_millis())
             }
+            Stall => format!("'s thread `{}` stalls after this critical section", self.thread_name(event)),
+            StallEnd => format!("'s thread `{}` resumes{}", self.thread_name(event), self.meanwhile(event)?),
             _ => return None,
         };
         Some(self.name(event.node?) + &words)
@@ -121,20 +123,13 @@ impl<'a> Trace<'a> {
         let asked = request.map_or(String::new(), |(send, request)| match request.body {
             Body::VoteRequest { .. } => format!(" for term {}", request.term),
             Body::Other(_) => String::new(),
-            Body::AppendRequest { prev, .. } if message.is_rejection() => {
-                format!(
-                    " to its request of term {} (sent at {}, with prev {})",
-                    request.term,
-                    seconds(send.at),
-                    prev.index
-                )
+            body => {
+                let part = match body {
+                    Body::AppendRequest { prev, .. } if message.is_rejection() => format!("with prev {}", prev.index),
+                    _ => format!("up to entry {}", request.end().index),
+                };
+                format!(" to its request of term {} (sent at {}, {part})", request.term, seconds(send.at))
             }
-            _ => format!(
-                " to its request of term {} (sent at {}, up to entry {})",
-                request.term,
-                seconds(send.at),
-                request.end().index
-            ),
         });
         let is_of_other_term = message.is_of_raft() && request.is_none_or(|(_, request)| request.term != message.term);
         let term = if is_of_other_term { format!("; the reply has term {}", message.term) } else { String::new() };
@@ -149,12 +144,22 @@ impl<'a> Trace<'a> {
         format!("{to} receives {from}'s {what}{asked}{term}")
     }
 
-    /// Describes a crash, with the files that its server had written since its last sync.
-    fn crash(&'a self, crash: Event<'a>) -> String {
-        match &self.unsynced_files(crash)[..] {
-            [] => " crashes".to_owned(),
-            files => format!(" crashes before syncing its writes to `{}`", files.join("`, `")),
+    /// Lists the last change of each part of a server's state while one of its threads was stalled until `end`.
+    fn meanwhile(&'a self, end: Event<'a>) -> Option<String> {
+        let start = self.in_thread_before(end).find(is!(Stall))?;
+        let [mut role, mut term, mut log, mut applied] = [const { None }; 4];
+        for event in self.on_node_after(start).take_while(|event| event.number < end.number) {
+            match &event.what {
+                Role { role: now, .. } => role = Some(format!("become {}", role_name(*now))),
+                Term { term: now, .. } => term = Some(format!("entered term {now}")),
+                Snapshot(base) => log = Some(format!("compacted its log up to entry {}", base.index)),
+                Append { .. } | Truncate(_) if log.is_none() => log = Some("changed its log".to_owned()),
+                Applied { index, .. } => applied = Some(format!("applied up to entry {index}")),
+                _ => {}
+            }
         }
+        let changes = listed([term, role, log, applied].into_iter().flatten());
+        Some(if changes.is_empty() { changes } else { format!("; meanwhile {} has {changes}", self.actor(end)) })
     }
 
     /// Returns the files that the server of `event` had written since its last sync.
@@ -245,13 +250,7 @@ fn saved(state: &ServerState) -> String {
     let base = state.log.base.index;
     parts.extend((base > 0).then(|| format!("a snapshot up to entry {base}")));
     parts.extend((base == 0 || state.log.last().index > base).then(|| log(state.log.last())));
-    let last = parts.pop().unwrap_or_default();
-    format!("{} and {last}", parts.join(", "))
-}
-
-/// Names the candidate that `server` votes for, or returns `itself` for a vote for itself.
-fn whom(server: ServerId, candidate: ServerId) -> String {
-    if candidate == server { "itself".to_owned() } else { candidate.to_string() }
+    listed(parts)
 }
 
 /// Describes a log entry by its index and term, or as `no entry` for index 0.

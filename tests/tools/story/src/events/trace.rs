@@ -140,6 +140,16 @@ impl<'a> Trace<'a> {
         descriptions::thread(self.record, event.raw)
     }
 
+    /// Returns the name of the thread of `event` without its numbers, which is the same for threads that do the same work.
+    pub(crate) fn job(&self, event: Event<'_>) -> String {
+        descriptions::without_numbers(self.thread_name(event))
+    }
+
+    /// Names a thread together with its node.
+    pub(crate) fn full_name(&self, thread: &str, node: Option<ServerId>) -> String {
+        node.map_or_else(|| format!("`{thread}`"), |node| format!("`{thread}` of {}", self.name(node)))
+    }
+
     /// Describes an event as a log does.
     pub(crate) fn words(&self, event: Event<'_>) -> String {
         descriptions::words(self.record, event.raw).replace('\n', " ")

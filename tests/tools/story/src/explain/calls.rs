@@ -2,33 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use raft_interface::RoleName;
-
 use super::threads;
-use crate::events::Event;
-use crate::events::What::{self, Crash, Role};
 use crate::events::descriptions::seconds;
-use crate::facts::{ClientCall, Run};
+use crate::events::{Event, What};
+use crate::facts::Run;
 use crate::walk::Walk;
 use crate::{Story, step};
 
 /// Shows what the servers have done with the calls that the finding cites.
 pub(super) fn cited<'a>(run: &'a Run<'a>) -> Option<Story> {
-    let calls = Some(run.cited_calls()).filter(|calls| !calls.is_empty())?;
     let mut walk = Walk::new(run);
     walk.show_cited();
-    let is_left = calls.iter().any(|call| is_left_waiting(run, call) == Some(true));
-    let guess = "the handler keeps waiting when its server loses leadership, and has no timeout";
-    Some(Story { hint: is_left.then(|| guess.to_owned()), ..walk.with_subjects(&[]) })
-}
-
-/// Returns true if a server has appended the call's last request and lost its leadership, and has neither replied nor
-/// crashed.
-fn is_left_waiting<'a>(run: &Run<'a>, call: &ClientCall<'a>) -> Option<bool> {
-    let arrival = call.requests.last()?.arrivals.last().filter(|arrival| arrival.entry().is_some())?;
-    let mut later = run.trace.on_node_after(arrival);
-    let is_deposed = later.clone().any(is!(Role { before: RoleName::Leader, .. }));
-    Some(is_deposed && run.trace.reply_to(arrival).is_none() && !later.any(is!(Crash)))
+    (!run.cited_calls().is_empty()).then(|| walk.with_subjects(&[]))
 }
 
 /// Says what a test is waiting for when its time is over: its latest open call, or else a thread.

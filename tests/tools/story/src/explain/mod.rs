@@ -10,11 +10,10 @@
 //! | `threads.rs` | Deadlocks and busy loops |
 //! | `timers.rs` | Election timers that expire too early, too late or never |
 //! | `traffic.rs` | Messages that were sent too often, too late or never |
-//! | `log_growth.rs`, `waste.rs` | Logs that outgrow a limit, and other wasted resources |
+//! | `waste.rs` | Logs that outgrow a limit, and other wasted resources |
 //! | `panics.rs`, `mistyped_calls.rs` | Panics, and calls that cannot succeed |
 
 mod calls;
-mod log_growth;
 pub(crate) mod mistyped_calls;
 mod panics;
 mod threads;
@@ -51,12 +50,13 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
         LostRequestNotResent | CommandSentLate | RetryLate | SlowBacktracking => &[traffic::exchange],
         BatchTooLong => &[traffic::long_batch],
         MessageStorm | MachineLimit => &[traffic::too_much, traffic::storm],
-        LimitExceeded | SoftLimitExceeded => &[traffic::too_much, log_growth::longest_log],
-        NoSnapshotMade | SnapshotNotInstalled => &[log_growth::longest_log],
+        LimitExceeded | SoftLimitExceeded => &[traffic::too_much, waste::longest_log],
+        NoSnapshotMade | SnapshotNotInstalled => &[waste::longest_log],
         Thrift => &[traffic::too_much, waste::story],
         TooSlow => &[calls::slowest, |run| Some(about(run, &[Subject::LastCommand]))],
         WaitUnderLock | MissedNotification | BusyLoop | OutsideWorld | CallFromOtherNode => &[threads::running],
-        Deadlock | ThreadStuck => &[threads::lock_cycle, threads::waiting, threads::running],
+        Deadlock => &[threads::lock_cycle, threads::running],
+        ThreadStuck => &[threads::lock_cycle, |run| Some(run.story([]))],
         ApplyLate => &[|run| Some(about(run, &[Subject::Indexes]))],
         ThreadLeftAfterKill => &[|run| Some(run.story([run.described_last(run.server()?, is!(What::Kill))]))],
         NoLeader | MajorityWithoutLeader | RemovedServerDisrupts => &[timeouts::story],
@@ -106,16 +106,13 @@ impl<'a> Run<'a> {
 
     /// Builds a story from `steps`, and ends it with the finding.
     fn story(&self, steps: impl IntoIterator<Item = Option<Step>>) -> Story {
-        self.story_until(&mut steps.into_iter(), self.finding_step())
+        let steps = at_most(steps.into_iter().flatten().chain([self.finding_step()]).collect());
+        Story { steps, facts: self.contradiction(), ..Story::default() }
     }
 
-    /// Builds a story from `steps`, and ends it with `last`.
-    fn story_until(&self, steps: &mut dyn Iterator<Item = Option<Step>>, last: Step) -> Story {
-        Story {
-            steps: at_most(steps.flatten().chain([last]).collect()),
-            facts: self.contradiction(),
-            ..Story::default()
-        }
+    /// Builds a story from the last of `events`.
+    fn story_of_last(&self, events: impl DoubleEndedIterator<Item = Event<'a>>) -> Story {
+        self.story(events.rev().take(STEPS_MAX - 1).map(|event| self.described(event)))
     }
 }
 

@@ -1,8 +1,8 @@
-//! Explains threading failures: deadlocks, locks that are held too long, threads that wait forever, and busy loops.
+//! Explains threading failures: deadlocks, locks that are held too long, and busy loops.
 //!
 //! The information about threads and their locks comes from the run's `fail` event.
 
-use grading::check::{Code, Rule};
+use grading::check::Rule;
 use raft_interface::ServerId;
 
 use super::at_most;
@@ -10,11 +10,7 @@ use crate::events::What::{Note, ThreadBegin};
 use crate::events::descriptions::source_line;
 use crate::events::{Event, Held, Thread, Wait};
 use crate::facts::Run;
-use crate::findings::micros;
 use crate::{Fact, Field, LockOrder, NamedLock, Step, Story, step};
-
-/// The most waiting threads that the explanation of a failure lists.
-const WAITING_SHOWN: usize = 3;
 
 /// Explains a deadlock or a lock-order cycle, in which each thread holds a lock and takes the one that the next holds.
 pub(super) fn lock_cycle<'a>(run: &'a Run<'a>) -> Option<Story> {
@@ -61,21 +57,6 @@ fn waits_in_a_circle(all: &[Thread], first: &Thread) -> Option<Vec<Thread>> {
     None
 }
 
-/// Explains a stuck thread or a deadlock by when the threads began to wait. Returns `None` if the failing thread is
-/// running.
-pub(super) fn waiting<'a>(run: &'a Run<'a>) -> Option<Story> {
-    let all = run.end.threads();
-    let is_stuck = run.finding.code == Code::ThreadStuck;
-    if !is_stuck && all.first().is_some_and(|own| own.waits_for.is_none() && !own.holds.is_empty()) {
-        return None;
-    }
-    let mut waiters = Vec::from_iter(all.iter().take(if is_stuck { 1 } else { all.len() }));
-    waiters.sort_by_key(|thread| thread.node.is_none());
-    let steps: Vec<Step> = waiters.iter().filter_map(|thread| thread.wait(run, &all)).take(WAITING_SHOWN).collect();
-    let since = steps.iter().map(|step| step.at).max()?;
-    Some(Story { since_us: micros(since), ..run.story(steps.into_iter().map(Some)) })
-}
-
 /// Returns an explanation step that says where the test's own thread waits, if it waits without a timeout.
 pub(super) fn wait_of_test(run: &Run<'_>) -> Option<Step> {
     let all = run.end.threads();
@@ -88,6 +69,9 @@ pub(super) fn running<'a>(run: &'a Run<'a>) -> Option<Story> {
     let end = run.end;
     let rule = run.finding.rule;
     let all = end.threads();
+    if rule == Some(Rule::Deadlock) && all.first().is_some_and(|own| own.waits_for.is_some()) {
+        return Some(run.story([wait_of_test(run)]));
+    }
     let name = run.trace.thread_name(end);
     // A thread that was stopped from outside has only its names.
     let node = end.node.or_else(|| run.trace.node_named(end.node_name()?));
@@ -95,7 +79,7 @@ pub(super) fn running<'a>(run: &'a Run<'a>) -> Option<Story> {
         [] => run.trace.thread_name(event) == name && event.node == node,
         _ => event.thread == end.thread,
     };
-    let (own, who) = (|| run.before.iter().rev().filter(is_own), full_name(run, name, node));
+    let (own, who) = (|| run.before.iter().rev().filter(is_own), run.trace.full_name(name, node));
     let begun = || own().find(is!(ThreadBegin)).map(|event| step(event, format!("{who} begins")));
     let mut steps = vec![
         run.input_of(end).and_then(|input| run.described(input)).or_else(begun),
@@ -126,10 +110,6 @@ fn fact(run: &Run<'_>, text: String) -> Fact {
     Fact::about(run.end.node.unwrap_or(ServerId(0)), run.end, Field::Message, text)
 }
 
-fn full_name(run: &Run<'_>, name: &str, node: Option<ServerId>) -> String {
-    node.map_or_else(|| format!("`{name}`"), |node| format!("`{name}` of {}", run.trace.name(node)))
-}
-
 impl Thread {
     /// The thread that holds the lock for which this one waits.
     fn blocked_by<'a>(&self, all: &'a [Self]) -> Option<(&'a Self, &'a Held)> {
@@ -148,7 +128,7 @@ impl Thread {
         Some(Step {
             event,
             at: self.at(),
-            text: format!("{} {does}", full_name(run, &self.name, self.node)),
+            text: format!("{} {does}", run.trace.full_name(&self.name, self.node)),
             place: place.map(source_line),
         })
     }

@@ -3,7 +3,7 @@
 use grading::check::Code;
 use raft_interface::ServerId;
 
-use crate::events::What::{Boot, Deadline, Send, Timer};
+use crate::events::What::{Boot, Deadline, Timer};
 use crate::events::descriptions::seconds;
 use crate::events::{Body, Event, Message};
 use crate::facts::Run;
@@ -22,7 +22,7 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
     let until = candidacy.filter(|_| !run.finding.is_omission).unwrap_or(run.end);
     let events = run.events_of(server).filter(|event| event.number >= started.number && event.at < until.at);
     let settings: Vec<Event<'_>> = events.clone().filter(is!(Boot(_) | Deadline(_))).collect();
-    let reason = events.clone().rfind(|event| is_reason_to_wait(run, event));
+    let reason = events.clone().rfind(|event| is_reason_to_wait(run, event) == Some(true));
     let since = reason.unwrap_or(started).number;
 
     let shown: Vec<Event<'_>> = settings.iter().rev().copied().filter(is!(Deadline(_))).take(SETTINGS_SHOWN).collect();
@@ -41,7 +41,7 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
     let postponed_by = |pair: &[Event<'_>]| {
         let is_later = pair[0].deadline().is_some() && pair[1].deadline() > pair[0].deadline();
         let by = run.trace.trigger(pair[1]).filter(|_| is_later && pair[1].at > reason.unwrap_or(started).at)?;
-        by.arrived().filter(|_| is_no_reason_to_wait(run, by))
+        by.arrived().filter(|_| is_reason_to_wait(run, by) == Some(false))
     };
     let postponed = settings.windows(2).rev().find_map(postponed_by).filter(|_| code != Code::ElectionTooEarly);
     let mut facts = None;
@@ -55,23 +55,19 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
         reason_step.iter_mut().for_each(|step| step.text += "; its election timer is not reset");
         hint = Some(format!("the election timer is not reset when a server {does}"));
         facts = Some([format!("{server} {does}"), "its election timer is not reset".to_owned()]);
-    } else if postponed.is_some_and(|request| request.is_of_leader()) {
-        hint = Some(
-            "the election timer is reset by any leader, but only the current term's leader should reset it".to_owned(),
-        );
-        facts =
-            Some([format!("{server} rejects a leader of an earlier term"), "it resets its election timer".to_owned()]);
-    } else if postponed.is_some() {
-        hint =
-            Some("the election timer is reset by any vote request, but only a granted vote should reset it".to_owned());
-        facts = Some([format!("{server} denies a vote"), "it resets its election timer".to_owned()]);
+    } else if let Some(request) = postponed {
+        let (does, any, only) = match request.is_of_leader() {
+            true => ("rejects a leader of an earlier term", "leader", "the current term's leader"),
+            false => ("denies a vote", "vote request", "a granted vote"),
+        };
+        hint = Some(format!("the election timer is reset by any {any}, but only {only} should reset it"));
+        facts = Some([format!("{server} {does}"), "it resets its election timer".to_owned()]);
     } else if let Some(due) = last.deadline().filter(|due| is_last && run.finding.is_omission && *due < until.at) {
         let expiry = format!("{server}'s timer should expire at {} s", seconds(due));
         facts = Some([expiry, format!("at {} s it has not started an election", seconds(until.at))]);
     } else if shown.is_empty() {
         // A server that shows no timer: what else has reached it is all that is known.
-        let rejected =
-            events.rev().take_while(|event| event.number > since).filter(|event| is_no_reason_to_wait(run, event));
+        let rejected = events.rev().filter(|it| it.number > since && is_reason_to_wait(run, it) == Some(false));
         steps.extend(rejected.take(SETTINGS_SHOWN).map(|arrival| run.described(arrival)));
     }
     steps.push(reason_step);
@@ -80,25 +76,14 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
     Some(story)
 }
 
-/// True if Raft's rules call for a reset of the election timer at this event: a request arrives from the current
-/// leader, the server grants a vote, or it starts an election.
-fn is_reason_to_wait(run: &Run<'_>, event: Event<'_>) -> bool {
-    let is_heeded = |request: Message<'_>| {
-        let reply = run.trace.reply_to(event).and_then(|reply| reply.sent());
-        reply.is_some_and(|reply| {
-            reply.body == Body::VoteReply { granted: true } || request.is_of_leader() && reply.term <= request.term
-        })
-    };
-    event.candidacy().is_some() || event.arrived().is_some_and(is_heeded)
-}
-
-/// True if a request arrives that must not restart the election timer: a vote request that the server denies, or a
-/// request from the leader of an earlier term.
-fn is_no_reason_to_wait(run: &Run<'_>, arrival: Event<'_>) -> bool {
-    let Some(request) = arrival.arrived().filter(|request| request.is_request) else { return false };
-    run.trace.reply_to(arrival).and_then(|reply| reply.sent()).is_some_and(|reply| {
-        reply.body == Body::VoteReply { granted: false } || request.is_of_leader() && reply.term > request.term
-    })
+/// Returns whether Raft's rules call for a reset of the election timer at a request or a candidacy. They do if the request
+/// is from the current leader, if the server grants a vote, or if it starts an election.
+fn is_reason_to_wait(run: &Run<'_>, event: Event<'_>) -> Option<bool> {
+    let Some(request) = event.arrived() else { return event.candidacy().map(|_| true) };
+    match run.trace.reply_to(event)?.sent()? {
+        Message { body: Body::VoteReply { granted }, .. } => Some(granted),
+        reply => request.is_of_leader().then_some(reply.term <= request.term),
+    }
 }
 
 fn setting<'a>(run: &Run<'a>, server: ServerId, event: Event<'a>) -> Step {
@@ -112,13 +97,7 @@ fn setting<'a>(run: &Run<'a>, server: ServerId, event: Event<'a>) -> Step {
     step(event, occasion.map_or_else(|| format!("{server}: {timer}"), |occasion| format!("{occasion}; {timer}")))
 }
 
-/// Explains a timeout that never changes, by the first vote request of each of the server's last elections.
+/// Explains a timeout that never changes, by the server's last elections.
 pub(super) fn repeated_elections<'a>(run: &'a Run<'a>) -> Option<Story> {
-    let events = run.events_of(run.server()?);
-    let mut requests = Vec::from_iter(events.filter_map(|event| match event.what {
-        Send(Message { body: Body::VoteRequest { .. }, term, .. }) => Some((term, event)),
-        _ => None,
-    }));
-    requests.dedup_by_key(|(term, _)| *term);
-    Some(run.story(requests.iter().rev().take(SETTINGS_SHOWN + 1).map(|(_, event)| run.described(event))))
+    Some(run.story_of_last(run.events_of(run.server()?).filter(|event| event.candidacy().is_some())))
 }

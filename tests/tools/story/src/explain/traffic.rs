@@ -11,7 +11,7 @@ use raft_interface::ServerId;
 use super::STEPS_MAX;
 use crate::events::What::{Deliver, Loss, Send};
 use crate::events::descriptions::{message, span};
-use crate::events::{Body, Event, Message};
+use crate::events::{Event, Message};
 use crate::facts::Run;
 use crate::{Step, Story, step};
 
@@ -63,17 +63,10 @@ pub(super) fn exchange<'a>(run: &'a Run<'a>) -> Option<Story> {
 
 /// Explains an AppendEntries with more entries than the batch limit allows, and what made the leader send it.
 pub(super) fn long_batch<'a>(run: &'a Run<'a>) -> Option<Story> {
-    let (leader, count) = (run.server()?, run.finding.actual?);
-    let sent = run.last(
-        leader,
-        is!(Send(Message { body: Body::AppendRequest { terms, .. }, .. }) if terms.len() as u64 == count),
-    )?;
-    Some(
-        run.story(
-            [run.last(leader, |event| event.won_term().is_some()), run.input_of(sent), Some(sent)]
-                .map(|it| run.described(it?)),
-        ),
-    )
+    let leader = run.server()?;
+    let sent = run.last(leader, is!(Send(request) if Some(request.entries().count() as u64) == run.finding.actual))?;
+    let won = run.last(leader, |event| event.won_term().is_some());
+    Some(run.story([won, run.input_of(sent), Some(sent)].map(|event| run.described(event?))))
 }
 
 /// Returns an explanation step for what became of `request`: its reply, or the loss of the request or of the reply.

@@ -1,27 +1,43 @@
-//! Explains a finding that a run used more of something than it needs, such as leaders, snapshots or disk writes.
+//! Explains a finding that a run used more of something than it needs, such as leaders, log entries or disk writes.
 
-use grading::measurement_labels;
+use grading::measurement_labels::{CALL_MS, DISK_BYTES, LEADERS, SNAPSHOTS};
 
-use super::{STEPS_MAX, about, calls};
-use crate::Story;
-use crate::events::What::Write;
+use super::{about, calls};
+use crate::events::What::{Append, Snapshot, Write};
+use crate::events::descriptions::span;
 use crate::facts::Run;
 use crate::walk::Subject;
+use crate::{Story, step};
 
 /// Shows the last events of the wasteful kind, or the slowest client call.
 pub(super) fn story<'a>(run: &'a Run<'a>) -> Option<Story> {
     match run.finding.figure.as_deref()? {
-        measurement_labels::LEADERS => {
-            let won = run.before.iter().rev().filter(|event| event.won_term().is_some());
-            Some(run.story(won.take(STEPS_MAX - 1).map(|event| run.described(event))))
-        }
-        measurement_labels::CALL_MS => calls::slowest(run),
-        measurement_labels::SNAPSHOTS => Some(about(run, &[Subject::Snapshots])),
-        measurement_labels::DISK_BYTES => {
-            let writes =
-                run.events_of(run.before.iter().rfind(is!(Write { .. }))?.node?).rev().filter(is!(Write { .. }));
-            Some(run.story(writes.take(STEPS_MAX - 1).map(|write| run.described(write))))
+        LEADERS => Some(run.story_of_last(run.before.iter().filter(|event| event.won_term().is_some()))),
+        CALL_MS => calls::slowest(run),
+        SNAPSHOTS => Some(about(run, &[Subject::Snapshots])),
+        DISK_BYTES => {
+            let server = run.before.iter().rfind(is!(Write { .. }))?.node?;
+            Some(run.story_of_last(run.events_of(server).filter(is!(Write { .. }))))
         }
         _ => None,
     }
+}
+
+/// Explains a failure in which a log grew past a disk or memory limit. It shows the log and the last snapshot of the
+/// blamed server, or else of the server with the longest log.
+pub(super) fn longest_log<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let (longest, _) = run.cluster.states().max_by_key(|(_, state)| state.log.entries.len())?;
+    let server = run.server().unwrap_or(longest);
+    let state = run.now(server)?;
+    let base = state.log.base.index;
+    let applied = state.applied;
+    let held = Some(base + 1..state.log.last().index + 1).filter(|held| !held.is_empty());
+    let grown = run
+        .last(server, is!(Append { .. }))
+        .zip(held)
+        .map(|(append, held)| step(append, format!("{server}'s log now has {}", span(&held))));
+    let steps = [run.described_last(server, is!(Snapshot(_))), grown, run.described_last(server, is!(Write { .. }))];
+    let note =
+        (base == 0 && applied > 0).then(|| format!("{server} has applied {applied} entries without taking a snapshot"));
+    Some(Story { beside: note.into_iter().collect(), ..run.story(steps) })
 }

@@ -103,7 +103,7 @@ impl<'a> Run<'a> {
 
     /// Returns the first event in which any service receives the entry for the request that arrives in `arrival`.
     pub(crate) fn first_receipt(&self, arrival: Event<'a>) -> Option<Event<'a>> {
-        self.receipt_at_index(arrival).filter(|receipt| receipt.get(Key::Term) == arrival.entry().map(|own| own.term))
+        self.receipt_at_index(arrival).filter(|receipt| receipt.get(Key::TERM) == arrival.entry().map(|own| own.term))
     }
 
     fn receipt_at_index(&self, arrival: Event<'a>) -> Option<Event<'a>> {
@@ -119,7 +119,7 @@ impl<'a> Run<'a> {
     /// one. An entry may be neither committed nor replaced, as far as the record tells.
     pub(crate) fn is_replaced(&self, arrival: Event<'a>) -> bool {
         let Some(own) = arrival.entry() else { return false };
-        match self.receipt_at_index(arrival).and_then(|receipt| receipt.get(Key::Term)) {
+        match self.receipt_at_index(arrival).and_then(|receipt| receipt.get(Key::TERM)) {
             Some(term) => term != own.term,
             None => {
                 self.trace.on_node_after(arrival).filter_map(|it| it.appended(own.index)).any(|new| new.term > own.term)

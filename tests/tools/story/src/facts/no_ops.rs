@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use raft_interface::{EntryId, Index, ServerId, Term};
 
 use super::Run;
+use crate::events::Event;
 use crate::events::What::{Append, Call, Invoke, Members, Return};
-use crate::events::{Body, Event, Message};
 
 impl<'a> Run<'a> {
     /// Returns the first entry that a new leader has added although no command was offered to it, and the event that shows it.
@@ -45,14 +45,9 @@ impl<'a> Run<'a> {
                 unasked.insert((server, term));
             }
             // A view may hide the entry, and a request cannot.
-            let added = match (&event.what, event.sent()) {
-                (Append { from, entries }, _) => {
-                    entries.last().map(|entry| (from + entries.len() as u64 - 1, entry.term))
-                }
-                (_, Some(sent @ Message { body: Body::AppendRequest { terms: [.., term], .. }, .. })) => {
-                    Some((sent.indexes().end - 1, *term))
-                }
-                _ => None,
+            let added = match &event.what {
+                Append { from, entries } => (*from..).zip(entries.iter().map(|entry| entry.term)).last(),
+                _ => event.sent().and_then(|request| request.entries().last()),
             };
             let highest = highest.entry(server).or_default();
             if let Some((index, term)) =

@@ -24,7 +24,7 @@ impl<'a> Run<'a> {
     /// Returns the last critical section before `event` in its thread, or else in the thread that spawned or woke it.
     pub(crate) fn section_before(&self, event: Event<'a>) -> Option<Event<'a>> {
         self.trace.in_thread_before(event).find(is!(Flow(Lock))).or_else(|| {
-            let waker = self.trace.linked(event, Key::Waker)?;
+            let waker = self.trace.linked(event, Key::WAKER)?;
             [waker].into_iter().chain(self.trace.in_thread_before(waker)).find(is!(Flow(Lock)))
         })
     }
@@ -42,9 +42,8 @@ impl<'a> Run<'a> {
 
     /// Returns true if threads with other jobs take a lock at the line of `section`, which then says little about the caller.
     pub(crate) fn is_lock_helper(&self, section: Event<'a>) -> bool {
-        let job = |event| self.trace.thread_name(event).replace(|char: char| char.is_ascii_digit(), "");
-        let own = job(section);
-        self.trace.events.iter().any(|event| event.does(Lock) && event.place() == section.place() && job(event) != own)
+        let mut sections = self.trace.events.iter().filter(|it| it.does(Lock) && it.place() == section.place());
+        sections.any(|other| self.trace.job(other) != self.trace.job(section))
     }
 
     /// Returns the last step of a service before it replies or returns in `output`: a critical section, or a wait that
@@ -81,7 +80,7 @@ impl<'a> Run<'a> {
     /// Returns the student's lines that led to the request in `send`, outermost first, each with the event that has it. If
     /// the request has a thread of its own, they begin with the lines that spawned that thread.
     pub(crate) fn stack_of(&self, send: Event<'a>) -> Vec<(Event<'a>, &'a str)> {
-        let spawn = self.trace.linked(send, Key::Waker).filter(is!(Flow(Spawn)));
+        let spawn = self.trace.linked(send, Key::WAKER).filter(is!(Flow(Spawn)));
         let steps = spawn.into_iter().chain(self.step_sending(send));
         let lines = steps.flat_map(|event| event.stack().into_iter().map(move |line| (event, line)));
         lines.filter(|(_, line)| self.is_own(line)).collect()

@@ -41,13 +41,14 @@ impl<'a> Run<'a> {
 
     /// Returns the critical section that made the snapshot in `restore`, and its encoding. Either stands in for the other.
     pub(crate) fn making_of(&self, restore: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {
-        let [section, encoding] = [Key::MadeIn, Key::EncodedIn].map(|key| self.trace.linked(restore, key));
+        let [section, encoding] = [Key::MADE_IN, Key::ENCODED_IN].map(|key| self.trace.linked(restore, key));
         section.or(encoding).zip(encoding.or(section))
     }
 
     /// Returns the student's critical section that follows a message from Raft, or else the line that decoded it.
     pub(crate) fn handling_of(&self, receipt: Event<'a>) -> Option<Event<'a>> {
-        let mut steps = [Key::HandledIn, Key::DecodedIn].into_iter().filter_map(|key| self.trace.linked(receipt, key));
+        let mut steps =
+            [Key::HANDLED_IN, Key::DECODED_IN].into_iter().filter_map(|key| self.trace.linked(receipt, key));
         steps.find(|step| step.place().is_some_and(|place| self.is_own(place)))
     }
 }

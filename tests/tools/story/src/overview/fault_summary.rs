@@ -26,7 +26,7 @@ pub(crate) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &
     };
     let recovery = events.iter().find(is!(Recovery));
     let of_links = |LinkChange { event, before, after }| {
-        let now = Some(groups(&after)).filter(|now| *now != groups(&before))?;
+        let now = Some(partition(&after)).filter(|now| *now != partition(&before))?;
         let is_in_recovery = recovery.is_some_and(|recovery| recovery.number < event.number);
         Some((event.number, event.at, if is_in_recovery { format!("{now} (final recovery check)") } else { now }))
     };
@@ -90,9 +90,9 @@ fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> 
         let text = if is_cut.is_empty() {
             "all links are repaired".to_owned()
         } else if is_cut.iter().all(|link| was_cut.contains(link)) {
-            format!("some links are repaired, but a partition remains: {}", groups(&after))
+            format!("some links are repaired, but a partition remains: {}", partition(&after))
         } else {
-            format!("the partition changes to: {}", groups(&after))
+            format!("the partition changes to: {}", partition(&after))
         };
         was_cut.iter().any(|link| !is_cut.contains(link)).then_some((event.at, text))
     };
@@ -102,20 +102,19 @@ fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> 
     lines
 }
 
-/// Formats the partition of a cluster, such as `S1 S3 S4 | S0 | S2`. It includes servers that are down.
-fn groups(cluster: &ClusterState) -> String {
+/// Names the sides of a partition, such as `S1 S3 | S0 | S2`, or else the cut links if some link between the sides is up.
+pub(super) fn partition(cluster: &ClusterState) -> String {
     let (groups, cut) = (cluster.groups(), cluster.cut_links());
+    let links_between: usize = groups.iter().map(|group| group.len() * (cluster.ids().count() - group.len())).sum();
     if cut.is_empty() {
         return "all links are up".to_owned();
     }
-    let mut text = groups.iter().map(|group| names(group, " ")).collect::<Vec<_>>().join(" | ");
-    // Links outside those groups, and those that are open in one direction only.
-    let group_of = |server: &ServerId| groups.iter().position(|group| group.contains(server));
-    let pairs = cluster.ids().flat_map(|from| cluster.ids().map(move |to| (from, to)));
-    let open = pairs.filter(|(from, to)| group_of(from) != group_of(to) && !cut.contains(&(*from, *to)));
-    let open: Vec<String> = open.map(|(from, to)| format!("{from}>{to}")).collect();
-    if !open.is_empty() {
-        text += &format!("; links still up: {}", open.join(" "));
+    if cut.len() == links_between {
+        return Vec::from_iter(groups.iter().map(|group| names(group, " "))).join(" | ");
     }
-    text
+    let cut_from = |from: ServerId| {
+        let receivers = Vec::from_iter(cluster.ids().filter(|to| cut.contains(&(from, *to))));
+        (!receivers.is_empty()).then(|| format!("from {from} to {}", names(&receivers, " ")))
+    };
+    format!("links cut {}", Vec::from_iter(cluster.ids().filter_map(cut_from)).join(", "))
 }

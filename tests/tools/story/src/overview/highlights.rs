@@ -52,8 +52,7 @@ fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<Step> {
             return Some((Topic::Diversion, step(event, text)));
         }
         if event.changes_partition() {
-            let text = if is_in_recovery { recovery_check(&cluster) } else { partition(&cluster) };
-            return Some((Topic::Partition, step(event, text)));
+            return Some((Topic::Partition, step(event, link_change(&cluster, is_in_recovery))));
         }
         let server = event.node.filter(|node| (node.0 as usize) < servers)?;
         if let Some(term) = event.won_term() {
@@ -98,28 +97,13 @@ fn first_calls(trace: &Trace<'_>) -> Vec<Step> {
     trace.events.iter().filter_map(first).take(CHAPTERS_MAX).collect()
 }
 
-/// Describes a change of the links that the final recovery check makes, so that it is not taken for a scenario's fault.
-fn recovery_check(cluster: &ClusterState) -> String {
-    if cluster.cut_links().is_empty() {
-        return "The final recovery check connects all servers".to_owned();
-    }
+/// Describes a change of the links. One that the final recovery check makes must not be taken for a scenario's fault.
+fn link_change(cluster: &ClusterState, is_in_recovery: bool) -> String {
     let majority = cluster.groups().into_iter().max_by_key(Vec::len).unwrap_or_default();
-    format!("The final recovery check connects only a bare majority: {}", names(&majority, " "))
-}
-
-/// Names the sides of a partition, or else the cut links if some link between the sides is still up.
-fn partition(cluster: &ClusterState) -> String {
-    let (groups, cut) = (cluster.groups(), cluster.cut_links());
-    let links_between: usize = groups.iter().map(|group| group.len() * (cluster.ids().count() - group.len())).sum();
-    if cut.is_empty() {
-        return "All links are up".to_owned();
+    match (is_in_recovery, cluster.cut_links().is_empty()) {
+        (true, true) => "The final recovery check connects all servers".to_owned(),
+        (true, false) => format!("The final recovery check connects only a bare majority: {}", names(&majority, " ")),
+        (false, true) => "All links are up".to_owned(),
+        (false, false) => format!("Partition: {}", super::fault_summary::partition(cluster)),
     }
-    if cut.len() == links_between {
-        return format!("Partition: {}", Vec::from_iter(groups.iter().map(|group| names(group, " "))).join(" | "));
-    }
-    let cut_from = |from: ServerId| {
-        let receivers = Vec::from_iter(cluster.ids().filter(|to| cut.contains(&(from, *to))));
-        (!receivers.is_empty()).then(|| format!("from {from} to {}", names(&receivers, " ")))
-    };
-    format!("Cut links: {}", Vec::from_iter(cluster.ids().filter_map(cut_from)).join(", "))
 }

@@ -2,7 +2,7 @@
 //!
 //! | File | Topic |
 //! |---|---|
-//! | `needed_faults.rs`, `stalled_threads.rs` | The crashes, restarts, snapshots and lost replies that a failure depends on |
+//! | `needed_faults.rs` | The crashes, restarts, snapshots and lost replies that a failure depends on |
 //! | `fault_summary.rs` | Summaries of machine and network faults |
 //! | `server_table.rs` | The table of server states |
 //! | `highlights.rs` | Notable events in a passing run |
@@ -15,4 +15,3 @@ pub(crate) mod highlights;
 pub(crate) mod needed_faults;
 pub(crate) mod run_divergence;
 pub(crate) mod server_table;
-mod stalled_threads;

@@ -18,8 +18,8 @@ use grading::check::{Code, Kind};
 use labsim::node::NodeId;
 use raft_interface::{EntryId, ServerId};
 
-use super::stalled_threads;
-use crate::events::What::{Boot, Crash, Decision, End, Loss, Restart, Snapshot, Warning};
+use crate::events::What::{Boot, Crash, Decision, End, Loss, Restart, Snapshot, Stall, StallEnd, Warning};
+use crate::events::descriptions::listed;
 use crate::events::{Body, Event, LossCause, Trace, TypedEvent};
 use crate::facts::{Run, incoming_snapshot};
 use crate::{Step, is_above_raft, step};
@@ -81,14 +81,15 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
         faults.extend(run.lost_requests());
     }
     if is_shrunk {
-        faults.extend(run.snapshots().into_iter().chain(run.lost_replies()).chain(run.stalls()));
+        faults.extend(run.snapshots().into_iter().chain(run.lost_replies()));
+        faults.extend(run.described(|event| matches!(event.what, Stall | StallEnd) && run.is_own(event)));
     } else {
         let since = if steps.len() > 1 { steps[0].event } else { 0 };
         // A thread of the test may fail inside of any server. A wait has its own list of faults.
         let is_of_any = run.own.is_empty() && finding.waited_since.is_none();
         faults.retain(|fault| fault.event.number > since && (fault.weight == Weight::OwnFault || is_of_any));
     }
-    let diversions = run.diversions();
+    let diversions = run.described(|event| event.diversion().is_some());
     if is_shrunk || diversions.len() <= LINES_MAX_UNSHRUNK {
         faults.extend(diversions);
     }
@@ -200,16 +201,10 @@ impl<'a> Faults<'a> {
         self.events.iter().filter_map(describe).collect()
     }
 
-    /// Returns the messages that a scenario drops, delays or duplicates, each at the event that sends it.
-    fn diversions(&self) -> Vec<Fault<'a>> {
-        let diverted = self.events.iter().filter(|event| event.diversion().is_some());
-        diverted.filter_map(|event| Some(self.fault(event, Words::Sentence(self.trace.sentence(event)?)))).collect()
-    }
-
-    /// Returns the stalls on the story's own servers.
-    fn stalls(&self) -> Vec<Fault<'a>> {
-        let describe = |event| Some(self.fault(event, Words::Sentence(stalled_threads::sentence(self.trace, event)?)));
-        self.events.iter().filter(|event| self.is_own(event)).filter_map(describe).collect()
+    /// Returns the events that `is_it` accepts, each with its usual sentence.
+    fn described(&self, is_it: impl Fn(Event<'a>) -> bool) -> Vec<Fault<'a>> {
+        let events = self.events.iter().filter(|event| is_it(event));
+        events.filter_map(|event| Some(self.fault(event, Words::Sentence(self.trace.sentence(event)?)))).collect()
     }
 
     /// Returns the snapshots that were installed, sent or read from a disk, and the last one of the server at fault.
@@ -234,18 +229,15 @@ impl<'a> Faults<'a> {
         let of_blamed =
             made.iter().filter(|((node, _), _)| Some(*node) == self.run.finding.node.and(self.run.server()));
         needed.extend(of_blamed.max_by_key(|(_, event)| event.number).map(|(snapshot, _)| *snapshot));
-        let describe =
-            |snapshot @ (node, base): (ServerId, EntryId)| {
-                let change = made.get(&snapshot)?;
-                let does = match sender(change, base) {
-                    Some(sender) => format!("installs {}'s snapshot", self.trace.name(sender)),
-                    None => "now has a snapshot".to_owned(),
-                };
-                Some(self.fault(
-                    change,
-                    Words::Sentence(format!("{} {does} up to entry {}", self.trace.name(node), base.index)),
-                ))
+        let describe = |snapshot @ (node, base): (ServerId, EntryId)| {
+            let change = made.get(&snapshot)?;
+            let does = match sender(change, base) {
+                Some(sender) => format!("installs {}'s snapshot", self.trace.name(sender)),
+                None => "now has a snapshot".to_owned(),
             };
+            let text = format!("{} {does} up to entry {}", self.trace.name(node), base.index);
+            Some(self.fault(change, Words::Sentence(text)))
+        };
         needed.into_iter().filter_map(describe).collect()
     }
 
@@ -276,11 +268,8 @@ impl<'a> Faults<'a> {
                 Body::Other(_) => Weight::OtherFault,
                 _ => Weight::ReplyOfRaft,
             };
-            Some(Fault {
-                event,
-                weight,
-                words: Words::Sentence(format!("{from}'s {} reply to {to} {fate}", reply.method)),
-            })
+            let words = Words::Sentence(format!("{from}'s {} reply to {to} {fate}", reply.method));
+            Some(Fault { event, weight, words })
         };
         self.events.iter().filter_map(describe).collect()
     }
@@ -316,13 +305,10 @@ impl<'a> Faults<'a> {
         };
         let line = |same: &[&Fault<'_>]| {
             let names = Vec::from_iter(same.iter().filter_map(|fault| Some(self.trace.name(fault.event.node?))));
-            let text = match (&same[0].words, &names[..]) {
-                (Words::Verb(_, many), [others @ .., last]) if !others.is_empty() => {
-                    format!("{} and {last} {many}", others.join(", "))
-                }
-                (Words::Verb(one, _), _) => format!("{} {one}", names.concat()),
-                (Words::Sentence(text), _) if same.len() > 1 => format!("{text}, {} times", same.len()),
-                (Words::Sentence(text), _) => text.clone(),
+            let text = match &same[0].words {
+                Words::Verb(one, many) => format!("{} {}", listed(&names), if names.len() > 1 { many } else { one }),
+                Words::Sentence(text) if same.len() > 1 => format!("{text}, {} times", same.len()),
+                Words::Sentence(text) => text.clone(),
             };
             // A service's thread may stall inside Raft, and then the line that calls Raft matters.
             let line = step(same[0].event, text);

@@ -35,11 +35,8 @@ pub(crate) fn table(run: &Run<'_>, is_late: bool) -> Vec<String> {
         let state = watched_values(run, server)
             .or_else(|| (!is_raft && run.group.name.is_some()).then(|| up_or_down(server)))?;
         let links = links(cluster, server).filter(|_| !is_raft && cluster.ids().count() > 1);
-        Some(format!(
-            "{}  {state}{}",
-            run.group.name_of(server),
-            links.map_or(String::new(), |links| format!(", {links}"))
-        ))
+        let links = links.map_or(String::new(), |links| format!(", {links}"));
+        Some(format!("{}  {state}{links}", run.group.name_of(server)))
     };
     let raft = if is_raft { raft_table(run, is_late) } else { Vec::new() };
     raft.into_iter().chain(cluster.ids().filter_map(line)).collect()
@@ -52,10 +49,6 @@ fn watched_values(run: &Run<'_>, server: ServerId) -> Option<String> {
         return None;
     };
     Some(names.iter().zip(values).map(|(name, value)| format!("{name} {value}")).collect::<Vec<_>>().join(", "))
-}
-
-fn no_state(cluster: &ClusterState, server: ServerId) -> String {
-    if cluster.is_down(server) { "down" } else { "has no view" }.to_owned()
 }
 
 /// Formats the servers' Raft state as a heading and a row for each. It is empty if no server has published its state.
@@ -105,7 +98,7 @@ fn progress(cluster: &ClusterState) -> Option<String> {
 fn row(run: &Run<'_>, server: ServerId) -> Vec<String> {
     let links = links(&run.cluster, server);
     let Some(ServerState { term, role, vote, log, commit, applied, saved, .. }) = run.now(server) else {
-        let what = no_state(&run.cluster, server);
+        let what = if run.cluster.is_down(server) { "down" } else { "has no view" }.to_owned();
         return vec![run.group.name_of(server), links.map_or(what.clone(), |links| format!("{what}, {links}"))];
     };
     let started = run.last(server, is!(Boot(_))).map_or(0, |boot| boot.number);

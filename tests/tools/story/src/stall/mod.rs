@@ -28,7 +28,6 @@ use raft_interface::ServerId;
 use crate::events::What::{self, Check, Crash, Kill, Pause, Resume, Return};
 use crate::events::{Event, Trace};
 use crate::facts::Run;
-use crate::findings::micros;
 use crate::{Origin, Step, Story};
 
 /// A wait or a silence counts if it lasts a third of the stall, or this long.
@@ -176,7 +175,7 @@ impl<'a> Stall<'a> {
 
     /// Adds the clues to a story. They replace its lines about the same events, and its middle if it is too long.
     pub(crate) fn add_to(&self, story: &mut Story) {
-        story.since_us = story.since_us.or(micros(self.since));
+        story.since_us = self.since.as_micros().try_into().ok();
         if !self.has_clues() || !story.lock_orders.is_empty() {
             return;
         }
@@ -223,9 +222,4 @@ impl<'a> Stall<'a> {
         let lines = vec![self.run.line(event, text)];
         Clue { rank, node: event.node, lines, mark: self.mark(event, label), repetitions: Vec::new() }
     }
-}
-
-/// Removes the numbers from a thread's name or a message, so that those which differ only in a counter are equal.
-fn without_numbers(text: &str) -> String {
-    text.replace(|char: char| char.is_ascii_digit(), "")
 }

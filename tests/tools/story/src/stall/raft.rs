@@ -108,9 +108,9 @@ impl<'a> Stall<'a> {
         let mut server = self.show_answering(served, &mut clue);
 
         // A service that receives the entry during the handler's wait should end that wait.
-        let index = self.trace.request_for(reply)?.get(Key::Entry);
+        let index = self.trace.request_for(reply)?.get(Key::ENTRY);
         let receipt = self.events_of(won.node).find(|event| index.is_some() && event.received_index() == index);
-        let section = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HandledIn));
+        let section = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HANDLED_IN));
         if let Some(section) = section.filter(|section| timeout.is_some_and(|it| section.number < it.number)) {
             clue.lines.push(self.run.line(section, format!("{} handles entry {}", self.who(section), index?)));
             server = self.mark(section, "this does not end the handler's wait").or(server);

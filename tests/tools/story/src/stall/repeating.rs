@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use labsim::node::NodeId;
 
-use super::{Clue, Rank, Stall, without_numbers};
+use super::{Clue, Rank, Stall};
 use crate::Origin;
 use crate::events::What::{self, Invoke};
+use crate::events::descriptions::without_numbers;
 use crate::events::sentences::gist;
 use crate::events::{Event, Message, Wait};
 

@@ -89,7 +89,7 @@ impl<'a> Stall<'a> {
             thread.iter().filter(is!(Flow(Request))).count() == 1
                 && !thread.iter().any(|event| event.wait().is_some_and(Wait::is_for_input))
         });
-        let step = self.trace.linked(send, Key::Waker).filter(|_| is_carrier).unwrap_or(send);
+        let step = self.trace.linked(send, Key::WAKER).filter(|_| is_carrier).unwrap_or(send);
         let mut earlier = [step].into_iter().chain(self.trace.in_thread_before(step));
         earlier.find(|event| event.does(Lock) && self.run.own_place(event).is_some()).unwrap_or(step)
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Clue, Rank, Stall, without_numbers};
+use super::{Clue, Rank, Stall};
 use crate::events::Action::{Lock, Put, Request, Spawn, Take};
 use crate::events::What::{self, Deliver, Flow, Invoke, Return, Send, ThreadBegin, ThreadEnd, Waits};
 use crate::events::{Event, Key, Wait};
@@ -17,13 +17,12 @@ impl<'a> Stall<'a> {
 
     /// Names the thread of `event`.
     pub(super) fn who(&self, event: Event<'_>) -> String {
-        let name = self.trace.thread_name(event);
-        event.node.map_or_else(|| format!("`{name}`"), |node| format!("`{name}` of {}", self.trace.name(node)))
+        self.trace.full_name(self.trace.thread_name(event), event.node)
     }
 
     /// Returns the event in which the program spawns `thread`. The test and the network spawn all other threads.
     pub(super) fn spawn_of(&self, thread: Thread<'_, 'a>) -> Option<Event<'a>> {
-        self.trace.linked(thread.iter().find(|event| event.is_for_tracing())?, Key::Waker).filter(is!(Flow(Spawn)))
+        self.trace.linked(thread.iter().find(|event| event.is_for_tracing())?, Key::WAKER).filter(is!(Flow(Spawn)))
     }
 
     /// Returns true if `thread` belongs to the test, and so runs the student's code only during a call.
@@ -101,11 +100,10 @@ impl<'a> Stall<'a> {
         // Other threads with the waiter's job, and the test's own polls, rarely change what it waits for.
         let mut by_line = BTreeMap::<_, Vec<_>>::new();
         sections.for_each(|section| by_line.entry(section.place()).or_default().push(section));
-        let job = |event| without_numbers(self.trace.thread_name(event));
         let candidates = by_line.values().filter_map(|all| {
             let last = *all.last()?;
             let is_poll = all.len() > 1 && self.is_of_test(self.thread_of(last)?);
-            (!is_poll && job(last) != job(wait)).then_some(last)
+            (!is_poll && self.trace.job(last) != self.trace.job(wait)).then_some(last)
         });
         candidates.max_by_key(|section| {
             let changes_view = later.clone().any(|event| event.is_change() && event.place() == section.place());

@@ -47,11 +47,10 @@ fn an_unanswered_call_is_shown_with_the_fate_of_each_server() {
     let story = stalled(run);
     assert_says(&story, "to S0, which appends it as entry 1 of term 1 and loses its leadership at 0.012 and has not");
     assert_says(&story, "to S1, which appends it as entry 2 of term 1 and crashes at 0.013 before it answers");
-    assert_eq!(story.hint, None, "the client has moved on to S1");
 }
 
 #[test]
-fn only_a_call_that_waits_at_a_deposed_leader_gets_a_guess() {
+fn a_waiting_call_shows_whether_its_leader_was_deposed() {
     for is_deposed in [true, false] {
         let mut run = Run::default();
         run.invoke();
@@ -59,7 +58,7 @@ fn only_a_call_that_waits_at_a_deposed_leader_gets_a_guess() {
         if is_deposed {
             run.written.add(0, "role", 0, &[("before", "leader".into())]);
         }
-        assert_eq!(stalled(run).hint.is_some_and(|hint| hint.contains("loses leadership")), is_deposed);
+        assert_eq!(texts(&stalled(run)).concat().contains("loses its leadership"), is_deposed);
     }
 }
 

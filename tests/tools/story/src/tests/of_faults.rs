@@ -304,7 +304,7 @@ fn a_reply_that_nobody_awaits_is_not_blamed_on_a_timeout() {
 }
 
 #[test]
-fn a_cut_is_reported_by_the_groups_that_remain() {
+fn a_one_way_cut_is_reported_by_its_links() {
     let mut written = Written::default();
     let mut link = |kind, from: u64, to: u64| written.add(0, kind, 0, &[("from", from.into()), ("to", to.into())]);
     link("cut", 0, 1);
@@ -318,8 +318,8 @@ fn a_cut_is_reported_by_the_groups_that_remain() {
     assert_eq!(
         last_faults(&trace, &trace.events, &GroupRecord::all(&record, 3)[0]),
         [
-            "0.003 S0 | S1 S2; links still up: S1>S0 S2>S0",
-            "0.004 S0 S2 | S1; links still up: S1>S0 S1>S2 S2>S1",
+            "0.003 links cut from S0 to S1 S2",
+            "0.004 links cut from S0 to S1",
             "0.005 all links are up",
             "0.006 S2 crashes",
         ]
@@ -343,6 +343,9 @@ fn a_partition_is_no_repair() {
     }
     let lines: Vec<String> = repairs(&written.record(), 4).into_iter().map(|(_, line)| line).collect();
     assert_eq!(lines[0], "the partition changes to: S0 S1 | S2 | S3");
-    assert!(lines[1].starts_with("some links are repaired, but a partition remains: S0 S1 S3 | S2"), "{lines:?}");
+    assert!(
+        lines[1].starts_with("some links are repaired, but a partition remains: links cut from S0 to S2,"),
+        "{lines:?}"
+    );
     assert_eq!(lines[2..], ["all links are repaired"]);
 }

@@ -11,6 +11,7 @@ use super::*;
 /// Simulates threads on S0 that share three locks and start 10 ms apart, and returns the explanation of their failure.
 fn story(names: &'static [&str], body: fn(usize, &[Mutex<bool>; 3])) -> Story {
     let outcome = simulate(Config { lock_order: true, ..Config::seed(1).record(true) }, move || {
+        grading::events::follow_values();
         let (node, locks) = (Node::new("S0"), Arc::new([false; 3].map(Mutex::new)));
         let spawn = |(nth, name): (usize, &&'static str)| {
             let locks = Arc::clone(&locks);

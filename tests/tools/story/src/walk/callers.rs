@@ -25,7 +25,7 @@ impl<'a> Walk<'a> {
             |waker: &Event<'_>| waker.does(Action::Lock) && begun.is_some_and(|it| it.number < waker.number);
         // A wait that has timed out since was not ended by that section.
         let timer = self.trace.in_thread_before(result).find(is!(What::Timer { .. }));
-        let waker = self.trace.linked(result, Key::Waker).filter(is_in_call).filter(|waker| !waker.is_in_raft());
+        let waker = self.trace.linked(result, Key::WAKER).filter(is_in_call).filter(|waker| !waker.is_in_raft());
         if let Some(waker) = waker.filter(|waker| timer.is_none_or(|timer| timer.number < waker.number)) {
             let thread = self.trace.thread_name(waker);
             self.pass(waker, format!("'s thread `{thread}` enters its last critical section before it wakes the call"));

@@ -156,7 +156,7 @@ impl<'a> Walk<'a> {
 
         // A separate thread may commit instead. It then polls, or it is the one that wakes the applier.
         let mut between = self.trace.on_node_before(shown).take_while(|event| event.number > section.number);
-        let waker = between.clone().find(is!(Flow(Action::Put))).and_then(|put| self.trace.linked(put, Key::Waker));
+        let waker = between.clone().find(is!(Flow(Action::Put))).and_then(|put| self.trace.linked(put, Key::WAKER));
         if between.any(is!(Timer { .. }))
             || waker.is_some_and(|waker| waker.number > section.number && waker.thread != section.thread)
         {

@@ -442,6 +442,7 @@ impl<'a> Walk<'a> {
                     && !matches!(request.body, Body::AppendRequest { terms: [], .. })
             }
             What::Send(_) | Apply { .. } | Timer { .. } | Write { .. } | Sync { .. } => false,
+            What::Stall | What::StallEnd => false,
             _ => true,
         };
         self.show_latest(Vec::from_iter(causes.filter(is_notable)).into_iter().rev());

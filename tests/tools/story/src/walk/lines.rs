@@ -103,9 +103,8 @@ impl<'a> Walk<'a> {
             story.steps.insert(position.unwrap_or(story.steps.len()), step);
         }
         story.hint = story.hint.or(self.story.hint);
-        story
-            .beside
-            .extend(self.story.beside.into_iter().filter(|note| !story.beside.contains(note)).collect::<Vec<_>>());
+        self.story.beside.retain(|note| !story.beside.contains(note));
+        story.beside.extend(self.story.beside);
         story
     }
 }

@@ -29,7 +29,7 @@ impl<'a> Walk<'a> {
         self.guess(format!(
             "the disk or the restored state lacks {promised}, or the server grants votes that it must deny"
         ));
-        match self.trace.linked(step, Key::Request) {
+        match self.trace.linked(step, Key::REQUEST) {
             Some(request) => self
                 .mark_handler(request, &format!("the disk fails its check after this {}", request.arrived()?.method)),
             None => self.mark(self.run.section_before(step)?, "the disk fails its check after this critical section"),

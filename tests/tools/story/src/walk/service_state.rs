@@ -50,9 +50,9 @@ impl<'a> Walk<'a> {
 
         // The maker has executed the entry itself, but perhaps only after it copied its state.
         let receipt = run.received_before(encoding).find(|receipt| receipt.received_index() == Some(index));
-        let handled = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HandledIn));
+        let handled = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HANDLED_IN));
         let is_too_early = receipt.is_none() || handled.is_some_and(|handled| handled.number > section.number);
-        let is_ignored = self.trace.linked(restore, Key::DecodedIn).is_none() && encoding.does(Encode);
+        let is_ignored = self.trace.linked(restore, Key::DECODED_IN).is_none() && encoding.does(Encode);
         if !is_ignored && repeated.is_none() && (is_too_early || index == last) {
             let label = match index == last {
                 true => format!("the snapshot is made here, and the missing write is its last entry, {index}"),
@@ -178,7 +178,7 @@ impl<'a> Walk<'a> {
     }
 
     pub(super) fn show_restore(&mut self, restore: Event<'a>) -> Option<()> {
-        let decoding = self.trace.linked(restore, Key::DecodedIn);
+        let decoding = self.trace.linked(restore, Key::DECODED_IN);
         let verb = if decoding.is_some() { "decodes" } else { "receives" };
         let words = format!("'s service {verb} a snapshot that ends with entry {}", restore.received_index()?);
         self.pass(decoding.unwrap_or(restore), words);

@@ -15,19 +15,7 @@ const SNAPSHOT_VARIANT: u64 = 1;
 
 /// A field that links an event to another event or to a log entry. [`events`](crate::events) describes the derived ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Key {
-    DecodedIn,
-    EncodedIn,
-    Entry,
-    EntryTerm,
-    HandledIn,
-    Index,
-    MadeIn,
-    Request,
-    Term,
-    /// The event that spawned the thread, or the last critical section of the thread that last woke it.
-    Waker,
-}
+pub(crate) struct Key(pub(super) &'static str);
 
 /// How a client's call has ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -100,25 +88,22 @@ impl Wait {
 }
 
 impl Key {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::DecodedIn => "decoded_in",
-            Self::EncodedIn => "encoded_in",
-            Self::Entry => "entry",
-            Self::EntryTerm => "entry_term",
-            Self::HandledIn => "handled_in",
-            Self::Index => "index",
-            Self::MadeIn => "made_in",
-            Self::Request => "request",
-            Self::Term => "term",
-            Self::Waker => "waker",
-        }
-    }
+    pub(crate) const DECODED_IN: Self = Self("decoded_in");
+    pub(crate) const ENCODED_IN: Self = Self("encoded_in");
+    pub(crate) const ENTRY: Self = Self("entry");
+    pub(crate) const ENTRY_TERM: Self = Self("entry_term");
+    pub(crate) const HANDLED_IN: Self = Self("handled_in");
+    pub(crate) const INDEX: Self = Self("index");
+    pub(crate) const MADE_IN: Self = Self("made_in");
+    pub(crate) const REQUEST: Self = Self("request");
+    pub(crate) const TERM: Self = Self("term");
+    /// The event that spawned the thread, or the last critical section of the thread that last woke it.
+    pub(crate) const WAKER: Self = Self("waker");
 }
 
 impl<'a> TypedEvent<'a> {
     pub(crate) fn get(&self, key: Key) -> Option<u64> {
-        self.raw.number_of(key.name())
+        self.raw.number_of(key.0)
     }
 
     /// Returns the event's source location. For a change of state, that is where the critical section began.
@@ -158,7 +143,7 @@ impl<'a> TypedEvent<'a> {
 
     /// Returns the log entry that a server has appended for the client's request that arrives in this event.
     pub(crate) fn entry(&self) -> Option<EntryId> {
-        Some(EntryId { index: self.get(Key::Entry)?, term: self.get(Key::EntryTerm)? })
+        Some(EntryId { index: self.get(Key::ENTRY)?, term: self.get(Key::ENTRY_TERM)? })
     }
 
     /// Returns what a scenario does to the message that is sent in this event.
@@ -246,7 +231,7 @@ impl<'a> TypedEvent<'a> {
 
     /// Returns the index of the command or snapshot that a student's service receives in this event, if it is known.
     pub(crate) fn received_index(&self) -> Option<Index> {
-        self.does(Action::Take).then(|| self.get(Key::Index))?
+        self.does(Action::Take).then(|| self.get(Key::INDEX))?
     }
 
     /// Returns true if the event happened in the crate `raft`, as opposed to a service on top of it.

@@ -30,7 +30,7 @@ pub(crate) fn add_fields(record: &mut Record, fields: Vec<(u64, Field)>) {
 }
 
 pub(in crate::events) fn link(key: Key, value: u64) -> Field {
-    (key.name(), value.into())
+    (key.0, value.into())
 }
 
 /// Returns the nodes that an event concerns: both ends of a message or a link, or else the node that it is about.

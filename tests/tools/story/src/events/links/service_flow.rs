@@ -93,7 +93,7 @@ impl<'a> Inference<'a> {
         let server = self.servers.entry(event.node?).or_default();
         let thread = self.threads.entry(event.thread).or_default();
         if thread.section.is_none() {
-            thread.section = event.get(Key::Waker).and_then(|spawn| self.spawning_sections.remove(&spawn));
+            thread.section = event.get(Key::WAKER).and_then(|spawn| self.spawning_sections.remove(&spawn));
         }
         match event.what {
             Restart => {
@@ -112,7 +112,7 @@ impl<'a> Inference<'a> {
                 let encoding = thread.encoding.take();
                 made_in.or(encoding.map(number))?;
                 server.snapshots.push(KnownSnapshot::made(Some(base.index), made_in, encoding));
-                self.set(event, Key::MadeIn, made_in);
+                self.set(event, Key::MADE_IN, made_in);
             }
             Append { from, ref entries } => {
                 server.log.extend((from..).zip(entries.iter().copied()));
@@ -147,7 +147,7 @@ impl<'a> Inference<'a> {
             Send(request) => self.note_sent_entries(event, request),
             Sync { .. } => {
                 let request = thread.request.or_else(|| waking_request(trace, event));
-                self.set(event, Key::Request, request.map(number));
+                self.set(event, Key::REQUEST, request.map(number));
             }
             Flow(action) if !event.is_in_raft() => self.note_service_step(event, action)?,
             _ => {}
@@ -163,7 +163,7 @@ impl<'a> Inference<'a> {
                 thread.section = Some(event);
                 thread.encoding = None;
                 for received in thread.unhandled.drain(..) {
-                    self.fields.entry((received.number, Key::HandledIn)).or_insert(event.number);
+                    self.fields.entry((received.number, Key::HANDLED_IN)).or_insert(event.number);
                 }
             }
             Action::Spawn => _ = self.spawning_sections.insert(event.number, thread.section?),
@@ -177,7 +177,7 @@ impl<'a> Inference<'a> {
                 let unreached = rest.map_or(u64::MAX, |next| next.number);
                 let last =
                     server.service.received.iter().rfind(|(received, _)| *received < as_of.number.min(unreached));
-                let index = last.and_then(|(received, _)| self.fields.get(&(*received, Key::Index)).copied());
+                let index = last.and_then(|(received, _)| self.fields.get(&(*received, Key::INDEX)).copied());
                 server.snapshots.push(KnownSnapshot::made(index, thread.section.map(number), Some(event)));
             }
             Action::Take if event.is_apply_message() => self.note_receipt(event)?,
@@ -206,7 +206,7 @@ impl<'a> Inference<'a> {
             let known = server.snapshots.iter().rfind(|known| index.is_some() && known.index == index).copied();
             self.describe_snapshot(event, KnownSnapshot { index, ..known.unwrap_or_default() });
         }
-        self.set(event, Key::HandledIn, held.map(number));
+        self.set(event, Key::HANDLED_IN, held.map(number));
         self.number_commands_from(event)
     }
 
@@ -218,7 +218,7 @@ impl<'a> Inference<'a> {
         let is_command = self.commands.contains(&event.digest()?);
         let position = thread.undecoded.iter().position(|received| received.is_snapshot_message() != is_command)?;
         let received = thread.undecoded[position];
-        let index = self.fields.get(&(received.number, Key::Index)).copied();
+        let index = self.fields.get(&(received.number, Key::INDEX)).copied();
         let mut snapshots = server.snapshots.iter().filter(|known| index.is_none() || known.index == index);
         let snapshot = if is_command { None } else { Some(*snapshots.rfind(|known| known.digest == event.digest())?) };
         thread.undecoded.drain(..=position);
@@ -226,23 +226,23 @@ impl<'a> Inference<'a> {
         let logged = index.and_then(|index| server.log.get(&index));
         if is_command && logged.is_some_and(|entry| Some(entry.digest) != event.digest()) {
             // The count of commands is off, and no index is better than a wrong one.
-            self.fields.remove(&(received.number, Key::Index));
+            self.fields.remove(&(received.number, Key::INDEX));
         }
 
         // A thread that receives a batch may take its lock again for each message, before or after decoding it.
-        self.fields.remove(&(received.number, Key::HandledIn));
+        self.fields.remove(&(received.number, Key::HANDLED_IN));
         match thread.section.filter(|_| event.is_locked()) {
-            Some(held) => self.set(received, Key::HandledIn, Some(held.number)),
+            Some(held) => self.set(received, Key::HANDLED_IN, Some(held.number)),
             None => thread.unhandled.push(received),
         }
-        self.set(received, Key::DecodedIn, Some(event.number));
+        self.set(received, Key::DECODED_IN, Some(event.number));
         self.describe_snapshot(received, snapshot?);
         self.number_commands_from(received)
     }
 
     fn describe_snapshot(&mut self, received: Event<'_>, snapshot: KnownSnapshot) {
         let KnownSnapshot { index, made_in, encoded_in, .. } = snapshot;
-        let fields = [(Key::Index, index), (Key::MadeIn, made_in), (Key::EncodedIn, encoded_in)];
+        let fields = [(Key::INDEX, index), (Key::MADE_IN, made_in), (Key::ENCODED_IN, encoded_in)];
         for (key, value) in fields {
             self.fields.remove(&(received.number, key));
             self.set(received, key, value);
@@ -257,11 +257,11 @@ impl<'a> Inference<'a> {
             received.iter().enumerate().skip(start).filter(|(_, (_, is_snapshot))| !is_snapshot)
         {
             let index = match position.checked_sub(1) {
-                Some(previous) => self.fields.get(&(received[previous].0, Key::Index))? + 1,
+                Some(previous) => self.fields.get(&(received[previous].0, Key::INDEX))? + 1,
                 None => 1,
             };
-            self.fields.insert((*event, Key::Index), index);
-            self.fields.extend(log.get(&index).map(|entry| ((*event, Key::Term), entry.term)));
+            self.fields.insert((*event, Key::INDEX), index);
+            self.fields.extend(log.get(&index).map(|entry| ((*event, Key::TERM), entry.term)));
         }
         Some(())
     }
@@ -302,8 +302,8 @@ impl<'a> Inference<'a> {
         server.submitted.retain(|(other, _)| other.number != request.number);
         server.unassigned.remove(&request.number);
         // A handler that submits its command again has further entries.
-        self.fields.entry((request.number, Key::Entry)).or_insert(entry.index);
-        self.fields.entry((request.number, Key::EntryTerm)).or_insert(entry.term);
+        self.fields.entry((request.number, Key::ENTRY)).or_insert(entry.index);
+        self.fields.entry((request.number, Key::ENTRY_TERM)).or_insert(entry.term);
         Some(())
     }
 
