@@ -85,6 +85,7 @@ fn a_vote_that_is_never_cleared_fails_the_task_about_votes() {
 fn a_follower_that_keeps_its_own_vote_is_not_called_a_candidate() {
     Report::of("vote-kept-timer-stopped", "run adversary_2a --seed 0")
         .says("RequestVote")
+        .omits("S2 becomes a candidate")
         .says("S0 and S2 refused (already voted for themselves)");
 }
 

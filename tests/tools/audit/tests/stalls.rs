@@ -147,10 +147,28 @@ fn a_call_that_polls_for_an_applied_entry_is_shown_with_the_line_where_it_stalle
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn a_thread_that_exits_is_marked_at_its_last_step() {
-    Stall::of("ticker_exits", "reelection_2a --strict").marks("tick", ".lock()");
-    Stall::of("applier_exits", "basic_agree_2b").marks("apply", ".lock()");
-    Stall::of("service_exits", "snapshot_recover_3b --no-shrink").marks("apply", ".lock()").says("--> kvraft/");
+fn a_thread_that_exits_is_marked_at_its_last_wait_for_input() {
+    Stall::of("ticker_exits", "reelection_2a --strict").marks("tick", "sleep");
+    Stall::of("applier_exits", "basic_agree_2b").marks("apply", ".wait(");
+    Stall::of("service_exits", "snapshot_recover_3b --no-shrink").marks("apply", "for message in log");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn an_applier_that_wakes_but_never_applies_is_marked() {
+    Stall::of("applies_nothing", "basic_agree_2b").marks("apply", ".wait(");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_service_that_drops_a_waiting_handler_is_marked_where_it_handles_the_entry() {
+    Stall::of("answer_dropped", "basic_3a --no-shrink").marks("apply", ".lock()");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn retries_through_provided_code_are_marked_in_the_students_loop() {
+    Stall::of("polls_store", "join_leave_basic_4a --no-shrink").marks("change_to", "self.query()");
 }
 
 #[test]
@@ -163,11 +181,11 @@ fn an_exchange_between_rafts_is_marked_on_the_side_that_should_act() {
 }
 
 #[test]
-#[ignore = "builds the workspace with bugs"]
+#[ignore = "needs gdb, and builds the workspace with bugs"]
 fn a_lost_wakeup_is_marked_where_it_should_have_been_sent() {
     Stall::of("answer_withheld", "basic_3a").marks("apply", ".lock()");
     Stall::of("silent_reassignment", "crashes_mr").marks("beat", ".lock()");
-    Stall::of("silent_tally", "basic_px").marks("phase", ".lock()");
+    Stall::of("silent_tally", "basic_px").marks("phase", ".lock()").stops_in_gdb_at("`call` of C0 takes the lock");
 }
 
 #[test]

@@ -59,10 +59,12 @@ impl Story {
         let is_in_group = of_group.group.is_raft && is_about_raft(finding) && !is_narrated;
         let mut walk = Walk::new(if is_in_group { &of_group } else { &whole });
         let isolated = group.nodes(&of_group.cluster.isolated()).into_iter().filter(|_| group.layout.is_raft);
-        let stall = Stall::of(&whole, isolated.map(server_id));
+        let explained = explain::story(&of_group).filter(|_| !is_narrated);
+        let has_lock_cycle = explained.as_ref().is_some_and(|story| !story.lock_orders.is_empty());
+        let stall = Stall::of(&whole, isolated.map(server_id)).filter(|_| !has_lock_cycle);
         let origin = explain::origin(&whole).or_else(|| walk.find_origin()).or_else(|| stall.as_ref()?.origin());
         let is_traced = walk.has_path();
-        let mut story = match explain::story(&of_group).filter(|_| !is_narrated) {
+        let mut story = match explained {
             Some(explained) if is_in_group => walk.added_to(explained).in_group(&group),
             Some(explained) => walk.added_to(explained.in_group(&group)),
             None if is_in_group => walk.into_story().in_group(&group),
@@ -105,13 +107,9 @@ impl Story {
     fn add_state(&mut self, run: &Run<'_>, group: &GroupRecord<'_>) {
         let is_late = run.finding.waited_since.is_some() || matches!(run.finding.kind, Kind::Liveness | Kind::Stuck);
         self.servers = server_table::table(run, is_late);
-        if is_late {
-            self.faults = fault_summary::last_faults(run.trace, run.before, group);
-            // One fault is a step already.
-            if self.faults.len() == 1 {
-                self.faults.clear();
-            }
-        }
+        // One fault is a step already.
+        let faults = is_late.then(|| fault_summary::last_faults(run.trace, run.before, group));
+        self.faults = faults.filter(|faults| faults.len() > 1).unwrap_or_default();
     }
 }
 

@@ -41,7 +41,7 @@ pub(crate) fn headline(finding: &Finding) -> String {
     first + chars.as_str()
 }
 
-impl Run<'_> {
+impl<'a> Run<'a> {
     /// Returns the step that states the finding.
     pub(crate) fn finding_step(&self) -> Step {
         let waited = self.finding.waited_since.map(|since| self.end.at.saturating_sub(since).as_secs_f64());
@@ -51,8 +51,8 @@ impl Run<'_> {
     }
 
     /// Creates a step that has a location only if the student wrote that line.
-    pub(crate) fn line(&self, event: Event<'_>, text: String) -> Step {
-        Step { place: self.own_place(event).map(source_line), ..step(event, text) }
+    pub(crate) fn line(&self, event: Event<'a>, text: String) -> Step {
+        Step { place: self.own_line(event).map(source_line), ..step(event, text) }
     }
 
     /// Creates a step at the event of the finding.

@@ -90,7 +90,7 @@ impl RaftGroup {
         }
         let shares =
             Vec::from_iter(counts.iter().map(|(server, count)| format!("{count} to {}", self.name_of(*server))));
-        finding.notes.push(format!("requests sent by {clerk} since {}: {}", at(begun), shares.join(", ")));
+        finding.notes.push(format!("requests from {clerk} to this cluster since {}: {}", at(begun), shares.join(", ")));
         for server in counts.into_keys().filter(|server| !is_useful(*server)) {
             let flaw = match (self.is_up(server), self.reaches(clerk, server)) {
                 (false, _) => "is down".to_owned(),
@@ -99,7 +99,9 @@ impl RaftGroup {
             };
             finding.notes.push(format!("{} {flaw}", self.name_of(server)));
         }
-        finding.notes.push(format!("{} is the leader of term {term}, and {clerk} can reach it", self.name_of(number)));
+        finding
+            .notes
+            .push(format!("{} became the leader of term {term}, and {clerk} can reach it", self.name_of(number)));
         let mut to_favourite = since_asked.iter().filter(|one| one.server == favourite).map(|one| one.sent_at);
         finding.moments.extend([to_favourite.next(), to_favourite.next_back()].into_iter().flatten());
         (finding.peer, finding.term) = (Some(leader.0), Some(term));

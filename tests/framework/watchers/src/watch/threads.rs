@@ -26,7 +26,7 @@ pub fn waiting(server: ServerId) -> Vec<String> {
 pub(crate) fn notes(node: NodeId) -> Vec<String> {
     let mut lines =
         of_raft(node).filter(|thread| thread.reason != WaitReason::Lock).map(|thread| format!("  {thread}")).peekable();
-    let heading = lines.peek().map(|_| "its waiting threads:".to_owned());
+    let heading = lines.peek().map(|_| "its waiting threads include:".to_owned());
     heading.into_iter().chain(lines).collect()
 }
 

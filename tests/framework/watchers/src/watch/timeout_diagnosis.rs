@@ -184,7 +184,9 @@ impl Liveness {
     ) -> Diagnosis {
         let (leader, term) = leads;
         let server = model.server(leader);
-        let facts = vec![format!("{leader} leads term {term}")];
+        // Messages do not show that a leader has stepped down.
+        let leads_or_led = if server.last_view.is_some() { "leads" } else { "was the last to act as a leader, in" };
+        let facts = vec![format!("{leader} {leads_or_led} term {term}")];
         let mut found = Diagnosis { facts, server: Some(leader), term: Some(term), ..Diagnosis::default() };
         let followers = || among.iter().copied().filter(|peer| *peer != leader && !model.server(*peer).is_down);
         let followers = || followers().filter(|peer| model.peers(leader).any(|member| member == *peer));
@@ -242,7 +244,10 @@ impl Liveness {
             });
         } else if commit_index == end.index && found.facts.len() == 1 {
             let commits = |peer| Some((peer, model.server(peer).last_view?.commit_index));
-            if let Some((peer, commits)) = followers().filter_map(commits).find(|(_, commits)| *commits < end.index) {
+            let behind = followers().filter_map(commits).find(|(_, commits)| *commits < end.index);
+            // A follower learns of the latest commit only from the next request.
+            let is_overdue = |peer| self.indexes.get(peer).is_none_or(|its: &Indexes| now >= its.commit.1 + SILENT);
+            if let Some((peer, commits)) = behind.filter(|(peer, _)| is_overdue(*peer)) {
                 let fact = format!(
                     "{peer} has the whole log, but its commit index is {commits}, while {leader}'s is {commit_index}"
                 );
@@ -556,9 +561,12 @@ mod tests {
              (Leaders.4), and S0 has not appended one";
         run.expect_reason("NoProgress", &["S0 leads term 3", waits]);
         run.shows(&view(S0, 3, &[1, 1]).leads().commits(2).applied(2));
+        run.shows(&view(S1, 3, &[1, 1]).commits(1).applied(1));
+        assert!(!run.why().1.contains("its commit index"), "the next heartbeat is not due yet");
+        run.cluster.moment += SILENT;
         run.expect_reason(
             "NoProgress",
-            &["S0 leads term 3", "S1 has the whole log, but its commit index is 0, while S0's is 2"],
+            &["S0 leads term 3", "S1 has the whole log, but its commit index is 1, while S0's is 2"],
         );
         [S1, S2].into_iter().for_each(|peer| run.shows(&view(peer, 3, &[1, 1]).commits(2).applied(2)));
         let idle = "it has committed its whole log, and has appended nothing since 0.004s";
@@ -609,6 +617,14 @@ mod tests {
         }
         let last = "S0 requested votes in term 2: S1 voted for it; S2 refused (more up-to-date log)";
         run.expect_reason("NoLeader", &["only one election was started, in term 2", last]);
+    }
+
+    #[test]
+    fn a_server_without_a_view_is_not_said_to_lead_now_2a() {
+        let mut run = Run::new();
+        run.cluster.model = ClusterModel::new(3);
+        run.says(1, S0, S1, true, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])));
+        run.expect_reason("NoProgress", &["S0 was the last to act as a leader, in term 1"]);
     }
 
     #[test]

@@ -162,6 +162,21 @@ fn a_thread_that_exits_or_neglects_its_channel_is_marked_instead_of_the_retries(
 }
 
 #[test]
+fn a_thread_that_exits_is_marked_in_its_loop_and_not_in_its_last_helper() {
+    fn worker(queue: channel::Receiver<u32>) {
+        _ = queue.recv();
+        drop(Mutex::new(()).lock());
+    }
+    Explanation::of(|| with_worker(worker), retries).shows("`worker` of S0 exits", "queue.recv()");
+}
+
+#[test]
+fn a_count_includes_the_requests_of_the_call_before_the_test_began_to_wait() {
+    let finding = Finding::new(Code::TestFails).waited_since(5 * PAUSE);
+    Explanation::of_finding(refuses, retries, &finding).shows("60 times", "while server.call");
+}
+
+#[test]
 fn threads_that_are_idle_finished_or_replaced_are_omitted() {
     fn timer() {
         thread::sleep(PAUSE);

@@ -99,11 +99,8 @@ fn summed_up(run: &Run<'_>, time: Range<Duration>) -> Option<Story> {
         };
         let (count, messages) = (all.len(), if all.len() == 1 { "message" } else { "messages" });
         let [from, to] = [largest.from, largest.to].map(|node| run.trace.name(node));
-        let says = message(largest);
-        Some(step(
-            event,
-            format!("{from} sends {count} {messages} to {to}{answers}, {bytes} bytes in total; the largest: {says}"),
-        ))
+        let size = format!("{bytes} bytes in total; the largest: {}", message(largest));
+        Some(step(event, format!("{from} sends {count} {messages} to {to}{answers}, {size}")))
     };
     let mut steps: Vec<Step> = most.into_iter().take(STEPS_MAX).filter_map(describe).collect();
     steps.sort_by_key(Step::event_number);

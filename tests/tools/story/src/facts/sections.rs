@@ -86,6 +86,11 @@ impl<'a> Run<'a> {
         lines.filter(|(_, line)| self.is_own(line)).collect()
     }
 
+    /// Returns the student's line of `event`. For a request that provided code sends, that is the line which calls that code.
+    pub(crate) fn own_line(&self, event: Event<'a>) -> Option<&'a str> {
+        self.own_place(event).or_else(|| Some(self.stack_of(event.sent().and(Some(event))?).pop()?.1))
+    }
+
     /// Returns the innermost line behind the request in `send` whose function also made the previous request. That
     /// function has seen the previous outcome. Retries have the same stack, so they are skipped.
     pub(crate) fn line_choosing(&self, send: Event<'a>) -> Option<(Event<'a>, &'a str)> {

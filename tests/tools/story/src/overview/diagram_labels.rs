@@ -93,11 +93,8 @@ fn warning(event: Event<'_>, group: &GroupRecord<'_>) -> Vec<Field> {
     }
     let server = finding.node.filter(|server| finding.group == group.layout.name && *server < group.layout.servers);
     let what = if server.is_some() { "warning" } else { "warning for the run" };
-    let labels = texts(vec![
-        format!("{what}: {}", finding.definition()),
-        finding.definition().to_string(),
-        "warning".to_owned(),
-    ]);
+    let code = finding.definition();
+    let labels = texts(vec![format!("{what}: {code}"), code.to_string(), "warning".to_owned()]);
     vec![
         ("server", (group.layout.first + server.unwrap_or(0)).into()),
         ("labels", labels),

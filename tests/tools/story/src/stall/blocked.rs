@@ -9,7 +9,7 @@ use grading::check::Code;
 use super::threads::{Thread, times};
 use super::{Clue, Rank, Stall};
 use crate::Origin;
-use crate::events::Action::{Lock, Put, Take};
+use crate::events::Action::{Lock, Put, Request, Take};
 use crate::events::What::{self, Deliver, Flow, Kill, Loss, ThreadEnd, Waits};
 use crate::events::descriptions::{seconds, source_line};
 use crate::events::{Event, Wait};
@@ -90,7 +90,7 @@ impl<'a> Stall<'a> {
         let results =
             BTreeMap::from_iter(self.events.iter().filter(is!(What::Result { .. })).map(|it| (it.node, it.number)));
         let mut seen = BTreeSet::new();
-        for thread in self.threads.values() {
+        for thread in self.run.cited().filter_map(|it| self.threads.get(&it.thread)).chain(self.threads.values()) {
             let Some(&last) = thread.iter().rfind(is!(Flow(_) | Waits(_) | Deliver(_))) else { continue };
             // A client that has finished its call elsewhere no longer needs the reply.
             let is_needed = |it: &Event<'_>| results.get(&it.arrived().map(|request| request.from)) < Some(&it.number);
@@ -102,13 +102,14 @@ impl<'a> Stall<'a> {
                 Some(Wait::Lock) => Rank::Doubtful,
                 _ if receivers.contains(&last.thread) && is_expected && is_waiting => Rank::PendingWork,
                 _ if request.is_some() => Rank::BlockedHandler,
+                _ if last.does(Request) && self.is_of_test(thread) && self.awaits_lost_call(thread) => Rank::Doubtful,
                 _ if !is_waiting => continue,
                 _ if is_named && last.node == self.run.server().or(self.run.end.node) => Rank::PendingWork,
                 _ if is_expected && self.is_of_test(thread) => Rank::BlockedCaller,
                 wait if wait == Some(Wait::Send) || self.run.finding.code == Code::Deadlock => Rank::Doubtful,
                 _ => continue,
             };
-            // Thousands of threads may be stuck at one line, and the oldest stands for them all.
+            // Thousands of threads may be stuck at one line, and a cited one or the oldest stands for them all.
             if seen.insert((rank, last.node, last.place())) {
                 clues.extend(self.blocked_thread(rank, thread, request));
             }
@@ -130,6 +131,11 @@ impl<'a> Stall<'a> {
         Some(clue)
     }
 
+    fn awaits_lost_call(&self, thread: Thread<'_, 'a>) -> bool {
+        let last = thread.iter().rfind(is!(What::Send(_) | ThreadEnd));
+        last.and_then(|send| self.run.request(send)).is_some_and(|request| request.arrivals.is_empty())
+    }
+
     /// Returns the arrival of the request that `thread` handles, if that request has long had no reply.
     fn unanswered_request(&self, thread: Thread<'_, 'a>) -> Option<Event<'a>> {
         let arrival = *thread.iter().find(is!(Deliver(message) if message.is_request))?;
@@ -149,10 +155,7 @@ impl<'a> Stall<'a> {
         }
         // A thread that collects replies stops when it has enough of them, so only a permanent thread counts.
         let receivers = BTreeSet::from_iter(channels.into_values().filter(|it| it.1).map(|(thread, _)| thread));
-        self.permanent_threads()
-            .into_iter()
-            .map(|thread| thread[0].thread)
-            .filter(|it| receivers.contains(it))
-            .collect()
+        let permanent = self.permanent_threads().into_iter().map(|thread| thread[0].thread);
+        permanent.filter(|thread| receivers.contains(thread)).collect()
     }
 }

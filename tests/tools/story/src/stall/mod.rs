@@ -67,6 +67,14 @@ struct Clue<'a> {
     repetitions: Vec<Event<'a>>,
 }
 
+impl Clue<'_> {
+    /// Moves the first line to the time of `event`.
+    fn at(mut self, event: Event<'_>) -> Self {
+        (self.lines[0].event, self.lines[0].at) = (event.number, event.at);
+        self
+    }
+}
+
 /// A period without progress, which ends with a finding.
 pub(crate) struct Stall<'a> {
     run: &'a Run<'a>,
@@ -176,7 +184,7 @@ impl<'a> Stall<'a> {
     /// Adds the clues to a story. They replace its lines about the same events, and its middle if it is too long.
     pub(crate) fn add_to(&self, story: &mut Story) {
         story.since_us = self.since.as_micros().try_into().ok();
-        if !self.has_clues() || !story.lock_orders.is_empty() {
+        if !self.has_clues() {
             return;
         }
         let lines = Vec::from_iter(self.clues.iter().flat_map(|clue| clue.lines.iter().cloned()));
@@ -192,11 +200,8 @@ impl<'a> Stall<'a> {
         story.steps.extend(lines);
         story.steps.sort_by_key(Step::event_number);
         story.steps.push(last.unwrap_or_else(|| self.run.finding_step()));
-        if !self.trace.is_complete() {
-            story
-                .beside
-                .push("the run is too long to record completely, so the story covers only recorded events".into());
-        }
+        let note = "the run is too long to record completely, so the story covers only recorded events";
+        story.beside.extend((!self.trace.is_complete()).then(|| note.to_owned()));
     }
 
     /// Returns true if `event` happened long before the end of the stall.
@@ -214,7 +219,7 @@ impl<'a> Stall<'a> {
     }
 
     fn mark(&self, event: Event<'a>, label: &str) -> Option<Origin> {
-        Some(Origin::start(self.run.own_place(event)?, label, Some(event.number)))
+        Some(Origin::start(self.run.own_line(event)?, label, Some(event.number)))
     }
 
     /// Creates a clue with one line, which marks the location of `event`.

@@ -8,13 +8,14 @@ use raft_interface::{Index, ServerId};
 
 use super::repeating::Exchange;
 use super::{Clue, Rank, Stall};
-use crate::events::Action::{Put, Take};
-use crate::events::What::{Append, Apply, Commit, Deadline, Installed, Return, Send};
+use crate::events::Action::{Put, Spawn, Take};
+use crate::events::What::{Append, Apply, Commit, Deadline, Flow, Installed, Return, Send, Sync};
 use crate::events::{Body, Event, Key, Message, Wait};
 
-/// Returns true if a leader has moved on between two requests.
+/// Returns true if a leader has moved on between two requests. New entries are no progress unless it commits some.
 pub(super) fn differs(one: Message<'_>, other: Message<'_>) -> bool {
-    one.is_of_leader() && (one.term, one.indexes().start) != (other.term, other.indexes().start)
+    let has_advanced = one.indexes().start != other.indexes().start && one.commit() != other.commit();
+    one.is_of_leader() && (one.term != other.term || has_advanced)
 }
 
 impl<'a> Stall<'a> {
@@ -98,7 +99,7 @@ impl<'a> Stall<'a> {
         let won = self.latest_leader(all[0].request.to)?;
         clue.lines[0].text += &format!("; the latest leader is {}", self.trace.actor(won));
         let (served, others): (Vec<_>, Vec<_>) = all.iter().partition(|it| Some(it.request.to) == won.node);
-        let Some(served) = served.iter().find(|it| it.answer.is_some() && it.send.number > won.number) else {
+        let Some(served) = served.iter().find(|it| it.answer.is_some() && it.send.at >= won.at.max(self.since)) else {
             // If the client has tried several servers, the whole group may be the wrong one.
             let is_rotating = all.iter().any(|exchange| Some(exchange.request.to) == won.node);
             return Some(Clue { mark: self.retry_loop(all[0].send).filter(|_| is_rotating).or(clue.mark), ..clue });
@@ -107,13 +108,13 @@ impl<'a> Stall<'a> {
         let timeout = self.run.timeout_before(reply);
         let mut server = self.show_answering(served, &mut clue);
 
-        // A service that receives the entry during the handler's wait should end that wait.
+        // A service that receives the entry during the handler's wait decides how that wait ends.
         let index = self.trace.request_for(reply)?.get(Key::ENTRY);
         let receipt = self.events_of(won.node).find(|event| index.is_some() && event.received_index() == index);
         let section = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HANDLED_IN));
-        if let Some(section) = section.filter(|section| timeout.is_some_and(|it| section.number < it.number)) {
+        if let Some(section) = section.filter(|section| section.number < timeout.unwrap_or(reply).number) {
             clue.lines.push(self.run.line(section, format!("{} handles entry {}", self.who(section), index?)));
-            server = self.mark(section, "this does not end the handler's wait").or(server);
+            server = self.mark(section, "this handles the entry of the repeated request").or(server);
         }
         let is_refused = timeout.is_some() || others.iter().any(|other| other.outcome == served.outcome);
         clue.mark = server.filter(|_| is_refused).or_else(|| self.retry_loop(all[0].send)).or(clue.mark);
@@ -141,10 +142,10 @@ impl<'a> Stall<'a> {
         }
         let clues = self.permanent_threads().into_iter().filter_map(|thread| {
             let due = *overdue.get(&thread[0].node).filter(|due| self.is_expected(due))?;
-            // Until a server has applied something, any thread that nobody has woken may be the applier.
+            // Until a server has applied something, any thread that has done no other work may be the applier.
             let last = thread.last().filter(|last| last.is_in_raft() && last.wait() != Some(Wait::Send))?;
-            let is_applier =
-                appliers.contains(self.trace.thread_name(last)) || appliers.is_empty() && self.is_old(last);
+            let is_unused = appliers.is_empty() && !thread.iter().any(is!(Send(_) | Flow(Spawn) | Sync { .. }));
+            let is_applier = is_unused || appliers.contains(self.trace.thread_name(last));
             let mut clue = is_applier.then(|| self.stopped(Rank::PendingWork, thread, Some(due)))??;
             let text = format!("{} knows that entry {} is committed", self.trace.actor(due), self.known_commit(due)?);
             clue.lines.push(self.run.line(due, text));

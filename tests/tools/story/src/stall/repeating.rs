@@ -32,6 +32,7 @@ impl<'a> Stall<'a> {
         let mut series = BTreeMap::<_, BTreeMap<_, Vec<_>>>::new();
         let mut open_calls = BTreeMap::new();
         for &event in &self.events {
+            let is_in_stall = event.at >= self.since || open_calls.contains_key(&event.node);
             match event.what {
                 // One call may be part of another, as a lock's reads are. Only the return of the outer one is progress.
                 Invoke { .. } => _ = open_calls.entry(event.node).or_insert(event.number),
@@ -39,7 +40,7 @@ impl<'a> Stall<'a> {
                     open_calls.remove(&event.node);
                     series.remove(&event.node);
                 }
-                What::Send(request) if request.is_request && event.at >= self.since => {
+                What::Send(request) if request.is_request && is_in_stall => {
                     let group = self.run.topology.locate(NodeId(request.to.0)).map(|(group, _)| group.first);
                     let receivers = if request.is_of_leader() { Some(request.to.0) } else { group };
                     series.entry(event.node).or_default().entry((receivers, request.method)).or_default().push(event);
@@ -59,7 +60,7 @@ impl<'a> Stall<'a> {
 
     /// Describes the requests at the end of `sends` that bring nothing new.
     fn repetition(&self, sends: &[Event<'a>]) -> Option<Clue<'a>> {
-        self.run.own_place(sends.last()?).filter(|_| self.is_expected(sends[0]))?;
+        self.run.own_line(sends[0]).filter(|_| self.is_expected(sends[0]))?;
         let all = Vec::from_iter(sends.iter().filter_map(|send| self.exchange(send)));
         let last = all.last().filter(|last| !self.is_old(last.send) || last.answer.is_none())?;
         let usual = BTreeSet::from_iter(all[all.len() / 2..].iter().map(|it| &it.outcome).chain([&None]));

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::threads::Thread;
 use super::{Clue, Rank, Stall};
-use crate::events::Action::{Lock, Request, Spawn, Take};
-use crate::events::What::{Flow, Invoke, ThreadEnd};
+use crate::events::Action::{Lock, Spawn, Take};
+use crate::events::What::{Invoke, ThreadEnd};
 use crate::events::descriptions::seconds;
-use crate::events::{Event, Key, Wait};
+use crate::events::{Event, Key};
 
 impl<'a> Stall<'a> {
     /// Returns the threads that a server or a client spawned when it started. They usually run as long as it does.
@@ -33,14 +33,14 @@ impl<'a> Stall<'a> {
     /// Describes the permanent threads that have exited. One that has never waited for input had only a single task, and
     /// one whose line other threads reach later has been replaced, like a timer for one term.
     pub(super) fn exits(&self) -> Vec<Clue<'a>> {
-        let is_input = |it: &&Event<'_>| it.does(Take) || it.does(Request) || it.wait().is_some_and(Wait::is_for_input);
         let mut threads = self.permanent_threads();
         let permanent = BTreeSet::from_iter(threads.iter().map(|thread| thread[0].thread));
         let of_others = self.events.iter().filter(|it| it.wait().is_some() && !permanent.contains(&it.thread));
         let shared = BTreeSet::from_iter(of_others.map(|wait| (wait.node, wait.place())));
         threads.retain(|thread| thread.iter().any(is!(ThreadEnd)) && self.is_expected(thread[0]));
-        threads
-            .retain(|thread| thread.iter().find(is_input).is_some_and(|it| !shared.contains(&(it.node, it.place()))));
+        threads.retain(|thread| {
+            thread.iter().find(|it| it.is_input()).is_some_and(|it| !shared.contains(&(it.node, it.place())))
+        });
         threads.into_iter().filter_map(|thread| self.stopped(Rank::Exit, thread, None)).collect()
     }
 
@@ -71,9 +71,7 @@ impl<'a> Stall<'a> {
             format!("{} sends {}{receiver}, and then no other for {lasted} s", self.trace.actor(send), request.method);
         // Raft's servers are never idle, but another server may have finished its work before the stall.
         let rank = if request.is_of_raft() || send.at >= self.since { Rank::Silence } else { Rank::Doubtful };
-        let mut clue = self.clue(rank, choice, text, "this leads to the last request");
-        clue.lines[0].event = send.number;
-        clue.lines[0].at = send.at;
+        let mut clue = self.clue(rank, choice, text, "this leads to the last request").at(send);
         if !self.is_old(thread.last()?) && !thread.iter().any(is!(ThreadEnd)) {
             clue.lines[0].text += &format!("; its thread `{}` keeps running", self.trace.thread_name(choice));
         } else if let Some(stopped) = self.stopped(rank, thread, None) {
@@ -85,11 +83,8 @@ impl<'a> Stall<'a> {
 
     /// Returns the critical section or other step that led to a request. It skips a thread that only carries one request.
     pub(super) fn step_choosing(&self, send: Event<'a>) -> Event<'a> {
-        let is_carrier = self.thread_of(send).is_some_and(|thread| {
-            thread.iter().filter(is!(Flow(Request))).count() == 1
-                && !thread.iter().any(|event| event.wait().is_some_and(Wait::is_for_input))
-        });
-        let step = self.trace.linked(send, Key::WAKER).filter(|_| is_carrier).unwrap_or(send);
+        let inputs = self.thread_of(send).unwrap_or_default().iter().filter(|it| it.is_input() && !it.does(Take));
+        let step = self.trace.linked(send, Key::WAKER).filter(|_| inputs.count() == 1).unwrap_or(send);
         let mut earlier = [step].into_iter().chain(self.trace.in_thread_before(step));
         earlier.find(|event| event.does(Lock) && self.run.own_place(event).is_some()).unwrap_or(step)
     }

@@ -57,10 +57,11 @@ impl<'a> Stall<'a> {
             .rfind(|event| matches!(event.what, Flow(_) | Waits(_)) && self.run.own_place(event).is_some())?;
         let who = self.who(step);
         if let Some(end) = thread.last().filter(is!(ThreadEnd)) {
-            let mut clue = self.clue(rank, step, format!("{who} exits"), "the thread's last step before it exits");
-            clue.lines[0].event = end.number;
-            clue.lines[0].at = end.at;
-            return Some(clue);
+            // The last step may be in a helper, whereas the loop that has ended contains the wait for input.
+            let input =
+                thread.iter().rfind(|it| it.is_input() && it.is_in_raft() == step.is_in_raft()).unwrap_or(&step);
+            let mark = self.mark(input, "the thread exits instead of coming back to this line");
+            return Some(Clue { mark, ..self.clue(rank, step, format!("{who} exits"), "").at(end) });
         }
         if step.does(Request) {
             let send = thread.iter().rfind(|event| event.message().is_some()).filter(|send| self.is_old(send))?;

@@ -100,6 +100,51 @@ fn a_repeated_rejection_is_quoted_once_with_its_hint_and_heartbeats_are_omitted(
 }
 
 #[test]
+fn new_entries_end_a_repetition_only_if_the_leader_commits() {
+    for commits in [false, true] {
+        let mut written = begun();
+        for call in 1..=20 {
+            let commit = if commits { call - 1 } else { 0 };
+            let mut fields =
+                numbers([("term", 2), ("prev", call), ("prev_term", 2), ("leader_commit", commit)]).to_vec();
+            fields.extend([("site", "raft/src/peer.rs:7:1".into()), ("success", true.into())]);
+            written.message("send", (0, 1), ("AppendEntries", "request", call), 0, &fields);
+            written.message("deliver", (1, 0), ("AppendEntries", "reply", call), 0, &fields);
+        }
+        assert_eq!(texts(&end(written, 0, 0, &behind())).concat().contains("times to S1"), !commits);
+    }
+}
+
+/// Starts a thread of the test on node 0, and lets it take one step of the student's code. Returns the start's number.
+fn test_thread(written: &mut Written, thread: u32, action: &'static str) -> u64 {
+    let begun = written.add(0, "thread", 0, &[]);
+    written.add(0, "flow", 0, &[("action", action.into()), ("place", "src/lib.rs:7:1".into())]);
+    if action == "call" {
+        written.message("send", (0, 1), ("Work", "request", 1), 0, &[("site", "src/lib.rs:7:1".into())]);
+    }
+    written.0[begun as usize - 1..].iter_mut().for_each(|event| event.thread = thread);
+    (0..9).for_each(|_| _ = written.add(1, "note", 0, &[]));
+    begun
+}
+
+#[test]
+fn the_cited_call_stands_for_all_that_wait_at_its_line() {
+    let mut written = Written::default();
+    let [_, cited] = [7, 8].map(|thread| test_thread(&mut written, thread, "wait"));
+    let story = end(written, 0, 0, &waited(Code::TestFails, 0).evidence([Duration::from_millis(cited)]));
+    assert_eq!(story.steps[0].event, cited + 1, "{story:?}");
+}
+
+#[test]
+fn a_caller_that_waits_for_a_lost_request_is_shown_at_its_call() {
+    let mut written = Written::default();
+    test_thread(&mut written, 7, "call");
+    written.add(0, "violation", 0, &[]);
+    let story = Story::of_finding(&written.record(), 0, Some(&waited(Code::TestFails, 0)));
+    assert!(story.steps[0].text.ends_with("calls Work on S1, and gets no reply"), "{story:?}");
+}
+
+#[test]
 fn a_single_broadcast_is_not_a_repetition() {
     let mut written = begun();
     (1..4).for_each(|peer| exchanges(&mut written, (0, peer), "RequestVote", &[("granted", true.into())]));

@@ -40,11 +40,8 @@ impl<'a> Walk<'a> {
             return self.behind_raft_request(send);
         }
         let (event, line) = self.run.line_choosing(send)?;
-        self.mark_line(
-            event,
-            line,
-            format!("this line leads to {}'s {} request", self.trace.actor(send), request.method),
-        )
+        let label = format!("this line leads to {}'s {} request", self.trace.actor(send), request.method);
+        self.mark_line(event, line, label)
     }
 
     fn behind_raft_request(&mut self, send: Event<'a>) -> Option<Hop<'a>> {

@@ -80,11 +80,6 @@ impl Wait {
             Self::Time => "in a sleep",
         }
     }
-
-    /// Returns true if an idle thread may wait in this way for its next task.
-    pub(crate) fn is_for_input(self) -> bool {
-        !matches!(self, Self::Lock | Self::Send)
-    }
 }
 
 impl Key {
@@ -203,6 +198,12 @@ impl<'a> TypedEvent<'a> {
     /// Returns what the thread begins to wait for in this event.
     pub(crate) fn wait(&self) -> Option<Wait> {
         if let What::Waits(wait) = self.what { Some(wait) } else { None }
+    }
+
+    /// Returns true if a thread may ask or wait for its next task in this way.
+    pub(crate) fn is_input(&self) -> bool {
+        let is_idle = self.wait().is_some_and(|wait| !matches!(wait, Wait::Lock | Wait::Send));
+        is_idle || self.does(Action::Take) || self.does(Action::Request)
     }
 
     /// Returns the time at which that wait ends, if it ever does.
