@@ -91,6 +91,8 @@ impl Stall {
         let time = self.report.split_once(words).unwrap().0.split_whitespace().next_back().unwrap();
         assert!(session.lines().find_map(|line| line.strip_prefix("at ")).unwrap().starts_with(time));
         let (file, line) = self.place_after("-->");
+        // In a critical section, gdb stops once the lock is taken.
+        let line = line + usize::from(words.ends_with("takes the lock"));
         assert!(session.lines().find(|line| line.contains('#')).unwrap().contains(&format!("{file}:{line}")));
     }
 }
@@ -185,7 +187,7 @@ fn an_exchange_between_rafts_is_marked_on_the_side_that_should_act() {
 fn a_lost_wakeup_is_marked_where_it_should_have_been_sent() {
     Stall::of("answer_withheld", "basic_3a").marks("apply", ".lock()");
     Stall::of("silent_reassignment", "crashes_mr").marks("beat", ".lock()");
-    Stall::of("silent_tally", "basic_px").marks("phase", ".lock()").stops_in_gdb_at("`call` of C0 takes the lock");
+    Stall::of("silent_tally", "basic_px").marks("phase", ".lock()").stops_in_gdb_at("`call` of C1 takes the lock");
 }
 
 #[test]

@@ -244,10 +244,10 @@ impl Liveness {
             });
         } else if commit_index == end.index && found.facts.len() == 1 {
             let commits = |peer| Some((peer, model.server(peer).last_view?.commit_index));
-            let behind = followers().filter_map(commits).find(|(_, commits)| *commits < end.index);
+            let mut behind = followers().filter_map(commits).filter(|(_, commits)| *commits < end.index);
             // A follower learns of the latest commit only from the next request.
             let is_overdue = |peer| self.indexes.get(peer).is_none_or(|its: &Indexes| now >= its.commit.1 + SILENT);
-            if let Some((peer, commits)) = behind.filter(|(peer, _)| is_overdue(*peer)) {
+            if let Some((peer, commits)) = behind.find(|(peer, _)| is_overdue(*peer)) {
                 let fact = format!(
                     "{peer} has the whole log, but its commit index is {commits}, while {leader}'s is {commit_index}"
                 );
@@ -267,10 +267,8 @@ impl Liveness {
     /// Returns a diagnosis if the server has long known of a committed entry and has not applied it.
     fn not_applying(&self, model: &ClusterModel, server: ServerId, now: Duration) -> Option<Diagnosis> {
         let Indexes { commit: (commit, _), lagging, .. } = self.indexes.get(server)?;
-        let (applied, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !model.server(server).is_down)?;
-        let fact = format!(
-            "{server} knows that index {commit} is committed, but its service received nothing after index {applied}"
-        );
+        let (_, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !model.server(server).is_down)?;
+        let fact = format!("{server} knows that index {commit} is committed, but its service has not received it");
         Some(Diagnosis {
             rule: Some(Rule::Stuck),
             facts: vec![fact],
@@ -561,7 +559,7 @@ mod tests {
              (Leaders.4), and S0 has not appended one";
         run.expect_reason("NoProgress", &["S0 leads term 3", waits]);
         run.shows(&view(S0, 3, &[1, 1]).leads().commits(2).applied(2));
-        run.shows(&view(S1, 3, &[1, 1]).commits(1).applied(1));
+        [S1, S2].into_iter().for_each(|peer| run.shows(&view(peer, 3, &[1, 1]).commits(1).applied(1)));
         assert!(!run.why().1.contains("its commit index"), "the next heartbeat is not due yet");
         run.cluster.moment += SILENT;
         run.expect_reason(
@@ -577,10 +575,7 @@ mod tests {
         run.shows(&view(S1, 3, &[1, 1]).commits(2).applied(1));
         assert_eq!(run.why().0, "NoProgress", "its applier may be at work");
         run.cluster.moment += STALLED;
-        run.expect_reason(
-            "Stuck",
-            &["S1 knows that index 2 is committed, but its service received nothing after index 1"],
-        );
+        run.expect_reason("Stuck", &["S1 knows that index 2 is committed, but its service has not received it"]);
     }
 
     #[test]

@@ -86,5 +86,5 @@ fn the_story_does_not_call_one_cut_link_a_partition() {
     let lab = solution();
     lab.write("one-way.scenario", "wait for a leader as A\nname a follower B\nwait 20ms\ncut from B to A\nwait 1s\n");
     lab.run("replay one-way.scenario --seed 0 --html page.html").exits(0);
-    assert!(lab.read("page.html").contains("\"Partition: links cut from S0 to S2\""));
+    assert!(lab.read("page.html").contains("\"Cut links: from S0 to S2\""));
 }

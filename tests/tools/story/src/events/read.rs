@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::decode::rewriting::validated;
-use super::decode::{TypedEvent, from_micros};
+use super::decode::{TypedEvent, findings, from_micros};
 use super::{VERSION, complete};
 use grading::check::{Finding, Kind, RuleId, Violation};
 
@@ -120,12 +120,9 @@ fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> 
 
 /// Returns the recorded finding that matches the violation `broken`, or else converts the violation to a finding.
 pub(crate) fn finding_of(record: &Record, broken: &Violation) -> Finding {
-    findings(record, "violation").find(|finding| finding.message() == broken.message).unwrap_or_else(|| broken.into())
-}
-
-fn findings<'a>(record: &'a Record, kind: &'a str) -> impl Iterator<Item = Finding> + 'a {
-    let events = record.events.iter().filter(move |event| event.kind == kind);
-    events.filter_map(|event| TypedEvent::decode(event).finding())
+    // An earlier release may have worded the same finding differently.
+    let is_same = |(finding, text): &(Finding, &str)| *text == broken.message || finding.message() == broken.message;
+    findings(record, "violation").find(is_same).map_or_else(|| broken.into(), |(finding, _)| finding)
 }
 
 impl Recorded {
@@ -143,7 +140,7 @@ impl Recorded {
 
     /// The warnings of the run, in order.
     pub fn warnings(&self) -> Vec<Finding> {
-        findings(&self.record, "warning").collect()
+        findings(&self.record, "warning").map(|(finding, _)| finding).collect()
     }
 
     /// Returns the violation that ended the run, with as much detail as the file has.

@@ -100,10 +100,12 @@ fn first_calls(trace: &Trace<'_>) -> Vec<Step> {
 /// Describes a change of the links. One that the final recovery check makes must not be taken for a scenario's fault.
 fn link_change(cluster: &ClusterState, is_in_recovery: bool) -> String {
     let majority = cluster.groups().into_iter().max_by_key(Vec::len).unwrap_or_default();
+    let sides = super::fault_summary::partition(cluster);
+    let links = sides.strip_prefix("links cut ");
     match (is_in_recovery, cluster.cut_links().is_empty()) {
         (true, true) => "The final recovery check connects all servers".to_owned(),
         (true, false) => format!("The final recovery check connects only a bare majority: {}", names(&majority, " ")),
         (false, true) => "All links are up".to_owned(),
-        (false, false) => format!("Partition: {}", super::fault_summary::partition(cluster)),
+        (false, false) => links.map_or(format!("Partition: {sides}"), |links| format!("Cut links: {links}")),
     }
 }

@@ -57,7 +57,7 @@ impl<'a> Stall<'a> {
         clue.lines.extend(section.map(|it| self.run.line(it, format!("{} handles the reply", self.who(it)))));
         let receiver = section.and_then(|it| self.mark(it, "this handles the repeated reply"));
 
-        let mut own = self.events_of(Some(request.from)).filter(|event| self.is_old(event));
+        let mut own = self.events_of(Some(request.from)).chain(self.events_of(None)).filter(|it| self.is_old(it));
         let is_rejected = last.answer?.arrived()?.is_rejection();
         clue.rank = Rank::RaftExchange;
         let mark = match request.body {
@@ -140,12 +140,14 @@ impl<'a> Stall<'a> {
                 overdue.entry(event.node).or_insert(event);
             }
         }
+        let other_work = self.events.iter().filter(is!(Send(_) | Flow(Spawn) | Sync { .. }));
+        let otherwise_busy = BTreeSet::from_iter(other_work.map(|event| self.trace.thread_name(event)));
         let clues = self.permanent_threads().into_iter().filter_map(|thread| {
             let due = *overdue.get(&thread[0].node).filter(|due| self.is_expected(due))?;
-            // Until a server has applied something, any thread that has done no other work may be the applier.
+            // Until a server has applied something, any thread that has done no other work anywhere may be the applier.
             let last = thread.last().filter(|last| last.is_in_raft() && last.wait() != Some(Wait::Send))?;
-            let is_unused = appliers.is_empty() && !thread.iter().any(is!(Send(_) | Flow(Spawn) | Sync { .. }));
-            let is_applier = is_unused || appliers.contains(self.trace.thread_name(last));
+            let name = self.trace.thread_name(last);
+            let is_applier = appliers.contains(name) || appliers.is_empty() && !otherwise_busy.contains(name);
             let mut clue = is_applier.then(|| self.stopped(Rank::PendingWork, thread, Some(due)))??;
             let text = format!("{} knows that entry {} is committed", self.trace.actor(due), self.known_commit(due)?);
             clue.lines.push(self.run.line(due, text));

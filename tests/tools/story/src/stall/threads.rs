@@ -60,7 +60,7 @@ impl<'a> Stall<'a> {
             // The last step may be in a helper, whereas the loop that has ended contains the wait for input.
             let input =
                 thread.iter().rfind(|it| it.is_input() && it.is_in_raft() == step.is_in_raft()).unwrap_or(&step);
-            let mark = self.mark(input, "the thread exits instead of coming back to this line");
+            let mark = self.mark(input, "the thread exits without coming back to this line");
             return Some(Clue { mark, ..self.clue(rank, step, format!("{who} exits"), "").at(end) });
         }
         if step.does(Request) {

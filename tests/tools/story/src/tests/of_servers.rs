@@ -194,7 +194,7 @@ fn a_late_entry_is_shown_with_the_commit_index_and_the_applied_index() {
     written.add(0, "applied", 0, &numbers([("index", 1)]));
     commits(&mut written, 0, 0, 1, 2);
     let steps = ["S0 sets its last applied index to 1", "S0 commits up to entry 2"];
-    let facts = ["S0 knew that index 2 was committed", "its service had received nothing after index 1"];
+    let facts = ["S0 knew that index 2 was committed", "its service had not received it"];
     check(written, &finding(Code::ApplyLate, 0).actual(1).expected(2), &steps, &facts);
 }
 

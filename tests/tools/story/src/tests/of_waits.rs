@@ -115,6 +115,17 @@ fn new_entries_end_a_repetition_only_if_the_leader_commits() {
     }
 }
 
+#[test]
+fn heartbeats_that_omit_a_started_entry_are_a_repetition_without_a_view() {
+    let mut written = Written::default();
+    written.add(0, "return", 0, &numbers([("index", 1), ("term", 2)]));
+    written.0[0].node = None;
+    written.0[0].fields.retain(|(name, _)| *name != "server");
+    (0..20).for_each(|_| exchanges(&mut written, (0, 1), "AppendEntries", &[("success", true.into())]));
+    let story = end(written, 0, 0, &behind());
+    assert_eq!(lead_up(&story), ["S0 sends AppendEntries(a heartbeat) 20 times to S1, and gets \"yes\""]);
+}
+
 /// Starts a thread of the test on node 0, and lets it take one step of the student's code. Returns the start's number.
 fn test_thread(written: &mut Written, thread: u32, action: &'static str) -> u64 {
     let begun = written.add(0, "thread", 0, &[]);
@@ -216,4 +227,14 @@ fn without_views_the_story_is_told_from_messages() {
             "S1 sends S2 a request of term 2: a heartbeat; this is its first request as the leader of term 2",
         ]
     );
+}
+
+#[test]
+fn a_stored_finding_is_read_although_its_wording_has_changed() {
+    let stored = finding(Code::ApplyLate, 0);
+    let fields = grading::events::value_formatting::from_json(serde_json::json!(stored));
+    let mut written = begun();
+    written.add(0, "violation", 0, &[("finding", fields), ("message", "earlier words".into())]);
+    let broken = grading::check::Violation::unnamed(stored.kind, "earlier words");
+    assert_eq!(events::finding_of(&written.record(), &broken).code, Code::ApplyLate);
 }

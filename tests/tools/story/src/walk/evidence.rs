@@ -280,10 +280,8 @@ impl<'a> Walk<'a> {
         let source = run.source_of(server, held, used.and_then(TypedEvent::digest), until);
         self.show(Evidence, source);
         if state.as_ref().is_some_and(|state| held <= state.log.base.index) {
-            self.show(
-                Evidence,
-                self.trace.on_node_before(until).filter(|it| it.node == Some(server)).find(is!(Snapshot(_))),
-            );
+            let mut earlier = self.trace.on_node_before(until).filter(|it| it.node == Some(server));
+            self.show(Evidence, earlier.find(is!(Snapshot(_))));
         }
 
         let text = match (used.map(|used| &used.what), state) {

@@ -366,14 +366,14 @@ codes! {
     WaitUnderLock = "wait-under-lock", Some(Rule::LockHeld), Warning, Panic,
         "thread `{thread}` blocked while holding a lock";
     Deadlock = "deadlock", Some(Rule::Deadlock), Failure, Deadlock,
-        "threads are waiting for each other forever";
+        "at least one thread can never resume";
     ThreadStuck = "thread-stuck", Some(Rule::Stuck), Failure, Stuck,
         "thread `{thread}` is blocked forever";
     MissedNotification = "missed-notification", Some(Rule::Stuck), Warning, Stuck,
         "thread `{thread}` was not notified when its condition became true";
     ApplyLate = "apply-late", Some(Rule::Stuck), Warning, Stuck,
-        "{node} knew[ at {since}] that index {expected} was committed|, but [by {at} ]|its service had received \
-         nothing after index {actual}";
+        "{node} knew[ at {since}] that index {expected} was committed|, but [by {at} ]|its service had not \
+         received it";
     ThreadLeftAfterKill = "thread-left-after-kill", Some(Rule::Stuck), Warning, Stuck,
         "{node} was killed[ at {since}], but its thread `{thread}` is still waiting";
     BusyLoop = "busy-loop", Some(Rule::BusyLoop), Failure, Stuck,

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use grading::check::Finding;
-use labsim::record::{Event, Value};
+use labsim::record::{Event, Record, Value};
 use raft_interface::{EntryId, Index, ServerId, Shown};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -269,6 +269,12 @@ impl<'a> TypedEvent<'a> {
     pub(in crate::events) fn timing(&self) -> (Option<Duration>, Option<Duration>, bool) {
         (moment(self.raw, "waited_since_us"), moment(self.raw, "sent_since_us"), is(self.raw, "is_omission"))
     }
+}
+
+/// Returns the findings in the events of this kind, each with its recorded message.
+pub(crate) fn findings<'a>(record: &'a Record, kind: &'a str) -> impl Iterator<Item = (Finding, &'a str)> {
+    let events = record.events.iter().filter(move |event| event.kind == kind);
+    events.filter_map(|event| Some((structure(event, "finding")?, event.text_of("message").unwrap_or_default())))
 }
 
 /// The node that caused an event, or that the event is about.

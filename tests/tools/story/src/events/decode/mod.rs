@@ -22,7 +22,7 @@ use raft_config::Configuration;
 use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term};
 
 pub use self::fields::node_of;
-pub(crate) use self::fields::{Ending, Held, Key, Thread, Wait, from_micros};
+pub(crate) use self::fields::{Ending, Held, Key, Thread, Wait, findings, from_micros};
 pub(crate) use self::kinds::{role_of, server_id};
 use super::state_replay::ServerState;
 
