@@ -69,7 +69,8 @@ impl<'a> Stall<'a> {
         repeated.iter().filter(|exchange| exchange.request.to == last.request.to).nth(REPEATS_MIN - 1)?;
 
         let first = repeated[0].send;
-        let rank = if self.run.group_of(first).is_some() { Rank::Doubtful } else { Rank::ClientExchange };
+        let may_be_routine = self.run.group_of(first).is_some() || self.run.own_place(first).is_none();
+        let rank = if may_be_routine { Rank::Doubtful } else { Rank::ClientExchange };
         let mut clue = self.clue(rank, first, self.summary(repeated), "this request is repeated");
         clue.repetitions = repeated.iter().map(|exchange| exchange.send).collect();
         if last.request.is_of_raft() {
