@@ -19,8 +19,13 @@ pub fn names(servers: &[ServerId], between: &str) -> String {
 
 /// Lists servers for use in a sentence, such as `S0, S1 and S2`.
 pub fn listed(servers: &[ServerId]) -> String {
-    match servers {
-        [others @ .., last] if !others.is_empty() => format!("{} and {last}", names(others, ", ")),
-        _ => names(servers, ""),
-    }
+    joined(servers)
+}
+
+/// Joins words or names as a sentence does, such as `S0, S1 and S2`.
+#[doc(hidden)]
+pub fn joined(items: impl IntoIterator<Item = impl ToString>) -> String {
+    let mut items = Vec::from_iter(items.into_iter().map(|item| item.to_string()));
+    let last = items.pop().unwrap_or_default();
+    if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
 }

@@ -9,7 +9,7 @@ use labsim::record::{Event, Record};
 use raft_interface::{Index, PeerProgress, ServerId, Term};
 
 use super::decode::{Body, Message, TypedEvent, What, logged, node_of, server_id};
-pub(crate) use grading::events::value_formatting::{names, role_name};
+pub(crate) use grading::events::value_formatting::{joined, names, role_name};
 
 /// Describes an event in words, without its time, node and thread.
 pub fn words(record: &Record, event: &Event) -> String {
@@ -171,11 +171,4 @@ pub(crate) fn shortened(text: &str, width: usize, mark: &str) -> String {
 /// Removes the numbers from a text, so that texts which differ only in a counter are equal.
 pub(crate) fn without_numbers(text: &str) -> String {
     text.replace(|char: char| char.is_ascii_digit(), "")
-}
-
-/// Joins words or names as a sentence does, such as `S0, S1 and S2`.
-pub(crate) fn listed(items: impl IntoIterator<Item = impl ToString>) -> String {
-    let mut items = Vec::from_iter(items.into_iter().map(|item| item.to_string()));
-    let last = items.pop().unwrap_or_default();
-    if items.is_empty() { last } else { format!("{} and {last}", items.join(", ")) }
 }

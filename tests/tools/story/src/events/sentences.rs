@@ -9,7 +9,7 @@ use super::What::{
     Append, Applied, Apply, Boot, Call, Commit, Compact, Crash, Deliver, Installed, Invoke, Kill, Members, Pause,
     Restart, Resume, Role, Send, Snapshot, Stall, StallEnd, Sync, Term, Timer, Truncate, Values, Vote, Write,
 };
-use super::descriptions::{listed, of_terms, role_name, seconds, span};
+use super::descriptions::{joined, of_terms, role_name, seconds, span};
 use super::{Body, Event, Message, ServerState, Trace};
 
 /// The most characters that a sentence quotes of a message or a value.
@@ -158,7 +158,7 @@ impl<'a> Trace<'a> {
                 _ => {}
             }
         }
-        let changes = listed([term, role, log, applied].into_iter().flatten());
+        let changes = joined([term, role, log, applied].into_iter().flatten());
         Some(if changes.is_empty() { changes } else { format!("; meanwhile {} has {changes}", self.actor(end)) })
     }
 
@@ -250,7 +250,7 @@ fn saved(state: &ServerState) -> String {
     let base = state.log.base.index;
     parts.extend((base > 0).then(|| format!("a snapshot up to entry {base}")));
     parts.extend((base == 0 || state.log.last().index > base).then(|| log(state.log.last())));
-    listed(parts)
+    joined(parts)
 }
 
 /// Describes a log entry by its index and term, or as `no entry` for index 0.

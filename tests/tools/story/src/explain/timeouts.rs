@@ -2,7 +2,7 @@
 
 use crate::events::Event;
 use crate::events::What::{Crash, Link};
-use crate::events::descriptions::listed;
+use crate::events::descriptions::joined;
 use crate::facts::Run;
 use crate::{Field, Relation, Step, Story, step};
 
@@ -35,6 +35,6 @@ fn fault(run: &Run<'_>) -> Option<Step> {
         (Crash, _) => run.described(fault),
         (_, []) => None,
         (_, [one]) => Some(step(fault, format!("{one} is cut off from a majority"))),
-        (_, all) => Some(step(fault, format!("{} are cut off from a majority", listed(all)))),
+        (_, all) => Some(step(fault, format!("{} are cut off from a majority", joined(all)))),
     }
 }

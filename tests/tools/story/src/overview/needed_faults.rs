@@ -19,7 +19,7 @@ use labsim::node::NodeId;
 use raft_interface::{EntryId, ServerId};
 
 use crate::events::What::{Boot, Crash, Decision, End, Loss, Restart, Snapshot, Stall, StallEnd, Warning};
-use crate::events::descriptions::listed;
+use crate::events::descriptions::joined;
 use crate::events::{Body, Event, LossCause, Trace, TypedEvent};
 use crate::facts::{Run, incoming_snapshot};
 use crate::{Step, is_above_raft, step};
@@ -306,7 +306,7 @@ impl<'a> Faults<'a> {
         let line = |same: &[&Fault<'_>]| {
             let names = Vec::from_iter(same.iter().filter_map(|fault| Some(self.trace.name(fault.event.node?))));
             let text = match &same[0].words {
-                Words::Verb(one, many) => format!("{} {}", listed(&names), if names.len() > 1 { many } else { one }),
+                Words::Verb(one, many) => format!("{} {}", joined(&names), if names.len() > 1 { many } else { one }),
                 Words::Sentence(text) if same.len() > 1 => format!("{text}, {} times", same.len()),
                 Words::Sentence(text) => text.clone(),
             };
