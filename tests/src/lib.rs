@@ -57,8 +57,8 @@ pub mod harness {
     pub use crate::compat::harness::*;
     pub use crate::observed_events::ServerEvent;
     pub use grading::harness::{
-        Client, ClientHandle, ELECTION_TIME, Lab, RaftGroup, Retry, RunArtifacts, Service, Setup, TIME_LIMIT, Watching,
-        WeakLab, command,
+        Client, ClientHandle, Cue, ELECTION_TIME, Lab, RaftGroup, Retry, RunArtifacts, Service, Setup, TIME_LIMIT,
+        TermHistory, Watching, WeakLab, command,
     };
     pub use testbed::{Group, Host, Testbed};
 }

@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use grading::harness::RaftGroup;
+use grading::harness::{RaftGroup, TermHistory};
 use labsim::disk::{self, Change};
 use labsim::time::Duration;
 use parking_lot::Mutex;
@@ -14,6 +14,9 @@ use testbed::Testbed;
 use crate::servers::{MS, SECOND, heal_from_successor, leader};
 
 pub(crate) const ROUNDS: u32 = 6;
+
+/// The number of rounds that act out a fate of a call. Over a grading's seeds, two rounds cover all fates.
+const FATE_ROUNDS: u64 = 2;
 
 /// A log size limit that is exceeded after only a few commands, so that most rounds involve snapshots.
 pub(crate) const SMALL_LOG: Option<usize> = Some(250);
@@ -28,6 +31,9 @@ pub(crate) trait Workload {
 
     /// Makes `count` calls to the connected servers, one after another.
     fn complete_calls(&mut self, count: u64);
+
+    /// Makes the servers act out `history` with this workload's calls.
+    fn act_out(&mut self, history: &TermHistory);
 
     /// Returns the name of the threads that call `submit`, if it is known.
     fn submitting_thread(&self) -> Option<&'static str>;
@@ -53,12 +59,24 @@ pub(crate) fn play(group: &RaftGroup, workload: &mut dyn Workload) {
             2 => replace_entries(group, workload, CALLS_PER_SNAPSHOT),
             3 => apply_before_the_wait(group, workload),
             4 | 5 => stall_under_load(group, workload),
-            6 => replace_and_reelect(group, workload),
+            6 => workload.act_out(&replace_and_reelect(group)),
             7 => crash_during_snapshot(group, workload, &trap),
             _ => replay_under_load(group, workload),
         }
         group.heal();
         workload.settle();
+    }
+}
+
+/// Runs the rounds that each make a call meet a particular fate. Their numbers begin with `first_number`.
+pub(crate) fn play_fates(group: &RaftGroup, workload: &mut dyn Workload, first_number: u64) {
+    for round in 0..FATE_ROUNDS {
+        if group.plays(first_number + round, || "the test acts out a history of terms".to_owned())
+            && let Some(history) = TermHistory::for_fate(group, round)
+        {
+            workload.act_out(&history);
+            workload.settle();
+        }
     }
 }
 
@@ -79,26 +97,9 @@ fn replace_entries(group: &RaftGroup, workload: &mut dyn Workload, commands: u64
 }
 
 /// A leader's entry is replaced, but the server is the leader again by the time that it applies the replacement.
-fn replace_and_reelect(group: &RaftGroup, workload: &mut dyn Workload) {
-    let old = leader(group);
-    group.disconnect(old);
-    let successor = leader(group);
-    if successor == old {
-        return;
-    }
-    group.disconnect(successor);
-    workload.start_calls(old, 1);
-    workload.start_calls(successor, 1);
-    group.run_for(30 * MS);
-
-    // Only the old leader receives the successor's entry. The reply is lost, so the entry is not committed.
-    group.change_link(successor, old, |link| link.up = true);
-    group.run_for(2 * raft::HEARTBEAT_INTERVAL);
-
-    // The old leader now has the most up-to-date log of the connected servers.
-    group.connect(old);
-    workload.start_calls(leader(group), 1);
-    group.run_for(100 * MS);
+fn replace_and_reelect(group: &RaftGroup) -> TermHistory {
+    let others = Vec::from_iter(1..group.count());
+    TermHistory::new().term(0, 1, &[]).term(1, 1, &[0]).losing_acknowledgments().term(0, 1, &others)
 }
 
 /// A thread stalls inside `submit` for long enough that its command is applied before the thread begins to wait.

@@ -64,6 +64,8 @@ struct Entries {
     killed: Option<Duration>,
     /// True once an adversary has ended its faults, and waits for the cluster to recover.
     is_in_recovery: bool,
+    /// What the test has done in its current round. These lines become notes of the finding that ends the run.
+    round: Vec<String>,
 }
 
 impl FindingLog {
@@ -107,7 +109,19 @@ impl FindingLog {
         let fatal = self.entries.try_lock().and_then(|entries| entries.fatal.clone());
         // On OS threads a panic may have come first.
         let is_it = |fatal: &Finding| failure.payload.is_some() || fatal.at == failure.at;
-        fatal.filter(is_it).unwrap_or_else(|| Finding::from_failure(failure))
+        let mut finding = fatal.filter(is_it).unwrap_or_else(|| Finding::from_failure(failure));
+        finding.notes.extend(self.entries.try_lock().iter().flat_map(|entries| entries.round.clone()));
+        finding
+    }
+
+    /// Adds a line to the report of any failure that occurs before the test's next round begins.
+    #[doc(hidden)]
+    pub fn describe_round(&self, line: String) {
+        self.entries.lock().round.push(line);
+    }
+
+    pub(crate) fn forget_round(&self) {
+        self.entries.lock().round.clear();
     }
 
     /// Returns true if the run continues after safety violations that do not count as harm.
@@ -120,6 +134,12 @@ impl FindingLog {
     #[doc(hidden)]
     pub fn note_recovery(&self) {
         self.entries.lock().is_in_recovery = true;
+    }
+
+    /// Notes that the cluster has recovered, and that the test injects faults again.
+    #[doc(hidden)]
+    pub fn note_end_of_recovery(&self) {
+        self.entries.lock().is_in_recovery = false;
     }
 
     /// Returns true if the run has come to the end of an adversary's faults, after which the cluster has to recover.

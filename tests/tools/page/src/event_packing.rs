@@ -56,7 +56,7 @@ const SHOWN: [&str; 42] = [
     "warning",
 ];
 /// The framework's other kinds of events. A kind that is in neither list is a lab's own.
-const OMITTED: [&str; 14] = [
+const OMITTED: [&str; 15] = [
     "compact",
     "decision",
     "diversion",
@@ -66,6 +66,7 @@ const OMITTED: [&str; 14] = [
     "lock_wait",
     "preempt",
     "probe",
+    "recovered",
     "recovery",
     "thread",
     "thread_end",

@@ -21,6 +21,18 @@ use crate::servers::{MS, SECOND, call_timeout, leader, start_raft, wait_until};
 /// The name of the threads on which the test calls `submit`.
 pub(super) const SUBMIT_THREAD: &str = "submit";
 
+/// The name of the threads on which the test calls `kill`.
+const KILL_THREAD: &str = "kill";
+
+/// The number of unlocks in `kill` at which the test may stall it.
+pub(super) const KILL_UNLOCKS: u32 = 3;
+
+/// The number of unlocks in `submit` at which the test stalls a call during `kill`.
+const SUBMIT_UNLOCKS: u64 = 4;
+
+/// The time in which a new thread reaches its first unlocks, even if it starts late.
+const THREAD_START_MAX: Duration = Duration::from_millis(15);
+
 /// The servers of one run. Clones refer to the same servers.
 #[derive(Clone)]
 pub(super) struct Cluster {
@@ -266,21 +278,33 @@ impl Cluster {
     }
 
     /// Kills all servers, and checks that both waiting calls and new calls return. Restart the servers to continue.
-    pub(super) fn kill_all(&self) {
+    ///
+    /// At `leader`, calls race with `kill` in both directions. Some calls stall until `kill` has returned. Other calls
+    /// run while `kill` stalls, at the unlock that follows its first `skipped_unlocks`.
+    pub(super) fn kill_all(&self, leader: usize, skipped_unlocks: u64) {
         self.allow_giving_up(SECOND);
         for server in 0..self.count() {
             // A killed Raft may stop sending messages or reply arbitrarily, so isolate it and relax the timing checks.
             (0..server).for_each(|peer| self.join(server, peer, false));
             self.allow_delays(server, 3 * call_timeout());
         }
+        for skipped_unlocks in 0..SUBMIT_UNLOCKS {
+            self.stall_thread(leader, SUBMIT_THREAD, skipped_unlocks, 10 * THREAD_START_MAX);
+            self.start_calls(leader, 1);
+            thread::sleep(THREAD_START_MAX);
+        }
+        self.stall_thread(leader, KILL_THREAD, skipped_unlocks, 3 * THREAD_START_MAX);
         for server in 0..self.count() {
             let cluster = self.clone();
-            self.node(server).spawn("kill", move || {
+            self.node(server).spawn(KILL_THREAD, move || {
                 let now = narrate(|| format!("the test calls `kill` on S{server}"));
                 cluster.state.lock().killed_at.insert(server, now);
                 cluster.rsm_of(server).kill();
             });
         }
+        // A stall that no call has reached yet may still catch one of these calls, but not all of them.
+        thread::sleep(THREAD_START_MAX);
+        self.start_calls(leader, SUBMIT_UNLOCKS + 1);
         thread::sleep(50 * MS);
         (0..self.count()).for_each(|server| self.start_calls(server, 1));
         self.finish_calls("its server was killed");

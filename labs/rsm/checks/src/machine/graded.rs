@@ -1,6 +1,7 @@
 //! The graded tests for part RSM. The ledger checks every state machine call and every result, so a test only has to
 //! set up a situation. Each scripted test corresponds to the test with the same name in MIT's lab 4A.
 
+use grading::harness::TermHistory;
 use grading::lab_test;
 use grading::suites::{LabTest, Setup};
 use labsim::decision::Kind;
@@ -8,7 +9,7 @@ use labsim::time::Duration;
 use testbed::Testbed;
 
 use super::PART;
-use super::cluster::{Cluster, SUBMIT_THREAD};
+use super::cluster::{Cluster, KILL_UNLOCKS, SUBMIT_THREAD};
 use super::ledger::Label;
 use crate::adversary::{self, SMALL_LOG, Workload, draw_servers};
 use crate::servers::{MAX_RAFT_STATE, MS, SECOND, leader, outage, stable_leader};
@@ -102,7 +103,7 @@ fn shut_down(cluster: &Cluster) {
     cluster.disconnect(leader);
     cluster.start_calls(leader, 50);
     cluster.run_for(20 * MS);
-    cluster.kill_all();
+    cluster.kill_all(leader, cluster.below(KILL_UNLOCKS.into()));
 }
 
 fn restart_submit_rsm(testbed: &Testbed) {
@@ -141,6 +142,7 @@ fn adversary_rsm(testbed: &Testbed) {
     let repeat_chance = if testbed.chance(0.25) { 0.9 } else { 0.0 };
     let mut calls = AdversaryCalls { last_label: cluster.new_label(), cluster: cluster.clone(), repeat_chance };
     adversary::play(&cluster, &mut calls);
+    adversary::play_fates(&cluster, &mut calls, adversary::ROUNDS.into());
 }
 
 struct AdversaryCalls {
@@ -176,6 +178,13 @@ impl Workload for AdversaryCalls {
             if cluster.keeps(Kind::Operation, 0, || "the test commits a command".to_owned()) {
                 cluster.commit_labeled(|| label);
             }
+        }
+    }
+
+    fn act_out(&mut self, history: &TermHistory) {
+        let cluster = self.cluster.clone();
+        if cluster.act_out(history, &mut |cue| _ = cluster.start_call(cue.server(), self.next_label())) {
+            cluster.finish_calls("every server had received the log of the latest leader");
         }
     }
 

@@ -6,7 +6,7 @@ use labsim::time::Duration;
 use testbed::Testbed;
 
 use super::PART;
-use super::cluster::{Cluster, SUBMIT_THREAD};
+use super::cluster::{Cluster, KILL_UNLOCKS, SUBMIT_THREAD};
 use super::counter::COMMAND_BYTES;
 use super::graded::commit_many;
 use crate::codes::REPLICA_BEHIND;
@@ -66,10 +66,11 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART, 5, "step_kill_rsm", SCRIPTED, |lab| kill(lab))
         .shows("`submit` returns after `kill`")
-        .situation("Calls are waiting at a disconnected leader when all servers are killed. More calls follow.")
+        .situation("Calls are waiting at a disconnected leader when it is killed. More calls race with `kill`.")
         .hints(&[
             "A killed Raft may keep reporting that it is the leader, and may never close the apply channel.",
             "In `kill`, set a flag or drop the waiting calls' senders, and wake those calls.",
+            "Kill Raft before you wake the calls. Otherwise, a new call can begin to wait in between.",
         ]),
     step(PART, 6, "step_snapshot_rsm", SCRIPTED, |lab| snapshot(lab))
         .shows("servers take snapshots and restore them after a restart")
@@ -165,11 +166,14 @@ fn deposed(testbed: &Testbed) {
 
 fn kill(testbed: &Testbed) {
     let cluster = Cluster::start(testbed, 3, None);
-    let leader = stable_leader(&cluster);
-    cluster.disconnect(leader);
-    cluster.start_calls(leader, 3);
-    cluster.run_for(50 * MS);
-    cluster.kill_all();
+    for skipped_unlocks in cluster.rounds(KILL_UNLOCKS) {
+        let leader = stable_leader(&cluster);
+        cluster.disconnect(leader);
+        cluster.start_calls(leader, 3);
+        cluster.run_for(50 * MS);
+        cluster.kill_all(leader, skipped_unlocks.into());
+        outage(&cluster);
+    }
 }
 
 fn snapshot(testbed: &Testbed) {

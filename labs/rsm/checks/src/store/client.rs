@@ -1,6 +1,7 @@
 //! Runs a student's clerk on a client's node, and records its calls.
 
 use labsim::links;
+use labsim::node::Node;
 use labsim::time::Duration;
 use linear::versioned::{Answer, Call};
 use rsm::Clerk;
@@ -36,9 +37,13 @@ impl Cluster {
 }
 
 impl Client {
+    pub(super) fn node(&self) -> Node {
+        self.calls.host().node()
+    }
+
     /// Lets the client reach only `servers`, until `connect_clients` is called.
     pub(super) fn reach(&self, servers: &[usize]) -> &Self {
-        let client = self.calls.host().node();
+        let client = self.node();
         for server in 0..self.cluster.count() {
             let node = self.cluster.node(server);
             for (from, to) in [(client, node), (node, client)] {

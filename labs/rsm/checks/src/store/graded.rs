@@ -212,8 +212,12 @@ fn snapshot_size_vkv(testbed: &Testbed) {
 fn adversary_vkv(testbed: &Testbed) {
     let max_raft_state = if testbed.chance(0.7) { SMALL_LOG } else { None };
     let cluster = Cluster::start(testbed, draw_servers(testbed), max_raft_state);
-    adversary::play(&cluster, &mut AdversaryCalls::new(&cluster));
+    let mut calls = AdversaryCalls::new(&cluster);
+    adversary::play(&cluster, &mut calls);
     if cluster.plays(adversary::ROUNDS.into(), || "a client creates a key during an election".to_owned()) {
         put_during_election(&cluster, &cluster.client(), "new".to_owned());
     }
+    // A duplicate request would add an entry that the history does not expect.
+    cluster.set_faults([]);
+    adversary::play_fates(&cluster, &mut calls, u64::from(adversary::ROUNDS) + 1);
 }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use grading::harness::TermHistory;
 use labsim::decision::Kind;
 use labsim::rand::Stream;
 use labsim::time::Duration;
@@ -139,8 +140,18 @@ impl AdversaryCalls {
         Self { cluster: cluster.clone(), racers, steady, keys: 1 + cluster.below(4), calls_made: 0 }
     }
 
+    fn idle_racer(&mut self) -> Option<&mut (Client, Option<ClientHandle<()>>)> {
+        self.racers.iter_mut().find(|(_, task)| task.as_ref().is_none_or(ClientHandle::is_done))
+    }
+
     /// Generates a random get or put and returns it as a task. Returns `None` if shrinking has removed the call.
     fn draw_call(&mut self) -> Option<impl FnOnce(&mut RecordedClerk) + Send + use<>> {
+        let (description, call) = self.draw_required_call();
+        self.cluster.keeps(Kind::Operation, 0, || description.clone()).then_some(call)
+    }
+
+    /// Generates a random get or put that shrinking cannot remove, and returns its description and its task.
+    fn draw_required_call(&mut self) -> (String, impl FnOnce(&mut RecordedClerk) + Send + use<>) {
         self.calls_made += 1;
         let key = format!("k{}", self.cluster.below(self.keys));
         let value = match self.cluster.below(10) {
@@ -149,8 +160,8 @@ impl AdversaryCalls {
             _ => Some(format!("the value of call {}", self.calls_made)),
         };
         let action = if value.is_some() { "puts" } else { "gets" };
-        let is_kept = self.cluster.keeps(Kind::Operation, 0, || format!("a client {action} {key}"));
-        is_kept.then_some(move |clerk: &mut RecordedClerk| match value {
+        let description = format!("a client {action} {key}");
+        (description, move |clerk: &mut RecordedClerk| match value {
             Some(value) => clerk.write(&key, &value),
             None => _ = clerk.get(&key),
         })
@@ -161,8 +172,7 @@ impl Workload for AdversaryCalls {
     fn start_calls(&mut self, server: usize, count: u64) {
         for _ in 0..count {
             let Some(call) = self.draw_call() else { continue };
-            let idle = self.racers.iter_mut().find(|(_, task)| task.as_ref().is_none_or(ClientHandle::is_done));
-            if let Some((client, task)) = idle {
+            if let Some((client, task)) = self.idle_racer() {
                 *task = Some(client.start(server, call));
             }
         }
@@ -172,6 +182,19 @@ impl Workload for AdversaryCalls {
         let calls = Vec::from_iter((0..count).filter_map(|_| self.draw_call()));
         let connected = self.cluster.connected();
         self.steady.reach(&connected).run(connected[0], |clerk| calls.into_iter().for_each(|call| call(clerk)));
+    }
+
+    fn act_out(&mut self, history: &TermHistory) {
+        let cluster = self.cluster.clone();
+        cluster.act_out(history, &mut |cue| {
+            let (_, call) = self.draw_required_call();
+            if self.idle_racer().is_none() {
+                self.racers.push((cluster.client(), None));
+            }
+            let (client, task) = self.idle_racer().expect("a client was added if none was idle");
+            cue.direct(client.node());
+            *task = Some(client.start(cue.server(), call));
+        });
     }
 
     fn submitting_thread(&self) -> Option<&'static str> {

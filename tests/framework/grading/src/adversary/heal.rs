@@ -46,6 +46,12 @@ pub(super) fn begin_recovery(lab: &Lab) {
     events::begins_recovery();
 }
 
+/// Records that the recovery check has passed, for a test that injects more faults afterwards.
+pub(super) fn end_recovery(lab: &Lab) {
+    lab.findings().note_end_of_recovery();
+    events::ends_recovery();
+}
+
 /// Repairs all faults, and fails the run unless first a bare majority and then all servers make progress.
 pub(super) fn heal_test(director: &mut Director<'_>, allowed: Allowed) {
     repair_all(director);

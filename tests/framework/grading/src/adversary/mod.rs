@@ -15,6 +15,8 @@
 //! The watchers check the servers throughout the run. The adversary itself checks nothing until the last phase: if an
 //! earlier wait times out, the current scenario ends but the run continues.
 //!
+//! The key-value service's tests then continue with the rounds in `history_rounds.rs`.
+//!
 //! Read `recipes.rs` first, and then a scenario such as `figure_8` in `scenarios/logs.rs`, which reproduces Figure 8 of
 //! the paper. `plan.rs` describes a run as data, and `play.rs` executes it.
 //!
@@ -35,6 +37,7 @@ mod director;
 mod down;
 mod fault_profile;
 mod heal;
+mod history_rounds;
 mod injector;
 mod plan;
 mod play;
@@ -53,6 +56,7 @@ pub use self::aimed_scenarios::aimed_scenario;
 pub use self::allowed::Allowed;
 pub use self::background_client::Client;
 pub use self::fault_profile::FaultProfile;
+pub(crate) use self::history_rounds::{HISTORY_ROUNDS, play_history_rounds};
 pub use self::plan::{Episode, Plan};
 pub use self::play::run;
 pub use self::recipes::{RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};

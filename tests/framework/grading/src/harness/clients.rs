@@ -138,25 +138,29 @@ impl RaftGroup {
     /// the test to check.
     pub fn finish<T>(&self, client: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
-        let number = self.client_number(client.node()).expect("the task runs on a client") as u64;
-        self.wait_for(client, || {
-            if labsim::elapsed() + 2 * CHECK_INTERVAL >= TIME_LIMIT {
-                let calls = self.last_calls(number);
-                let since = labsim::elapsed().saturating_sub(ANSWER_TIME);
-                let message =
-                    format!("the run reached its {} s limit while client {} {calls}", TIME_LIMIT.as_secs(), number);
-                self.blame_clerk(number, begun, &message);
-                self.fail_waiting("NoProgress", since, &self.connected(), &message)
-            }
-            let Some((called_at, call)) = self.open_call(number) else { return };
-            let since = called_at.max(begun);
-            if labsim::elapsed() < since + ANSWER_TIME {
-                return;
-            }
-            let message = format!("client {} received no answer to {call} for {} s", number, ANSWER_TIME.as_secs());
+        let node = client.node();
+        self.wait_for(client, || self.check_progress(node, begun))
+    }
+
+    /// Ends the run if `client` has waited too long for an answer. The cluster has been healthy since `begun`.
+    pub(crate) fn check_progress(&self, client: Node, begun: Duration) {
+        let number = self.client_number(client).expect("the task runs on a client") as u64;
+        if labsim::elapsed() + 2 * CHECK_INTERVAL >= TIME_LIMIT {
+            let calls = self.last_calls(number);
+            let since = labsim::elapsed().saturating_sub(ANSWER_TIME);
+            let message =
+                format!("the run reached its {} s limit while client {} {calls}", TIME_LIMIT.as_secs(), number);
             self.blame_clerk(number, begun, &message);
-            self.end(self.timeout_finding(false, since, &self.connected(), &message, Some(called_at)))
-        })
+            self.fail_waiting("NoProgress", since, &self.connected(), &message)
+        }
+        let Some((called_at, call)) = self.open_call(number) else { return };
+        let since = called_at.max(begun);
+        if labsim::elapsed() < since + ANSWER_TIME {
+            return;
+        }
+        let message = format!("client {} received no answer to {call} for {} s", number, ANSWER_TIME.as_secs());
+        self.blame_clerk(number, begun, &message);
+        self.end(self.timeout_finding(false, since, &self.connected(), &message, Some(called_at)))
     }
 
     /// Ends the run if the clerk of a client is the reason why its open call has had no answer since the time `begun`.

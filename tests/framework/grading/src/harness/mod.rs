@@ -44,6 +44,7 @@ mod run_artifacts;
 mod server_lifecycle;
 mod setup;
 mod soft_limits;
+mod term_history;
 mod thread_stalls;
 mod time_faults;
 mod timeout_report;
@@ -63,6 +64,7 @@ pub use self::run_artifacts::RunArtifacts;
 pub(crate) use self::setup::ProgramSettings;
 pub use self::setup::{Service, Setup};
 pub use self::soft_limits::advice;
+pub use self::term_history::{Cue, TermHistory};
 pub(crate) use self::thread_stalls::START_THREAD;
 pub use testbed::{ClientHandle, TIME_LIMIT, Watching};
 
@@ -115,6 +117,8 @@ struct Shared {
     /// For each server, the time until which the test's own service takes no message.
     stalled_until: Vec<Mutex<Duration>>,
     thread_stalls: Arc<Mutex<thread_stalls::ThreadStalls>>,
+    /// True once a leader has stepped down while a history of terms kept it cut off.
+    steps_down_when_cut_off: AtomicBool,
     clients: Clients,
     snapshot_receivers: compaction_checks::Receivers,
     watchers: Arc<Mutex<Watchers>>,
@@ -208,6 +212,7 @@ impl RaftGroup {
                 paused: (0..setup.servers).map(|_| AtomicBool::new(false)).collect(),
                 stalled_until: (0..setup.servers).map(|_| Mutex::default()).collect(),
                 thread_stalls: Arc::default(),
+                steps_down_when_cut_off: AtomicBool::new(false),
                 clients: Clients::default(),
                 snapshot_receivers: Arc::default(),
                 watchers: Arc::new(Mutex::new(watchers)),
@@ -316,6 +321,11 @@ impl RaftGroup {
     /// Returns which service runs on top of Raft on each server.
     pub fn service(&self) -> Service {
         self.shared.service
+    }
+
+    /// Returns true if the key-value service may answer a get without a log entry.
+    pub(crate) fn reads_by_index(&self) -> bool {
+        self.shared.reads_by_index
     }
 
     /// Returns the number of the one scenario that the test is restricted to, or `None` if it runs all of them.

@@ -2,8 +2,10 @@
 
 use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Service, Setup, test};
 use crate::adversary::{
-    Plan, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe, run,
+    HISTORY_ROUNDS, Plan, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe,
+    play_history_rounds, run,
 };
+use crate::harness::Lab;
 use crate::watch::Goal;
 
 /// The size in bytes at which the key-value service takes a snapshot, in the tests that ask for snapshots.
@@ -26,10 +28,10 @@ pub(super) const TESTS: &[LabTest] = &[
     test(PART_2E, "adversary_2e", drawn(|seed| setup(&RECIPE_2E, seed)), |lab| run(lab, &RECIPE_2E))
         .shows("membership changes interrupted by targeted faults")
         .must_see(&[Goal::LeaderDeposed, Goal::Conflict, Goal::SnapshotInstalled]),
-    test(PART_3A, "adversary_3a", drawn(|seed| key_value(&RECIPE_3A, seed)), |lab| run(lab, &RECIPE_3A))
+    test(PART_3A, "adversary_3a", drawn(|seed| key_value(&RECIPE_3A, seed)), |lab| run_service(lab, &RECIPE_3A))
         .shows("targeted faults, with duplicated and delayed client requests")
         .must_see(&[Goal::LeaderDeposed]),
-    test(PART_3B, "adversary_3b", drawn(|seed| key_value(&RECIPE_3B, seed)), |lab| run(lab, &RECIPE_3B))
+    test(PART_3B, "adversary_3b", drawn(|seed| key_value(&RECIPE_3B, seed)), |lab| run_service(lab, &RECIPE_3B))
         .shows("snapshots, with duplicated and delayed client requests")
         .must_see(&[Goal::LeaderDeposed, Goal::SnapshotInstalled]),
 ];
@@ -37,10 +39,19 @@ pub(super) const TESTS: &[LabTest] = &[
 /// The adversary's recipe (its choice of faults) for each test in [`TESTS`], in the same order.
 const RECIPES: [&Recipe; 7] = [&RECIPE_2A, &RECIPE_2B, &RECIPE_2C, &RECIPE_2D, &RECIPE_2E, &RECIPE_3A, &RECIPE_3B];
 
-/// Returns the recipe (choice of faults) of the adversary test with this name, or `None` for any other test.
-pub(super) fn recipe(name: &str) -> Option<&'static Recipe> {
-    let number = TESTS.iter().position(|test| test.name == name)?;
-    Some(RECIPES[number])
+/// Returns the names of the scenarios of the adversary test with this name. Any other test has none.
+pub(super) fn scenarios(name: &str) -> Vec<&'static str> {
+    let Some((test, recipe)) = TESTS.iter().zip(RECIPES).find(|(test, _)| test.name == name) else { return Vec::new() };
+    let mut names = Vec::from_iter(recipe.scenarios().map(|kind| kind.name()));
+    if [PART_3A, PART_3B].contains(&test.part) {
+        names.extend(HISTORY_ROUNDS);
+    }
+    names
+}
+
+fn run_service(lab: &Lab, recipe: &Recipe) {
+    run(lab, recipe);
+    play_history_rounds(lab, recipe);
 }
 
 /// Returns a cluster setup that varies from run to run: `draw` computes it from each run's seed.

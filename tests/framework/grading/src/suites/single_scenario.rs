@@ -17,8 +17,7 @@ impl LabTest {
     /// Returns the names of this test's scenarios (scripted sequences of faults), in the order of their numbers. Only
     /// adversary tests have any.
     pub fn scenarios(&self) -> Vec<&'static str> {
-        let recipe = adversary::recipe(self.name);
-        recipe.map_or_else(Vec::new, |recipe| recipe.scenarios().map(|kind| kind.name()).collect())
+        adversary::scenarios(self.name)
     }
 
     /// Returns a variant of this fault-injecting test that runs only the scenario with this number.

@@ -164,6 +164,7 @@ impl Testbed {
     /// Records the resource usage and the coverage of all groups, after the test has finished.
     #[doc(hidden)]
     pub fn sum_up_groups(&self) {
+        self.findings().forget_round();
         let groups = self.state.groups.lock().clone();
         for state in groups {
             Arc::clone(&state.program).sum_up(&self.group_of(state));

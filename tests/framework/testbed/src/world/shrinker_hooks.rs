@@ -50,6 +50,7 @@ impl Testbed {
     #[doc(hidden)]
     pub fn begin_round(&self, number: u64) {
         self.state.decisions.lock().round = number.wrapping_add(1);
+        self.findings().forget_round();
     }
 
     /// Yields the numbers `0..count` for the iterations (rounds) of a test's main loop, and skips those that shrinking

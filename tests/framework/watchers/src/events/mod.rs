@@ -33,6 +33,7 @@
 //! | `kill` | `server` | the test finishes and calls `Raft::kill` |
 //! | `diversion` | `call`, `leg`, `fate` (as text) | a scenario drops, delays or duplicates the message that was just sent |
 //! | `recovery` | | the faults are over, and the final recovery check begins |
+//! | `recovered` | | that check has passed, and the test continues with histories of terms |
 //! | `clock` | `server`, `percent` | the speed of the server's clock changes (`due_us` is measured on that clock) |
 //!
 //! The `server` field holds a node number. The servers in `vote`, `candidate`, `peers`, `old` and `new` are numbered
@@ -48,6 +49,6 @@ pub use testbed::events::{checks, finding, invokes, results, violation, warning}
 
 pub(crate) use self::recorder::members;
 pub use self::recorder::{
-    Recorder, amend, applies, begins_recovery, calls, diverts, drifts, explains, follow_values, installs, kills,
-    results_in, returns, short_digest, transfers_snapshot,
+    Recorder, amend, applies, begins_recovery, calls, diverts, drifts, ends_recovery, explains, follow_values,
+    installs, kills, results_in, returns, short_digest, transfers_snapshot,
 };

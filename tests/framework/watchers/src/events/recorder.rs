@@ -395,6 +395,12 @@ pub fn begins_recovery() {
     record::emit_as(Class::Milestone, "recovery", Vec::new);
 }
 
+/// Records that the recovery check has passed, and that the test continues.
+#[doc(hidden)]
+pub fn ends_recovery() {
+    record::emit_as(Class::Milestone, "recovered", Vec::new);
+}
+
 /// Returns the `digest` field for a command, with the same value as in `append` events.
 fn digested(command: &Bytes) -> Field {
     ("digest", digest_of(command.clone()).into())

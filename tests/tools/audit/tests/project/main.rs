@@ -53,6 +53,7 @@ mod stale_read_example;
 mod stall_stories;
 mod starter;
 mod std_hints;
+mod term_histories;
 mod testbed;
 mod tests_readme;
 mod unanswered_calls;

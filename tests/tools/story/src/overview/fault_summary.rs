@@ -10,7 +10,7 @@ use labsim::record::Record;
 use raft_interface::ServerId;
 
 use crate::Story;
-use crate::events::What::{Crash, Link, Pause, Recovery, Restart, Resume};
+use crate::events::What::{Crash, Link, Pause, Recovered, Recovery, Restart, Resume};
 use crate::events::descriptions::{names, seconds};
 use crate::events::{ClusterState, GroupRecord, LinkChange, Trace, TypedEvent, link_changes};
 
@@ -24,7 +24,7 @@ pub(crate) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &
         let server = event.node.filter(|node| (node.0 as usize) < servers)?;
         Some((event.number, event.at, format!("{server} {}", trace.words(event))))
     };
-    let recovery = events.iter().find(is!(Recovery));
+    let recovery = events.iter().rfind(is!(Recovery | Recovered)).filter(is!(Recovery));
     let of_links = |LinkChange { event, before, after }| {
         let now = Some(partition(&after)).filter(|now| *now != partition(&before))?;
         let is_in_recovery = recovery.is_some_and(|recovery| recovery.number < event.number);

@@ -48,6 +48,7 @@ fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<Step> {
     let chapter = |event: Event<'a>| {
         cluster.step(event);
         is_in_recovery |= matches!(event.what, What::Recovery);
+        is_in_recovery &= !matches!(event.what, What::Recovered);
         if let Some(text) = event.diversion().and_then(|_| trace.sentence(event)) {
             return Some((Topic::Diversion, step(event, text)));
         }

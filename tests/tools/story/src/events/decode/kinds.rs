@@ -59,6 +59,7 @@ pub(super) fn decode(event: &Event) -> What<'_> {
         }
         "membership" => What::Membership { first_members: first_members(event) },
         "recovery" => What::Recovery,
+        "recovered" => What::Recovered,
         "kill" => What::Kill,
         "warning" => What::Warning,
         "violation" | "fail" => What::End,

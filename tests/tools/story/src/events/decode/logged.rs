@@ -15,6 +15,7 @@ pub(in crate::events) fn words(event: &Event) -> String {
         "duplicate" => format!("{} of call {call} is duplicated", text("method")),
         "diversion" => format!("call {call}: the scenario {}", text("fate")),
         "recovery" => "the final recovery check begins".to_owned(),
+        "recovered" => "the recovery check has passed".to_owned(),
         "return" => match event.number_of("index").zip(event.number_of("term")) {
             Some((index, term)) => format!("accepted: index {index}, term {term}"),
             None => "not accepted".to_owned(),

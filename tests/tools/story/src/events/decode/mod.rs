@@ -78,6 +78,7 @@ pub(crate) enum What<'a> {
     Group { name: Option<&'a str>, first: u64, servers: u64, is_raft: bool },
     Membership { first_members: Option<usize> },
     Recovery,
+    Recovered,
     Kill,
     Warning,
     /// The end of the run, caused by a finding or by a failure that labsim reports.
