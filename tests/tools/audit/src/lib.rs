@@ -7,7 +7,7 @@
 //! | [`cli_testing`] | Runs commands for this package's tests |
 //! | [`habits`] | Adds harmless habits to sample student programs, and measures the penalties |
 //! | [`hostile`] | Defines deliberately misbehaving programs and their expected reports |
-//! | [`mutants`] | Runs the tests on a random sample of mechanical changes to a correct Raft |
+//! | [`mutants`] | Runs the tests on a random sample of mechanical changes to correct solutions |
 //!
 //! This package's tests cover the project as a whole: its commands, documentation, crate structure, and handling of
 //! misbehaving programs.

@@ -1,6 +1,7 @@
-//! Implements `lab mutants`, which grades mutants of a correct Raft and compares the results with the recorded
+//! Implements `lab mutants`, which grades mutants of correct solutions and compares the results with the recorded
 //! verdicts.
 
+use std::path::Path;
 use std::process::ExitCode;
 
 use clap::Args;
@@ -9,21 +10,31 @@ use grading::check::Kind;
 use runner::cli::{print, processors, with_own_code, workspace};
 
 use course::catalog::{MeasuredReport, ScratchCopy};
-use course::mutants::{FILE, Grader, Mutant, MutantList, Verdict};
+use course::habits::Program;
+use course::mutants::{Grader, Mutant, MutantList, Verdict};
 
-/// Run the 2A to 2D tests on randomly sampled mutants of a correct Raft, stopping at each mutant's first failure
+/// The solution that mutant numbers refer to if `--solution` is omitted.
+const DEFAULT_SOLUTION: &str = "raft";
+
+/// Run the graded tests on randomly sampled mutants of correct solutions, stopping at each mutant's first failure
 #[derive(Args)]
 pub(crate) struct Mutants {
-    /// The mutants to grade, as numbered in tests/suites/raft/solutions/handout.mutants [default: all that compile]
+    /// The mutants to grade, as numbered in the solution's .mutants file [default: all that compile]
     #[arg(value_name = "NUMBER")]
     numbers: Vec<usize>,
+    /// Grade only the mutants of this solution, as named in its lab.toml [default: all, or raft if numbers are given]
+    #[arg(long, value_name = "NAME")]
+    solution: Option<String>,
     /// Grade only the mutants that have survived so far
     #[arg(long, conflicts_with = "numbers")]
     survivors: bool,
     /// Use at most N seeds per test, for a quick check [default: as many as grading uses]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     seeds: Option<u64>,
-    /// Save the results in the mutant list
+    /// Skip checking where each failure's report points, which saves time
+    #[arg(long)]
+    no_reports: bool,
+    /// Save the results in the mutant lists
     #[arg(long)]
     record: bool,
     /// How many test runs to execute in parallel [default: one per CPU]
@@ -31,42 +42,70 @@ pub(crate) struct Mutants {
     jobs: Option<u16>,
 }
 
+/// The results of the mutants that have been graded so far.
+#[derive(Default)]
+struct Tally {
+    verdicts: Vec<Verdict>,
+    reports: Vec<MeasuredReport>,
+    has_errors: bool,
+}
+
 impl Mutants {
     pub(crate) fn execute(self) -> Result<ExitCode, String> {
         let root = workspace()?;
-        let list = MutantList::load(&root)?;
-        let count = list.mutants.len();
-        if let Some(number) = self.numbers.iter().find(|number| !(1..=count).contains(*number)) {
-            return Err(format!("there is no mutant {number}; {FILE} lists mutants 1 to {count}"));
-        }
+        let lists = self.load_lists(&root)?;
         with_own_code()?;
         let workers = self.jobs.map_or_else(processors, usize::from);
-        let grader = Grader::new(ScratchCopy::open(&root)?, self.seeds, workers);
+        let grader = Grader::new(ScratchCopy::open(&root)?, self.seeds, workers).with_reports(!self.no_reports);
 
-        let (mut verdicts, mut is_as_listed) = (Vec::new(), true);
-        let mut reports = Vec::new();
+        let mut tally = Tally::default();
+        for list in &lists {
+            print(&format!("{} ({})\n", list.solution.name, list.file()));
+            self.grade_list(&grader, list, &mut tally)?;
+        }
+        if !self.no_reports {
+            print(&format!("report locations: {}\n", MeasuredReport::summary(&Vec::from_iter(&tally.reports))));
+        }
+        for verdict in Verdict::ALL {
+            let count = tally.verdicts.iter().filter(|other| **other == verdict).count();
+            print(&format!("{}: {count} of {}\n", verdict.words(), tally.verdicts.len()));
+        }
+        Ok(if tally.has_errors { ExitCode::from(Kind::Harness.exit_code()) } else { ExitCode::SUCCESS })
+    }
+
+    /// Reads the lists that the arguments select, and checks that the requested mutants exist.
+    fn load_lists(&self, root: &Path) -> Result<Vec<MutantList>, String> {
+        if self.solution.is_none() && self.numbers.is_empty() {
+            return MutantList::load_all(root);
+        }
+        let name = self.solution.as_deref().unwrap_or(DEFAULT_SOLUTION);
+        let list = MutantList::load(root, Program::named(name)?)?;
+        let count = list.mutants.len();
+        if let Some(number) = self.numbers.iter().find(|number| !(1..=count).contains(*number)) {
+            return Err(format!("there is no mutant {number}; {} lists mutants 1 to {count}", list.file()));
+        }
+        Ok(vec![list])
+    }
+
+    /// Grades the selected mutants in `list`, prints each result, and adds it to `tally`.
+    fn grade_list(&self, grader: &Grader, list: &MutantList, tally: &mut Tally) -> Result<(), String> {
         for mutant in list.mutants.iter().filter(|mutant| self.selects(mutant)) {
-            let (verdict, result, report) = grader.grade(mutant)?;
+            let (verdict, result, report) = grader.grade(&list.solution, mutant)?;
             print(&format!("{:>3}  {}\n     {result}\n", mutant.number, mutant.title));
             if let Some(report) = report {
                 print(&format!("     location: {}\n", report.accuracy.name()));
-                reports.push(report);
+                tally.reports.push(report);
             }
             if self.record {
                 list.record(mutant.number, &result)?;
             }
-            if let Some(objection) = self.objection(mutant, verdict) {
+            if let Some(objection) = self.objection(list, mutant, verdict) {
                 print(&format!("     error: {objection}\n"));
-                is_as_listed = false;
+                tally.has_errors = true;
             }
-            verdicts.push(verdict);
+            tally.verdicts.push(verdict);
         }
-        print(&format!("report locations: {}\n", MeasuredReport::summary(&Vec::from_iter(&reports))));
-        for verdict in Verdict::ALL {
-            let count = verdicts.iter().filter(|other| **other == verdict).count();
-            print(&format!("{}: {count} of {}\n", verdict.words(), verdicts.len()));
-        }
-        Ok(if is_as_listed { ExitCode::SUCCESS } else { ExitCode::from(Kind::Harness.exit_code()) })
+        Ok(())
     }
 
     fn selects(&self, mutant: &Mutant) -> bool {
@@ -79,11 +118,11 @@ impl Mutants {
 
     /// Says what is wrong if `mutant` gets this `verdict`. With `--seeds`, a mutant may escape the run that finds it in
     /// grading, so only a new failure is wrong, unless the result is recorded.
-    fn objection(&self, mutant: &Mutant, verdict: Verdict) -> Option<String> {
+    fn objection(&self, list: &MutantList, mutant: &Mutant, verdict: Verdict) -> Option<String> {
         if self.seeds.is_some() && !self.record && verdict != Verdict::Fails {
             None
         } else if verdict == Verdict::Survives && mutant.harmless.is_none() {
-            Some(format!("the mutant survived; improve the tests or add a `# Harmless: WHY` line to {FILE}"))
+            Some(format!("the mutant survived; improve the tests or add a `# Harmless: WHY` line to {}", list.file()))
         } else if verdict != mutant.verdict && !self.record {
             Some(format!("the recorded verdict is `{}`; use --record to accept the new one", mutant.verdict.words()))
         } else {

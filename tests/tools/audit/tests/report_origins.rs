@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use course::catalog::{self, Assertions, Bug, Edit, ScratchCopy};
+use course::habits::Program;
 use course::mutants;
 use parking_lot::Mutex;
 
@@ -68,7 +69,7 @@ impl Report {
 /// Builds `lab` with a bug in any solution. A bug in the Raft that follows the handouts needs no services.
 fn build(copy: &ScratchCopy, bug: &Bug) -> Result<PathBuf, String> {
     if bug.edits[0].file.contains("/raft/solutions/handout/") {
-        copy.build_changed(|files| mutants::stand_in(&bug.edits, files))
+        copy.build_changed(|files| mutants::stand_in(Program::named("raft")?, &bug.edits, files))
     } else {
         copy.build(bug, Assertions::Removed)
     }

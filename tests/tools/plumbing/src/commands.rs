@@ -37,7 +37,7 @@ pub const ALL: &[Subcommand] = &[
     row(Program::AUDIT, "bugs", "Inject known bugs into the solution and see which tests catch them"),
     row(Program::AUDIT, "generate", "Regenerate files from the lab manifests"),
     row(Program::AUDIT, "habits", "Measure how harmless coding habits affect the score"),
-    row(Program::AUDIT, "mutants", "Mutate a correct Raft and see which mutants the tests catch"),
+    row(Program::AUDIT, "mutants", "Mutate correct solutions and see which mutants the tests catch"),
     row(Program::AUDIT, "starter", "Create a student workspace without the solution"),
     row(Program::AUDIT, "package", "Package the `lab` command for students, without the solution"),
     row(Program::AUDIT, "new", "Create a new lab from a template"),

@@ -42,6 +42,18 @@ pub fn programs() -> &'static [Program] {
 pub(super) const VARIABLE: &str = "RAFTLAB_HABITS";
 
 impl Program {
+    /// Returns the program of the `[[solution]]` table with this name.
+    ///
+    /// # Errors
+    ///
+    /// If no lab manifest has such a table.
+    pub fn named(name: &str) -> Result<&'static Self, String> {
+        programs().iter().find(|program| program.name == name).ok_or_else(|| {
+            let names = Vec::from_iter(programs().iter().map(|program| program.name));
+            format!("there is no solution `{name}`; the lab manifests list {}", names.join(", "))
+        })
+    }
+
     /// Puts this sample student program in place of the solution's crate in `files`, the contents of a workspace copy.
     /// First applies the source edits of all `habits` that belong to this program.
     pub fn stand_in(&self, files: &mut Files, habits: &[Habit]) -> Result<(), String> {

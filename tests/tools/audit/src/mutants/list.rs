@@ -1,7 +1,8 @@
-//! Reads the list of mutants, and records their results in it.
+//! Reads a solution's list of mutants, and records their results in it.
 //!
-//! The file starts with a comment that explains how the mutants were sampled. Each mutant then has a header and an
-//! [`Edit`]. If a mutant survives the tests, its header also explains why it is harmless.
+//! The list for the solution in `FOLDER` is the file `FOLDER.mutants`. It starts with a line that names the folder, and
+//! a comment that explains how the mutants were sampled. Each mutant then has a header and an [`Edit`]. Every list
+//! numbers its mutants from 1. If a mutant survives the tests, its header also explains why it is harmless.
 //!
 //! ```text
 //! # Mutant 7: replace > with >= in State::advance_commit
@@ -16,11 +17,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::catalog::{Edit, header_parser};
+use crate::habits::{Program, programs};
 
-/// The path of the list of mutants, relative to the workspace root.
-pub const FILE: &str = "tests/suites/raft/solutions/handout.mutants";
-/// The first line of the list, with the version of its format.
-const FIRST_LINE: &str = "# Mutants of tests/suites/raft/solutions/handout, for `cargo lab mutants`. Version 1";
 /// The text with which the header of each mutant begins.
 const MUTANT: &str = "# Mutant ";
 /// The text with which the line of a mutant's result begins.
@@ -54,10 +52,10 @@ impl Verdict {
     }
 }
 
-/// One change of the Raft, with the result that the list has for it.
+/// One change to a solution, with the result that the list has for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Mutant {
-    /// The mutant's position in the draw, from 1 on.
+    /// The mutant's position in its list, starting at 1.
     pub number: usize,
     /// The description that cargo-mutants gives of the change.
     pub title: String,
@@ -69,47 +67,80 @@ pub struct Mutant {
     pub edits: Vec<Edit>,
 }
 
-/// The list of mutants of a workspace.
+/// The list of mutants of one solution.
 #[derive(Debug)]
 pub struct MutantList {
+    /// The solution that the mutants change.
+    pub solution: Program,
     /// The mutants, in the order of the draw.
     pub mutants: Vec<Mutant>,
     path: PathBuf,
 }
 
 impl MutantList {
-    /// Reads the list of a workspace.
+    /// Reads the list of every solution that has one, in the order of the course.
     ///
     /// # Errors
     ///
-    /// If the list is malformed, or a mutant no longer fits the source that it changes.
-    pub fn load(workspace: &Path) -> Result<Self, String> {
-        let path = workspace.join(FILE);
-        let text = fs::read_to_string(&path).map_err(|error| format!("{FILE}: {error}"))?;
+    /// If [`Self::load`] rejects a list, or there is no list.
+    pub fn load_all(workspace: &Path) -> Result<Vec<Self>, String> {
+        let mut lists = Vec::new();
+        for solution in programs() {
+            if workspace.join(list_file(solution)).exists() {
+                lists.push(Self::load(workspace, solution)?);
+            }
+        }
+        if lists.is_empty() {
+            return Err("no solution has a `.mutants` file beside its folder".to_owned());
+        }
+        Ok(lists)
+    }
+
+    /// Reads the list of one solution.
+    ///
+    /// # Errors
+    ///
+    /// If the list is missing or malformed, or a mutant no longer fits the source that it changes.
+    pub fn load(workspace: &Path, solution: &Program) -> Result<Self, String> {
+        let file = list_file(solution);
+        let path = workspace.join(&file);
+        let text = fs::read_to_string(&path).map_err(|error| format!("{file}: {error}"))?;
         let lines: Vec<&str> = text.lines().collect();
         // A list of an earlier release names the folder in which the Raft lay then.
         let present = |line: &&str| Vec::from_iter(line.split(' ').map(course_config::present_path)).join(" ");
-        if lines.first().map(present).as_deref() != Some(FIRST_LINE) {
-            return Err(format!("{FILE} must begin with the line: {FIRST_LINE}"));
+        let first_line = format!("# Mutants of {}, for `cargo lab mutants`. Version 1", solution.folder);
+        if lines.first().map(present).as_ref() != Some(&first_line) {
+            return Err(format!("{file} must begin with the line: {first_line}"));
         }
         let starts: Vec<usize> = (0..lines.len()).filter(|at| lines[*at].starts_with(MUTANT)).collect();
         let read = |(number, start): (usize, &usize)| {
             let block = lines[*start..starts.get(number).copied().unwrap_or(lines.len())].join("\n");
             let mutant = Mutant::parse(number, block.trim_end(), start + 1);
             let mutant = mutant.and_then(|mutant| mutant.check_fit(workspace).map(|()| mutant));
-            mutant.map_err(|error| format!("{FILE}:{}: mutant {number}: {error}", start + 1))
+            mutant.map_err(|error| format!("{file}:{}: mutant {number}: {error}", start + 1))
         };
-        Ok(Self { mutants: (1..).zip(&starts).map(read).collect::<Result<_, _>>()?, path })
+        let mutants = (1..).zip(&starts).map(read).collect::<Result<_, _>>()?;
+        Ok(Self { solution: *solution, mutants, path })
+    }
+
+    /// Returns the path of this list, relative to the workspace root.
+    pub fn file(&self) -> String {
+        list_file(&self.solution)
     }
 
     /// Replaces the result of the mutant `number` in the file.
     pub fn record(&self, number: usize, result: &str) -> Result<(), String> {
-        let text = fs::read_to_string(&self.path).map_err(|error| format!("{FILE}: {error}"))?;
+        let file = self.file();
+        let text = fs::read_to_string(&self.path).map_err(|error| format!("{file}: {error}"))?;
         let (mut lines, new_line) = (Vec::from_iter(text.lines()), format!("{RESULT}{result}"));
         let line = lines.iter_mut().filter(|line| line.starts_with(RESULT)).nth(number - 1);
-        *line.ok_or_else(|| format!("{FILE} contains no result for mutant {number}"))? = &new_line;
-        fs::write(&self.path, lines.join("\n") + "\n").map_err(|error| format!("{FILE}: {error}"))
+        *line.ok_or_else(|| format!("{file} contains no result for mutant {number}"))? = &new_line;
+        fs::write(&self.path, lines.join("\n") + "\n").map_err(|error| format!("{file}: {error}"))
     }
+}
+
+fn list_file(solution: &Program) -> String {
+    format!("{}.mutants", solution.folder)
 }
 
 impl Mutant {
@@ -145,6 +176,10 @@ impl Mutant {
 mod tests {
     use super::*;
 
+    const RAFT: Program =
+        Program { name: "raft", folder: "tests/suites/raft/solutions/handout", replaces: "raft/src", parts: &[] };
+    const FILE: &str = "tests/suites/raft/solutions/handout.mutants";
+    const FIRST_LINE: &str = "# Mutants of tests/suites/raft/solutions/handout, for `cargo lab mutants`. Version 1";
     const TWO_MUTANTS: &str = "
 # Mutant 1: replace < with > in f
 # Result: fails: no-leader in reelection_2a --seed 0
@@ -173,7 +208,7 @@ with     a <= b
     fn recording_a_result_changes_only_its_line() {
         let text = format!("{FIRST_LINE}\n{TWO_MUTANTS}");
         let root = workspace(&text, "if a < b {}");
-        let list = MutantList::load(root.path()).unwrap();
+        let list = MutantList::load(root.path(), &RAFT).unwrap();
         let read = Vec::from_iter(list.mutants.iter().map(|mutant| (mutant.verdict, mutant.harmless.as_deref())));
         assert_eq!(read, [(Verdict::Fails, None), (Verdict::Survives, Some("The two numbers always differ."))]);
 
@@ -192,7 +227,7 @@ with     a <= b
             (text.replace("survives", "lives"), "a < b", ":9: mutant 2: a result must begin with"),
             (text.replace("Mutant 2", "Mutant 3"), "a < b", "must have the form `# Mutant 2"),
         ] {
-            let error = MutantList::load(workspace(&list, source).path()).unwrap_err();
+            let error = MutantList::load(workspace(&list, source).path(), &RAFT).unwrap_err();
             assert!(error.contains(expected), "{error}");
         }
     }

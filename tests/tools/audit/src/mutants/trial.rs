@@ -13,26 +13,19 @@ use super::list::{Mutant, Verdict};
 use crate::catalog::{Edit, MeasuredReport, ScratchCopy, make_edits, substitute};
 use crate::habits::Program;
 
-/// The Raft that is mutated.
-const RAFT: Program = Program {
-    name: "raft",
-    folder: "tests/suites/raft/solutions/handout",
-    replaces: "raft/src",
-    parts: &["2a", "2b", "2c", "2d"],
-};
-/// The wall time after which a run counts as hanging. The longest run of the unchanged Raft takes about two seconds.
+/// The wall time after which a run counts as hanging. The longest run of an unchanged solution takes a few seconds.
 const WALL_LIMIT: Duration = Duration::from_secs(20);
-/// The settings that shorten the build of two crates that are built again for each mutant.
+/// The settings that shorten the rebuild for each mutant.
 const QUICK_BUILD: &[&str] = &[
     "profile.dev.package.raft.debug=false",
     "profile.dev.package.tests.debug=false",
     "profile.dev.package.tests.strip='debuginfo'",
 ];
 
-/// Returns the tests that grade a mutant, which are those of the parts 2A to 2D. The swarm tests come last, so
-/// that a change of their generator leaves most recorded results true.
-fn graded_tests() -> Vec<&'static LabTest> {
-    let mut tests = Vec::from_iter(suites::all().filter(|test| RAFT.parts.contains(&test.part.name)));
+/// Returns the tests that grade the mutants of `solution`. The swarm tests come last, so that a change of their
+/// generator leaves most recorded results true.
+fn graded_tests(solution: &Program) -> Vec<&'static LabTest> {
+    let mut tests = Vec::from_iter(suites::all().filter(|test| solution.parts.contains(&test.part.name)));
     tests.sort_by_key(|test| test.generated_script(0).is_some());
     tests
 }
@@ -41,8 +34,9 @@ fn graded_tests() -> Vec<&'static LabTest> {
 #[derive(Debug)]
 pub struct Grader {
     copy: ScratchCopy,
-    jobs: Jobs,
+    seeds: u64,
     workers: usize,
+    measures_reports: bool,
 }
 
 impl Grader {
@@ -50,58 +44,77 @@ impl Grader {
     pub fn new(copy: ScratchCopy, seeds: Option<u64>, workers: usize) -> Self {
         Self {
             copy: copy.with_cargo_config(QUICK_BUILD),
-            jobs: seed_by_seed(&graded_tests(), seeds.unwrap_or(u64::MAX)),
+            seeds: seeds.unwrap_or(u64::MAX),
             workers,
+            measures_reports: true,
         }
+    }
+
+    /// Sets whether the report of each failure is measured. That often takes longer than finding the failure.
+    #[must_use]
+    pub fn with_reports(self, measures_reports: bool) -> Self {
+        Self { measures_reports, ..self }
     }
 
     /// Returns the verdict on `mutant` and a description of the result. The description names the run with the first
     /// failure, or with the first warning if none failed. For a survivor, it gives the number of runs. For a failure,
-    /// this also returns the measured report.
-    pub fn grade(&self, mutant: &Mutant) -> Result<(Verdict, String, Option<MeasuredReport>), String> {
-        match self.copy.build_changed(|files| stand_in(&mutant.edits, files)) {
-            Ok(lab) => self.run(&lab, mutant),
-            Err(error) if error.contains(&format!("--> {}/", RAFT.replaces)) => {
+    /// this also returns the measured report, unless reports are turned off.
+    pub fn grade(
+        &self,
+        solution: &Program,
+        mutant: &Mutant,
+    ) -> Result<(Verdict, String, Option<MeasuredReport>), String> {
+        match self.copy.build_changed(|files| stand_in(solution, &mutant.edits, files)) {
+            Ok(lab) => self.run(&lab, solution, mutant),
+            Err(error) if error.contains(&format!("--> {}/", solution.replaces)) => {
                 Ok((Verdict::DoesNotCompile, Verdict::DoesNotCompile.words().to_owned(), None))
             }
             Err(error) => Err(error),
         }
     }
 
-    fn run(&self, lab: &Path, mutant: &Mutant) -> Result<(Verdict, String, Option<MeasuredReport>), String> {
+    fn run(
+        &self,
+        lab: &Path,
+        solution: &Program,
+        mutant: &Mutant,
+    ) -> Result<(Verdict, String, Option<MeasuredReport>), String> {
+        let jobs = seed_by_seed(&graded_tests(solution), self.seeds);
         let limits = Limits { wall: WALL_LIMIT, ..Limits::default() };
         let mut pool = Pool::new(&Setting { program: Some(lab.to_owned()), limits, ..Setting::of(self.workers) });
-        let mut result = Ok((Verdict::Survives, format!("{} {} runs", Verdict::Survives.words(), self.jobs.len())));
+        let mut result = Ok((Verdict::Survives, format!("{} {} runs", Verdict::Survives.words(), jobs.len())));
         let mut failed = None;
         let each = |Report { run, .. }: Report| {
             failed = run.finding().map(|_| run.job);
             let found = |verdict: Verdict, code| Ok((verdict, format!("{}: {code} in {}", verdict.words(), run.job)));
             match (&run.outcome, run.warnings.first()) {
-                (Outcome::Failed(failure), _) => result = found(Verdict::Fails, failure.finding.code),
+                (Outcome::Failed(failure), _) => result = found(Verdict::Fails, failure.finding.definition()),
                 (Outcome::Unknown(why), _) => result = Err(format!("{} has no verdict: {why}", run.job)),
                 (_, Some(warning)) if matches!(result, Ok((Verdict::Survives, _))) => {
-                    result = found(Verdict::Warned, warning.code);
+                    result = found(Verdict::Warned, warning.definition());
                 }
                 _ => {}
             }
             let should_continue = matches!(result, Ok((Verdict::Survives | Verdict::Warned, _)));
             if should_continue { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
         };
-        pool.sweep(&self.jobs, &mut FailFast::default(), |_, _| {}, each)?;
+        pool.sweep(&jobs, &mut FailFast::default(), |_, _| {}, each)?;
         let (verdict, words) = result?;
+        let failed = failed.filter(|_| self.measures_reports);
         let report = failed.map(|job| self.copy.measure_report(lab, &job.to_string(), &mutant.edits)).transpose()?;
         Ok((verdict, words, report))
     }
 }
 
-/// Applies `edits` to the Raft that follows the handouts, and puts it in place of the solution's Raft in `files`. The
-/// crates on top of Raft are rebuilt each time and never run, so their skeletons take the place of their solutions.
-pub fn stand_in(edits: &[Edit], files: &mut Files) -> Result<(), String> {
+/// Applies `edits` to `solution`, and puts it in place of the reference solution in `files`. The crates that build on it
+/// are rebuilt each time and never run, so their skeletons take the place of their solutions.
+pub fn stand_in(solution: &Program, edits: &[Edit], files: &mut Files) -> Result<(), String> {
     make_edits(files, edits)?;
-    let mut replacements = std::collections::BTreeSet::from([(RAFT.folder.to_owned(), RAFT.replaces.to_owned())]);
+    let mut replacements =
+        std::collections::BTreeSet::from([(solution.folder.to_owned(), solution.replaces.to_owned())]);
     for part in &grading::suites::course().parts {
         let sources = format!("{}/src", part.package);
-        if sources != RAFT.replaces && part.needs.iter().any(|needed| RAFT.parts.contains(&needed.as_str())) {
+        if sources != solution.replaces && part.needs.iter().any(|needed| solution.parts.contains(&needed.as_str())) {
             replacements.insert((format!("{}/skeleton/src", part.package), sources));
         }
     }
@@ -129,7 +142,7 @@ mod tests {
 
     #[test]
     fn a_mutant_gets_the_runs_of_a_graded_run_seed_by_seed() {
-        let tests = graded_tests();
+        let tests = graded_tests(Program::named("raft").unwrap());
         let jobs = seed_by_seed(&tests, u64::MAX);
         assert_eq!(jobs.len(), tests.iter().map(|test| test.seeds()).sum::<u64>());
         assert!(jobs.iter().is_sorted_by_key(|job| job.seed));
@@ -146,7 +159,7 @@ mod tests {
             ("raft/src/peer.rs", ""),
         ];
         let mut files: Files = sources.into_iter().map(|(path, text)| (path.into(), text.into())).collect();
-        stand_in(&mutant.edits, &mut files).unwrap();
+        stand_in(Program::named("raft").unwrap(), &mutant.edits, &mut files).unwrap();
         files.retain(|path, _| path.starts_with("raft"));
         assert_eq!(Vec::from_iter(files), [("raft/src/lib.rs".into(), b"a > b".to_vec())]);
     }
