@@ -1,8 +1,9 @@
 //! Helpers that the steps use to control the network, choose a leader, and check expectations.
 //!
-//! A step never constructs messages itself. To make a particular server the leader, it speeds up that server's clock,
-//! so that the server reaches a higher term first, and drops every other server's RequestVotes. A disconnected server's
-//! clock is slowed down, so that its state changes little before it reconnects.
+//! A step never constructs messages itself, and only [`Cluster::raise_leader_commit`] changes one. To make a particular
+//! server the leader, a step speeds up that server's clock, so that the server reaches a higher term first, and drops
+//! every other server's RequestVotes. A disconnected server's clock is slowed down, so that its state changes little
+//! before it reconnects.
 //!
 //! Most steps only set up a situation and check that the servers make progress. The watchers check safety. Warnings do
 //! not fail a step, so a step needs its own check to reject a bug for which the watchers only report a warning.
@@ -17,7 +18,7 @@ use labrpc::CallPhase;
 use labsim::note;
 use labsim::time::Duration;
 use parking_lot::Mutex;
-use raft_interface::{Bytes, EntryId, RoleName, ServerId, Term};
+use raft_interface::{AppendEntriesArgs, Bytes, EntryId, Index, RoleName, ServerId, Term};
 
 use super::calls::{ANY, Call, Calls, Fate, Route, Rpc, appends, votes};
 use grading::events;
@@ -87,6 +88,8 @@ struct State {
     /// The previous favorite. Its AppendEntries are dropped, so that its followers time out.
     former_favorite: Option<usize>,
     cut_off: Vec<usize>,
+    /// A server whose clock runs slowly although it is connected.
+    slowed: Option<usize>,
     /// Each server's clock drift, in parts per million.
     rates_ppm: Vec<i32>,
 }
@@ -168,6 +171,39 @@ impl<'a> Cluster<'a> {
         self.set_clocks();
     }
 
+    /// Slows a server's clock down while `body` runs, so that the server can miss heartbeats and stay in its term.
+    pub(super) fn with_slow_clock(&self, server: usize, body: impl FnOnce()) {
+        note!("step", "S{server}'s clock runs slowly for a while");
+        self.state.lock().slowed = Some(server);
+        self.set_clocks();
+        body();
+        self.state.lock().slowed = None;
+        self.set_clocks();
+    }
+
+    /// Sets `leader_commit` to `index` in each copy of `heartbeat` that arrives from now on. The sender must have
+    /// committed `index` in the heartbeat's term, so that Figure 2 would allow it to send the resulting request.
+    pub(super) fn raise_leader_commit(&self, heartbeat: &Call, index: Index) {
+        let Route { from, to, .. } = heartbeat.route;
+        note!("step", "the step raises `leader_commit` to {index} in a delayed heartbeat from S{from} to S{to}");
+        let args = AppendEntriesArgs {
+            term: heartbeat.term,
+            leader: ServerId(from as u32),
+            prev: heartbeat.entry,
+            entries: Vec::new(),
+            leader_commit: heartbeat.leader_commit,
+        };
+        let original = labrpc::encode(&args);
+        let raised = labrpc::encode(&AppendEntriesArgs { leader_commit: index, ..args });
+        let receiver = self.lab.node(to);
+        self.lab.network().add_fault(move |arrival| {
+            let is_request = arrival.to == receiver && arrival.method == "AppendEntries" && !arrival.is_reply;
+            if is_request && let Some(appended_fields) = arrival.bytes().strip_prefix(&original[..]) {
+                *arrival.bytes_mut() = [&raised[..], appended_fields].concat();
+            }
+        });
+    }
+
     /// Crashes and restarts the given servers.
     pub(super) fn restart(&self, servers: &[usize]) {
         servers.iter().for_each(|server| self.lab.stop(*server));
@@ -199,9 +235,10 @@ impl<'a> Cluster<'a> {
     fn set_clocks(&self) {
         let connected = self.connected();
         let favorite = self.state.lock().favorite;
+        let slowed = self.state.lock().slowed;
         for server in 0..self.lab.count() {
             let rate = match favorite {
-                _ if !connected.contains(&server) => -DRIFT_PPM,
+                _ if !connected.contains(&server) || slowed == Some(server) => -DRIFT_PPM,
                 Some(favorite) if favorite == server && !self.leads(server) => DRIFT_PPM,
                 _ => 0,
             };

@@ -39,8 +39,9 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .situation("Three servers start. RequestVote calls are never delivered and never return.")
         .hints(&[
             "The rules for candidates in Figure 2 list four things that happen when an election starts.",
-            "`run_elections` is a loop like the watchdog in raft/docs/working.md: it waits until the deadline \
-             has passed. Remember to set the first deadline.",
+            "`run_elections` is a loop like the watchdog in raft/docs/working.md: it waits until the deadline has \
+             passed. Remember to set the first deadline. Use labsim's threads, and do not sleep while holding the \
+             lock.",
             "While holding the lock, increment the term, become a candidate, vote for yourself, set a new deadline, \
              and build the request. Then release the lock and spawn one thread per peer to send the request.",
         ]),
@@ -65,7 +66,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "A vote is valid for only one term. Write a method that adopts a higher term, clears the vote and makes \
              the server a follower. You will call it for every request and every reply.",
             "In the handler, adopt the term first. Then, if you have not voted in this term, grant the vote, record \
-             the candidate, and reset the election timer.",
+             the candidate, and reset the election timer. Reply with your updated term.",
         ]),
     step(PART_2A, 3, "step_one_vote_2a", THREE, one_vote_per_term)
         .shows("votes only once per term")
@@ -89,13 +90,16 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2A, 4, "step_leads_2a", THREE, leads)
         .shows("becomes leader with a majority of the votes")
-        .situation("S0 times out first and asks for votes. Its calls to S2 never return. Every AppendEntries is lost.")
+        .situation(
+            "S0 times out first and asks for votes. Its calls to S2 never return. Every AppendEntries is lost. Then \
+             S2 asks for votes, although the others have already voted.",
+        )
         .hints(&[
             "How many votes does a candidate need in a three-server cluster, and whose vote does it start with?",
             "Do not wait for all the replies, because one server never answers. Each thread that sends a request \
              should count the vote in the reply that it receives.",
-            "When the call returns, reacquire the lock and add the vote to this election's count. Once more than \
-             half of all servers have voted for you, become the leader.",
+            "When the call returns, reacquire the lock. If the vote was granted, add it to this election's count. \
+             Once more than half of all servers have voted for you, become the leader.",
         ]),
     step(PART_2A, 4, "step_needs_majority_2a", Setup::reliable(4).volatile(), needs_majority)
         .shows("does not win with only half of the votes")
@@ -137,7 +141,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "What keeps a follower from starting an election, according to the rules for followers in Figure 2? The \
              deadline can move while the election thread sleeps, so the thread must check the deadline again.",
             "A server becomes a follower when a heartbeat carries a higher term. A candidate also becomes a follower \
-             when the heartbeat's term equals its own. Remember that a leader has no election timer.",
+             when the heartbeat's term equals its own. Remember that a leader has no election timer. A leader sends \
+             one heartbeat per interval, and stops when it steps down.",
             "In `answer_append_entries`, adopt the term if it is higher, become a follower, set a new deadline, and \
              reply with success and your term.",
         ]),
@@ -370,7 +375,12 @@ fn old_candidate(lab: &Lab) {
 }
 
 fn leads(lab: &Lab) {
-    Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(S0, S2), Fate::Held)]).wins(S0);
+    let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(S0, S2), Fate::Held)]);
+    cluster.with_slow_clock(S2, || cluster.wins(S0));
+
+    // S2 has missed the election, so both of its peers deny its first request.
+    cluster.favor(S2);
+    cluster.run_for(timeouts(1));
 }
 
 fn needs_majority(lab: &Lab) {
@@ -492,7 +502,11 @@ fn replace_leader(cluster: &Cluster<'_>, fate: Fate) -> (usize, usize) {
 }
 
 fn old_leader(lab: &Lab) {
-    let cluster = Cluster::start(lab, &[]);
+    // S2 receives no RequestVote at first, so it usually learns the term from a heartbeat that it must answer.
+    let cluster = Cluster::start(lab, &[(votes(ANY, S2), Fate::Lost)]);
+    cluster.any_leader();
+    cluster.set(votes(ANY, S2), Fate::Arrives);
+
     let (old, new) = replace_leader(&cluster, Fate::ReplyLost);
     let since = labsim::elapsed();
     let status = lab.status(new);

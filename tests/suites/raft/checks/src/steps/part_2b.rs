@@ -15,13 +15,15 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2B, 1, "step_start_2b", THREE, start)
         .shows("accepts commands only as the leader")
         .situation(
-            "S0 is the leader, but its AppendEntries are lost. The step calls `start` twice on S0 and once on S1.",
+            "S0 is the leader, but its AppendEntries are lost. The step calls `start` twice on S0 and once on S1. \
+             Then it kills the servers and calls `start` on S0 again.",
         )
         .hints(&[
             "The second rule for leaders in Figure 2 has two parts. `start` implements only the first and returns \
              without waiting.",
             "Log indexes start at 1, but positions in `State::log` start at 0. Write a method that returns the \
              `EntryId` of the last entry. You will need it often.",
+            "A new entry has your current term. A killed server may still be the leader, so check `killed` first.",
         ]),
     step(PART_2B, 2, "step_last_entry_2b", THREE, last_entry)
         .shows("identifies its last entry in RequestVote")
@@ -40,6 +42,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
              guaranteed to have every committed entry.",
             "Rule 2 in the \"RequestVote RPC\" box has two conditions, and 2A needed only the first. Adopt the \
              higher term even if you deny the vote.",
+            "A log that is identical to the voter's is up-to-date enough.",
         ]),
     step(PART_2B, 2, "step_later_term_2b", THREE, later_term)
         .shows("rejects a longer log that ends in an earlier term")
@@ -104,6 +107,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
              your log?",
             "You have already acknowledged the second entry, so the leader may have committed it. Truncate your log \
              only at an entry whose term differs, never just because the request ends there.",
+            "The duplicate also carries an old `leader_commit`. Never lower your commit index.",
         ]),
     step(PART_2B, 5, "step_next_index_2b", THREE, next_index)
         .shows("does not resend entries that a peer has stored")
@@ -118,15 +122,18 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2B, 5, "step_backs_up_2b", THREE, backs_up)
         .shows("backs up until a follower's log matches")
         .situation(
-            "A new leader finds that a follower lacks two entries. Later, S0 has two unreplicated entries and lacks \
-             four others. S2 is elected, and S0 rejects S2's AppendEntries.",
+            "A new leader finds that a follower lacks two entries. Another leader receives many delayed rejections of \
+             the same request. Later, S0 has two unreplicated entries and lacks four others. S2 is elected, and S0 \
+             rejects S2's AppendEntries.",
         )
         .hints(&[
             "A new leader assumes that every peer's log matches its own. The third rule for leaders says what to do \
-             when that assumption is wrong.",
+             when that assumption is wrong. Ignore a rejection if the next index has changed since you sent the \
+             request.",
             "When a peer rejects a request in your current term, decrease its next index and wake the thread that \
-             sends requests to that peer. Waiting for the next heartbeat instead does not fail this step, but it \
-             triggers a warning that costs points in the graded tests.",
+             sends requests to that peer. Also wake it after a successful reply, and when `start` appends an entry. \
+             Waiting for the next heartbeat instead does not fail this step, but it triggers a warning that costs \
+             points in the graded tests.",
             "The follower must check the term of `prev` as well as its index. Otherwise it accepts a request too \
              early and keeps its conflicting entries.",
         ]),
@@ -152,23 +159,27 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "The last rule for leaders in Figure 2 gives the condition for advancing the commit index. Which events \
              can make that condition true?",
             "After each successful reply, find the highest index that is stored on more than half of all servers. \
-             Count the leader too: it stores every entry in its log.",
+             Count the leader too: it stores every entry in its log. For the other servers, use the match indexes.",
             "This step reads the commit index from `leader_commit`, so set that field in every AppendEntries.",
         ]),
     step(PART_2B, 6, "step_old_term_2b", THREE, old_term)
         .shows("commits entries from earlier terms only indirectly")
         .situation(
             "S0 accepts a command and is then deposed and reelected. Its followers store that entry and then a new \
-             one.",
+             one. One reply for the old entry arrives after S0 has appended the new one.",
         )
         .hints(&[
             "Figure 8 shows how an entry can be overwritten even though a majority has stored it.",
             "Count replicas only for entries from your current term. Committing such an entry also commits all the \
              entries before it.",
+            "Check the term of the entry that you are about to commit, not that of your last entry.",
         ]),
     step(PART_2B, 7, "step_applies_2b", THREE, applies)
         .shows("delivers committed commands to its service")
-        .situation("The leader, S0, accepts several commands. No messages are lost. For a while, S1's service is busy.")
+        .situation(
+            "The leader, S0, accepts several commands. No messages are lost. For a while, S1's service is busy. \
+             Finally, all servers are killed.",
+        )
         .hints(&[
             "The first rule for all servers in Figure 2 also applies to followers. They learn the commit index \
              through rule 5 in the \"AppendEntries RPC\" box. A heartbeat is an ordinary AppendEntries, so it needs \
@@ -176,19 +187,20 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "In `new`, spawn a single applier thread that owns `apply`. Notify that thread whenever the commit index \
              advances, on both leaders and followers.",
             "The applier thread should copy the committed entries while holding the lock, then release the lock and \
-             send the copies.",
+             send the copies. It must advance `last_applied`, and exit after `kill`.",
         ]),
     step(PART_2B, 7, "step_catches_up_2b", Setup { batches: &[2], ..THREE }, catches_up)
         .shows("catches up after being cut off")
         .situation(
-            "S0 is cut off with two unreplicated entries while seven other commands are committed. Then it \
-             reconnects. `batch_entries` is 2.",
+            "S0 has an unreplicated entry, and S1 commits a different one at that index. The step delays one of S1's \
+             earlier heartbeats to S0, and updates its `leader_commit`. Later, S0 is cut off with two unreplicated \
+             entries while seven other commands are committed. Then it reconnects. `batch_entries` is 2.",
         )
         .hints(&[
-            "The leader has committed more entries than fit in one request. How far can the follower safely advance \
-             its commit index after that request?",
+            "A request may end before the leader's commit index, and the follower's later entries may be from a \
+             different leader. How far can the follower safely advance its commit index after that request?",
             "Rule 5 in the \"AppendEntries RPC\" box takes the minimum of two indexes. The \"last new entry\" is the \
-             last entry in this request.",
+             last entry in this request. For a heartbeat without entries, it is `prev`.",
         ]),
 ];
 
@@ -200,7 +212,7 @@ fn lone_entries(lab: &Lab, count: usize) -> (Cluster<'_>, Offer) {
 }
 
 /// Like [`lone_entries`], for servers that are already running.
-fn add_lone_entries(cluster: &Cluster<'_>, count: usize) -> Offer {
+pub(super) fn add_lone_entries(cluster: &Cluster<'_>, count: usize) -> Offer {
     cluster.elect(S0);
     cluster.set(appends(S0, ANY), Fate::Lost);
     cluster.offer_many(S0, count)
@@ -220,6 +232,10 @@ fn start(lab: &Lab) {
         "`start` to return `NotLeader` on a follower",
         "S1 accepted a command although S0 is the leader",
     );
+
+    lab.kill_all();
+    let is_rejected = lab.start(S0, lab.any_command()).is_none();
+    check(lab, is_rejected, "`start` to return `Killed` after `kill`", "S0 accepted a command although it was killed");
 }
 
 fn last_entry(lab: &Lab) {
@@ -418,6 +434,7 @@ pub(super) fn repair(cluster: &Cluster<'_>, wrong: usize, right: usize) -> Vec<C
 fn backs_up(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     replace_first_leader(&cluster);
+    delay_rejections(&cluster);
     repair(&cluster, 2, 4);
 }
 
@@ -449,6 +466,22 @@ fn replace_first_leader(cluster: &Cluster<'_>) {
     let last = cluster.offer(ahead);
     cluster.stores(ahead, old, &last);
     cluster.stores(ahead, behind, &last);
+}
+
+/// Makes S2 reject more copies of one request than the log has entries, before the first rejection reaches the leader.
+/// Afterward, all servers have the same log.
+fn delay_rejections(cluster: &Cluster<'_>) {
+    let delay = heartbeats(10);
+    cluster.elect(S0);
+    cluster.set(appends(S0, S2), Fate::Lost);
+    cluster.stores(S0, S1, &cluster.offer(S0));
+
+    cluster.set(appends(S1, S2), Fate::ReplyLate(delay));
+    cluster.elect(S1);
+    cluster.run_for(2 * delay);
+
+    cluster.set(appends(ANY, S2), Fate::Arrives);
+    cluster.elect(S1);
 }
 
 /// The step needs five servers, because an entry that two of three servers have stored is never replaced.
@@ -524,6 +557,15 @@ fn old_term(lab: &Lab) {
     cluster.elect(S0);
     cluster.stores(S0, S1, &old);
     cluster.run_for(heartbeats(2));
+
+    // S1 acknowledges the old entry once more, and the reply arrives when S0's log ends with an entry of its own term.
+    cluster.set(appends(S0, S1), Fate::ReplyLate(heartbeats(0)));
+    let since = labsim::elapsed();
+    cluster.wait(heartbeats(1), || cluster.find(appends(S0, S1), |call| call.sent_at > since));
+    cluster.set(appends(S0, ANY), Fate::Lost);
+    cluster.offer(S0);
+    cluster.run_for(2 * heartbeats(0));
+    cluster.set(appends(S0, ANY), Fate::Arrives);
     commits_new_entry(&cluster);
 }
 
@@ -549,10 +591,13 @@ fn applies(lab: &Lab) {
     let what = "S1 to answer requests while its service is busy";
     cluster.check_call_with_guess(&call, is_prompt, what, "the server holds its lock while it sends on `apply`");
     cluster.applies(&[S0, S1, S2], &last);
+    lab.kill_all();
 }
 
 fn catches_up(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
+    heartbeat_before_conflict(&cluster);
+
     cluster.elect(S0);
     // A leader that backs up by whole terms resends these entries in a request that ends before the two wrong ones.
     let shared = cluster.offer_many(S0, 3);
@@ -564,4 +609,34 @@ fn catches_up(lab: &Lab) {
     cluster.applies(&[S1, S2], &last);
     repairs_s0(&cluster, &last);
     cluster.applies(&[S0], &last);
+}
+
+/// Sends S0 a heartbeat whose `prev` is just before a conflicting entry, and whose `leader_commit` covers that index.
+/// Afterward, all servers have the same log.
+///
+/// A leader that backs up exactly to the conflict, and sends entries with every heartbeat, never builds such a request.
+/// That hides a follower's bug in rule 5 until the student changes the leader in 2C, so the step edits a heartbeat.
+fn heartbeat_before_conflict(cluster: &Cluster<'_>) {
+    let route = appends(S1, S0);
+    let delay = heartbeats(4);
+    add_lone_entries(cluster, 1);
+    cluster.elect(S1);
+
+    cluster.with_slow_clock(S0, || {
+        cluster.set(route, Fate::Late(delay));
+        let since = labsim::elapsed();
+        let is_delayed = |call: &Call| call.sent_at > since && call.commands.is_empty();
+        let Some(heartbeat) = cluster.wait(heartbeats(2), || cluster.find(route, is_delayed)) else { return };
+        cluster.set(route, Fate::Lost);
+        let committed = cluster.offer(S1);
+        cluster.applies(&[S1], &committed);
+        if cluster.term(S1) == heartbeat.term {
+            cluster.raise_leader_commit(&heartbeat, committed.id.index);
+        }
+        cluster.run_for(delay);
+    });
+
+    cluster.set(appends(ANY, ANY), Fate::Arrives);
+    cluster.elect(S1);
+    cluster.applies(&[S0, S1, S2], &cluster.offer(S1));
 }

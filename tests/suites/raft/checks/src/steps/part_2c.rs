@@ -3,9 +3,9 @@
 //! The watchers check the servers' saved state, except in steps whose setup is marked `volatile`.
 
 use super::calls::{ANY, Fate, appends, votes};
-use super::cluster::{Cluster, S0, S1, S2, check, heartbeats};
+use super::cluster::{Cluster, S0, S1, S2, check, heartbeats, timeouts};
 use super::part_2a::two_candidates;
-use super::part_2b::repair;
+use super::part_2b::{add_lone_entries, repair};
 use grading::harness::Lab;
 use grading::suites::PART_2C;
 use grading::suites::{HandoutStep, Setup, step};
@@ -25,29 +25,39 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("remembers its term after a crash")
         .situation(
             "S2 votes for S0, crashes, and restarts. S1 misses the election and learns the term from a heartbeat. \
-             Then it crashes and restarts too.",
+             Then it crashes and restarts too. S1 also restarts after learning later terms from replies and from a \
+             candidate that it rejects. Finally, the leader restarts.",
         )
         .hints(&[
-            "The \"State\" box in Figure 2 lists the three values that must survive a crash.",
-            "Where does your code change the term? The election thread is not the only place.",
+            "The \"State\" box in Figure 2 lists the three values that must survive a crash. The role is not among \
+             them.",
+            "Where does your code change the term? The election thread is not the only place. Remember the replies to \
+             both RPCs, and the votes that you deny.",
             "Write one method that encodes the term, vote and log and then calls `disk.save`. `new` must decode the \
              same types in the same order.",
         ]),
-    step(PART_2C, 2, "step_keeps_vote_2c", THREE, |lab| _ = two_candidates(lab, |cluster| cluster.restart(&[S2])))
+    step(PART_2C, 2, "step_keeps_vote_2c", THREE, keeps_vote)
         .shows("saves its vote before announcing it")
-        .situation("S2 votes for S0, crashes, and restarts. Then S1, which missed that election, asks for S2's vote.")
+        .situation(
+            "S2 votes for S0, crashes, and restarts. Then S1, which missed that election, asks for S2's vote. Later, \
+             S2 grants a vote in a term that it has already adopted.",
+        )
         .hints(&[
             "A server that forgets its vote can vote twice in one term. Which two messages reveal a server's vote to \
              its peers?",
             "Save after you have updated both the term and the vote. A voter must save before its handler returns, \
              and a candidate must save before it releases the lock and requests votes.",
+            "Save a new vote even if your term has not changed.",
         ]),
     step(PART_2C, 2, "step_keeps_log_2c", THREE, keeps_log)
         .shows("keeps committed commands when all servers crash")
-        .situation("S2 is cut off while a command is committed. All servers crash and restart. Then S1 is elected.")
+        .situation(
+            "S2 is cut off while a command is committed. All servers crash and restart. Then S1 is elected. Later, S0 \
+             replaces its last entry and restarts.",
+        )
         .hints(&[
             "An entry is committed because a majority of the servers store it. Where must they store the entry so \
-             that it survives even if they all crash?",
+             that it survives even if they all crash? A log can change without growing.",
             "A follower must save before it replies with success. A leader must save an entry before it counts its \
              own copy toward a majority.",
             "The commit index and `last_applied` are 0 after a restart, so the service receives every command again.",
@@ -83,6 +93,49 @@ fn keeps_term(lab: &Lab) {
     cluster.set(appends(ANY, ANY), Fate::Arrives);
     cluster.elect(S0);
     restarts_in_leaders_term(&cluster, S1);
+
+    // S1 misses two elections, so it is still behind when it becomes a candidate.
+    cluster.cut_off(S1);
+    cluster.restart(&[S0]);
+    cluster.elect(S0);
+    cluster.restart(&[S0]);
+    learns_term_from_reply(&cluster, S1);
+
+    // S1 is replaced as the leader.
+    cluster.elect(S1);
+    cluster.cut_off(S1);
+    learns_term_from_reply(&cluster, S1);
+
+    // S1 has the longest log, so it learns the term from a request that it denies.
+    cluster.elect(S1);
+    cluster.set(appends(S1, ANY), Fate::Lost);
+    cluster.offer(S1);
+    cluster.set(votes(S0, S1), Fate::Arrives);
+    cluster.set(appends(S0, S1), Fate::Lost);
+    cluster.elect(S0);
+    cluster.set(appends(S0, S1), Fate::Arrives);
+    cluster.elect(S0);
+    restarts_in_leaders_term(&cluster, S1);
+
+    cluster.cut_off(S0);
+    cluster.restart(&[S0]);
+    check(lab, !cluster.leads(S0), "S0 to restart as a follower", "`status` reported that S0 is still the leader");
+}
+
+/// Elects S0, reconnects `server` so that it learns S0's term from a reply, and checks that term after a restart.
+fn learns_term_from_reply(cluster: &Cluster<'_>, server: usize) {
+    cluster.elect(S0);
+    cluster.set(appends(S0, server), Fate::Lost);
+    cluster.favor_nobody();
+    cluster.connect(server);
+    cluster.wait(timeouts(2), || (cluster.term(server) >= cluster.term(S0)).then_some(()));
+
+    // A server may put off saving the term until it answers a request. If it has won an election instead, favoring it
+    // first silences it.
+    cluster.favor(server);
+    cluster.set(appends(S0, server), Fate::Arrives);
+    cluster.elect(S0);
+    restarts_in_leaders_term(cluster, server);
 }
 
 /// Restarts a server that has answered the leader, S0, and checks its term while no message reaches it.
@@ -94,6 +147,20 @@ fn restarts_in_leaders_term(cluster: &Cluster<'_>, server: usize) {
     let seen = format!("`status` reported term {}", cluster.term(server));
     check(cluster.lab, is_kept, &format!("S{server} to still be in term {term} after restarting"), &seen);
     cluster.connect(server);
+}
+
+fn keeps_vote(lab: &Lab) {
+    let cluster = two_candidates(lab, |cluster| cluster.restart(&[S2]));
+
+    // A heartbeat overtakes the RequestVote, so S2's vote is the only change that it has to save.
+    cluster.set(appends(ANY, ANY), Fate::Arrives);
+    cluster.set(votes(ANY, ANY), Fate::Arrives);
+    cluster.elect(S1);
+    cluster.set(votes(S0, S2), Fate::Late(heartbeats(1)));
+    cluster.favor(S0);
+    // If S1 ignores candidates while it leads, S2's votes may always be too late for S0 to win.
+    cluster.wait(timeouts(3), || cluster.leads(S0).then_some(()));
+    cluster.run_for(heartbeats(2));
 }
 
 fn keeps_log(lab: &Lab) {
@@ -109,6 +176,14 @@ fn keeps_log(lab: &Lab) {
     let what = format!("the log to continue after entry {}, which was committed before the crash", before.id.index);
     check(lab, after.id.index > before.id.index, &what, &format!("`start` returned {:?}", after.id));
     cluster.applies(&[S0, S1, S2], &after);
+
+    // S0 replaces its last entry, which does not change the length of its log.
+    add_lone_entries(&cluster, 1);
+    cluster.elect(S1);
+    cluster.stores(S1, S0, &cluster.offer(S1));
+    cluster.restart(&[S0]);
+    cluster.elect(S1);
+    cluster.applies(&[S0], &cluster.offer(S1));
 }
 
 fn skips(lab: &Lab) {

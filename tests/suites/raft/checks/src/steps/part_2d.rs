@@ -33,7 +33,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "After a snapshot, the entry with index i is no longer at position i - 1 of your Vec. How many places in \
              your code compute that position?",
             "Move the index arithmetic into one type, and check that the 2B and 2C steps still pass before you start \
-             discarding entries.",
+             discarding entries. Keep the entries after `index`.",
             "Keep the `EntryId` of the last entry that you discard. You need it in three places: as the last entry \
              when the log is empty, as a request's `prev`, and as `base` in `State::view`.",
         ]),
@@ -58,6 +58,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "The snapshot is now the only record of the discarded entries. What would be left after a crash if you \
              saved the log without the snapshot?",
             "`disk.save` replaces both of its files, so keep the snapshot data and pass it in every time you save.",
+            "Save before `snapshot` returns.",
         ]),
     step(PART_2D, 2, "step_from_snapshot_2d", THREE, from_snapshot)
         .shows("restarts from its snapshot")
@@ -75,12 +76,17 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_2D, 3, "step_sends_snapshot_2d", THREE, sends_snapshot)
         .shows("sends its snapshot to a peer that is too far behind")
-        .situation("S2 is cut off while the others take snapshots. Then it reconnects. Every InstallSnapshot is lost.")
+        .situation(
+            "S2 is cut off while the others take snapshots. Then it reconnects. Every InstallSnapshot is lost. Later, \
+             these calls no longer return.",
+        )
         .hints(&[
             "For which values of a peer's next index can you no longer build an AppendEntries? Section 7 says what \
              the leader sends instead.",
             "Check the peer's next index when you build its request. If the snapshot covers that index, build an \
              InstallSnapshot.",
+            "Send the request on its own thread, and resend it if no reply has arrived when the next heartbeat is \
+             due.",
         ]),
     step(PART_2D, 4, "step_installs_2d", THREE, installs)
         .shows("installs the leader's snapshot and continues from it")
@@ -91,7 +97,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         )
         .hints(&[
             "Follow rules 5 to 8 in Figure 13. Treat the request as contact from your leader, just like an \
-             AppendEntries.",
+             AppendEntries. Adopt its term if that is higher than yours.",
             "The handler should update the log, the snapshot and the commit index, and then save, so that the \
              snapshot survives a restart. Finally, it should wake the applier thread, which sends the snapshot to the \
              service. The handler must not send it directly.",
@@ -102,13 +108,16 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("ignores a stale snapshot")
         .situation(
             "S2 receives four stale snapshots: a duplicate, one whose entries it has already committed, a duplicate \
-             right after a restart, and one from an earlier term.",
+             right after a restart, and one from an earlier term. S2's own service also takes a stale snapshot, and \
+             one of S2's replies is delayed until S0 has a newer snapshot.",
         )
         .hints(&[
             "The service has already applied commands that are newer than the snapshot. What would it lose if it \
-             installed the snapshot now?",
+             installed the snapshot now? Likewise, `snapshot` must ignore an index that your snapshot already covers.",
             "Compare the snapshot's last index with your commit index. If the snapshot contains nothing new, reply \
-             without installing it. Do the same if the request is from an earlier term (rule 1 in Figure 13).",
+             without installing it. Do the same if the request is from an earlier term (rule 1 in Figure 13). Reply \
+             with your own term, which the leader must check. The leader takes the match index from its request's \
+             `last_included`.",
             "Everything in your own snapshot is committed, so after a restart, set the commit index to that \
              snapshot's last index.",
         ]),
@@ -232,6 +241,17 @@ fn sends_snapshot(lab: &Lab) {
         // An implementation may instead send snapshots in chunks, using its own RPC.
         (cluster.find(route, |call| call.entry.index > 0).is_some() || lab.applied(S2) >= SHORT_LOG).then_some(())
     });
+
+    cluster.set(route, Fate::Held);
+    let since = labsim::elapsed();
+    let resent = cluster.expect("S0 to resend the snapshot that was lost", Some(route), || {
+        let call = cluster.find(route, |call| call.sent_at > since);
+        (call.is_some() || lab.applied(S2) >= SHORT_LOG).then_some(call)
+    });
+    let Some(held) = resent else { return };
+    let is_later = |call: &Call| call.number > held.number;
+    let what = "S0 to send S2 another request without waiting for its InstallSnapshot call to return";
+    cluster.expect(what, Some(route), || cluster.find(route, is_later).or(cluster.find(appends(S0, S2), is_later)));
 }
 
 fn expect_snapshot(cluster: &Cluster<'_>, last: &Offer) {
@@ -304,7 +324,15 @@ fn install_over_conflict(cluster: &Cluster<'_>, index: Index) {
     cluster.cut_off(S2);
     cluster.offer_many(S2, SNAPSHOT_EVERY as usize);
     let last = fill(cluster, index);
+
+    // The snapshot is the first message that tells S2 of the new term.
+    cluster.set(appends(S0, S2), Fate::Lost);
     cluster.connect(S2);
+    if let Some(call) = answered_snapshot(cluster, index) {
+        let adopts = cluster.wait(heartbeats(0), || (cluster.term(S2) >= call.term).then_some(()));
+        cluster.check_call(&call, adopts.is_some(), "S2 to adopt the term of the InstallSnapshot");
+    }
+    cluster.set(appends(S0, S2), Fate::Arrives);
     cluster.applies(&[S2], &last);
     fill(cluster, index + 1);
 }
@@ -354,7 +382,9 @@ fn late_snapshot(lab: &Lab) {
         restart_before(&cluster, call.sent_at + delay);
     }
     fill(&cluster, LONG_LOG + 2 * SNAPSHOT_EVERY + 1);
-    send_in_earlier_term(&cluster, LONG_LOG + 4 * SNAPSHOT_EVERY);
+    overtake_service(&cluster, LONG_LOG + 3 * SNAPSHOT_EVERY);
+    delay_reply(&cluster, LONG_LOG + 5 * SNAPSHOT_EVERY);
+    send_in_earlier_term(&cluster, LONG_LOG + 8 * SNAPSHOT_EVERY);
 }
 
 /// Sends S2 a snapshot that ends at `index`, after S2 has committed later entries but before its service has taken that
@@ -386,6 +416,45 @@ fn restart_before(cluster: &Cluster<'_>, arrival: Duration) {
     cluster.set(appends(S0, S2), Fate::Arrives);
 }
 
+/// Makes S2's service take its snapshot at `index` only after S2 has received a later snapshot from S0.
+fn overtake_service(cluster: &Cluster<'_>, index: Index) {
+    cluster.set(snapshots(S0, S2), Fate::Arrives);
+    fill(cluster, index - 1);
+    cluster.lab.stall(S0, TIME_LIMIT);
+    cluster.lab.stall(S2, TIME_LIMIT);
+    cluster.offer(S0);
+    cluster.run_for(heartbeats(2));
+
+    cluster.cut_off(S2);
+    let last = fill(cluster, index + SNAPSHOT_EVERY);
+    cluster.lab.stall(S2, heartbeats(3));
+    cluster.connect(S2);
+    cluster.applies(&[S2], &last);
+}
+
+/// Delays S2's reply to a snapshot that ends at `index`, until S0 has taken its next snapshot.
+fn delay_reply(cluster: &Cluster<'_>, index: Index) {
+    let route = snapshots(S0, S2);
+    let delay = heartbeats(2);
+    cluster.cut_off(S2);
+    fill(cluster, index);
+    cluster.with_slow_clock(S2, || {
+        cluster.set(route, Fate::ReplyLate(delay));
+        cluster.connect(S2);
+        answered_snapshot(cluster, index);
+
+        cluster.set(route, Fate::Lost);
+        cluster.set(appends(S0, S2), Fate::Lost);
+        let last = offer_up_to(cluster, index + SNAPSHOT_EVERY);
+        cluster.applies(&[S0], &last);
+        cluster.run_for(delay);
+
+        cluster.set(route, Fate::Arrives);
+        cluster.set(appends(S0, S2), Fate::Arrives);
+        cluster.applies(&[S2], &last);
+    });
+}
+
 /// Sends S2 a snapshot that ends at `index`, after S2 has timed out and left S0's term.
 fn send_in_earlier_term(cluster: &Cluster<'_>, index: Index) {
     let lab = cluster.lab;
@@ -404,5 +473,19 @@ fn send_in_earlier_term(cluster: &Cluster<'_>, index: Index) {
     if has_left && cluster.term(S0) == term {
         let what = format!("S2 to reject S0's snapshot, because S2 has already left term {term}");
         check(lab, lab.applied(S2) == applied, &what, "S2's service received the snapshot");
+        learns_term_from_snapshot_reply(cluster);
     }
+}
+
+/// Lets S2's replies to InstallSnapshot arrive again. They are the only messages that tell S0 of S2's higher term.
+fn learns_term_from_snapshot_reply(cluster: &Cluster<'_>) {
+    let route = snapshots(S0, S2);
+    cluster.set(route, Fate::Arrives);
+    let since = labsim::elapsed();
+    // A leader may resend its snapshot only after a reply to a heartbeat.
+    let has_returned = |call: &Call| call.sent_at > since && call.has_returned;
+    let Some(call) = cluster.wait(heartbeats(4), || cluster.find(route, has_returned)) else { return };
+    cluster.check_call(&call, call.is_outdated(), "S2 to reply with its own higher term");
+    let what = "S0 to adopt the higher term in the reply to its InstallSnapshot";
+    cluster.expect(what, Some(route), || (cluster.term(S0) > call.term).then_some(()));
 }
