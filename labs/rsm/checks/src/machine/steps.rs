@@ -26,7 +26,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("every server applies each submitted command")
         .situation("The test submits three commands to the leader and one to a follower. It ignores the results.")
         .hints(&[
-            "`self.raft.start(labrpc::encode(&command).into())` appends a command to the leader's log.",
+            "`self.raft.start(labrpc::encode(&command).into())` appends a command to the leader's log. On a follower, \
+             it returns an error.",
             "In the apply thread, `labrpc::decode::<M::Command>(&command)` returns the command. Every server applies \
              it, including the followers.",
         ]),
@@ -54,7 +55,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .hints(&[
             "An index identifies a command only together with its term.",
             "Compare the term in `ApplyMsg::Command` with the term that `start` returned. If they differ, the call \
-             must return `NoResult`.",
+             must return `NoResult`. Do not submit the command again.",
         ]),
     step(PART, 4, "step_deposed_rsm", SCRIPTED, |lab| deposed(lab))
         .shows("`submit` returns when its server is deposed")
@@ -63,6 +64,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "Nothing arrives on the apply channel here, so a call that waits only for its index waits forever.",
             "Wait with a timeout, such as `recv_timeout` or `wait_for`. Then either give up or check whether \
              `raft.status()` still reports the term that `start` returned.",
+            "If you give up after a timeout, choose one of 0.5 to 2 seconds.",
         ]),
     step(PART, 5, "step_kill_rsm", SCRIPTED, |lab| kill(lab))
         .shows("`submit` returns after `kill`")
@@ -79,7 +81,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "Add up the sizes of the commands that you apply. When the sum reaches `max_raft_state`, take a snapshot \
              and reset the sum.",
             "`self.raft.snapshot(index, machine.snapshot().into())` needs the index of the last command that the \
-             machine has applied.",
+             machine has applied. Apply that command before you encode the machine.",
             "After a restart, Raft sends its snapshot on the apply channel before any command.",
         ]),
     step(PART, 6, "step_install_rsm", SCRIPTED, |lab| install(lab))

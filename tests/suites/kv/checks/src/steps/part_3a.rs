@@ -3,8 +3,8 @@
 //! Until task 4, a clerk calls only one server, so the network delivers its requests to the leader. Until task 5, no
 //! step makes a clerk retry an append. Only the step of task 7 needs a clerk to give up on a partitioned leader.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use labsim::time::Duration;
 
@@ -35,12 +35,16 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_3A, 2, "step_waits_3a", THREE, waits)
         .shows("a put returns when its command is committed, and not before")
-        .situation("One put goes to a working leader. Then the leader is disconnected, and receives a second put.")
+        .situation(
+            "Several puts go to a working leader, whose handlers stall briefly after an unlock. Then the leader is \
+             disconnected, and receives another put.",
+        )
         .hints(&[
             "`start` returns before the command is committed, so the handler cannot reply yet.",
             "The apply thread must wake the handler. For example, keep a map from log indexes to channel senders. \
              The handler inserts a sender, and the apply thread removes it and sends the result.",
-            "Release your lock before you wait on a channel, because the apply thread needs that lock.",
+            "Hold your lock from before `start` until you have recorded the index. Release your lock before you wait \
+             on a channel, because the apply thread needs that lock.",
         ]),
     step(PART_3A, 3, "step_reads_3a", THREE, reads)
         .shows("a get returns what puts and appends have written")
@@ -104,10 +108,11 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_3A, 5, "step_late_duplicate_3a", THREE, late_duplicates)
         .shows("a duplicate of an older call has no effect")
-        .situation("A client appends twice. A second later, a copy of each request reaches the leader.")
+        .situation("A client makes a put and three appends. A second later, a copy of each request reaches the leader.")
         .hints(&[
             "A request is also a duplicate if its sequence number is lower than the last one executed for that clerk.",
             "A duplicate must not lower the sequence number that you have recorded.",
+            "Puts need the check too, because a repeated put overwrites later writes.",
         ]),
     step(PART_3A, 5, "step_retry_elsewhere_3a", THREE, retry_elsewhere)
         .shows("a new leader recognizes a call that the old leader executed")
@@ -127,18 +132,20 @@ pub(crate) const STEPS: &[HandoutStep] = &[
             "The index alone does not identify a command. Compare the term that `start` returned with the term in \
              the `ApplyMsg`.",
             "Comparing only sequence numbers is not enough, because two clerks can use the same number.",
+            "If the terms differ, you must still wake the handler.",
         ]),
     step(PART_3A, 7, "step_times_out_3a", THREE, times_out)
         .shows("a call does not wait forever at a disconnected leader")
         .situation(
-            "The leader is disconnected from the other servers permanently, but the client can still reach it. The \
-             client appends to a key and reads it.",
+            "An append takes several seconds to commit. Then the leader is disconnected from the other servers \
+             permanently, but the client can still reach it. The client appends again and reads the key.",
         )
         .hints(&[
             "Nothing more is applied on that server, so only a timeout can end the wait. Use `recv_timeout` on a \
              channel, or `wait_while_until` on a Condvar.",
             "The command may never be committed, so a timeout must not be reported as a success.",
-            "After a timeout, the clerk must try a different server.",
+            "After a timeout, the clerk must try a different server. It must keep the sequence number, because the \
+             command may still be committed.",
         ]),
 ];
 
@@ -165,7 +172,7 @@ fn submits(lab: &Lab) {
 }
 
 fn waits(lab: &Lab) {
-    lab.finish(client_at_leader(lab, start(lab), |client| client.put("k", "committed")));
+    put_with_stalled_handlers(lab, start(lab));
 
     let isolated = isolate_leader(lab);
     client_at(lab, isolated, move |client| {
@@ -176,6 +183,39 @@ fn waits(lab: &Lab) {
         client.lab().end(finding.wrong(WrongFact::Reply(called_at)))
     });
     lab.run_for(ELECTION_TIME);
+}
+
+/// Sends puts to the leader. After the first put, each handler stalls at an unlock while its command may be applied.
+fn put_with_stalled_handlers(lab: &Lab, leader: usize) {
+    /// Enough time to commit a command, and less than a handler's timeout, which a clerk cannot handle until task 4.
+    const STALL: Duration = Duration::from_millis(80);
+    /// The step cannot tell which of a handler's unlocks follows `start`, so it tries this many.
+    const UNLOCKS: u64 = 6;
+
+    lab.finish(client_at_leader(lab, leader, move |client| {
+        // The first call may register a session, using a different RPC.
+        client.put("k", "first");
+        let method = method_of_put(client);
+        for skipped_unlocks in 0..UNLOCKS {
+            client.lab().stall_thread(leader, method, skipped_unlocks, STALL);
+            client.put("k", "committed");
+            client.lab().run_for(STALL);
+        }
+    }));
+}
+
+/// Calls `put`, and returns the name of its RPC, which is also the name of the handler's thread.
+fn method_of_put(client: &mut Client) -> &'static str {
+    let method = Arc::new(OnceLock::new());
+    let observed = Arc::clone(&method);
+    let caller = own_node();
+    client.lab().network().observe(move |message| {
+        if message.caller == caller {
+            observed.get_or_init(|| message.method);
+        }
+    });
+    client.put("k", "second");
+    method.get().copied().unwrap_or_default()
 }
 
 fn reads(lab: &Lab) {
@@ -294,11 +334,14 @@ fn late_duplicates(lab: &Lab) {
     lab.with_client(|client| {
         client.put("k", "a");
         duplicate_requests(client.lab(), DELAY);
+        client.put("other", "x");
+        client.append("other", "y");
         client.append("k", "b");
         client.lab().run_for(PAUSE);
         client.append("k", "c");
         client.lab().run_for(DELAY + PAUSE);
         client.expect("k", "abc");
+        client.expect("other", "xy");
     });
 }
 
@@ -322,11 +365,22 @@ fn lost_command(lab: &Lab) {
 }
 
 fn times_out(lab: &Lab) {
+    /// Several times the timeout that the handout suggests.
+    const COMMIT_DELAY: Duration = Duration::from_millis(2500);
+
     start(lab);
     lab.with_client(|client| {
         client.put("k", "a");
-        isolate_leader(client.lab());
+
+        // The followers store the append, so it is committed after its handler has timed out.
+        let acknowledgments = Messages::replies().caller(client.lab().node(leader(client.lab())));
+        client.lab().inject(FaultRule::on(acknowledgments).lasting(COMMIT_DELAY).then(Fault::Lose));
         client.append("k", "b");
         client.expect("k", "ab");
+        client.lab().run_for(COMMIT_DELAY);
+
+        isolate_leader(client.lab());
+        client.append("k", "c");
+        client.expect("k", "abc");
     });
 }

@@ -4,14 +4,25 @@
 //! One of the three servers stays disconnected during these writes. Both remaining servers must therefore store every
 //! entry before it is committed, which forces each of them to take its own snapshot.
 
-use super::cluster::{UnansweredAppend, isolate_leader, leader, put_at_deposed_leader, with_connected_client};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use labsim::time::Duration;
+
+use super::cluster::{
+    UnansweredAppend, isolate_leader, leader, own_node, put_at_deposed_leader, wait_until, with_connected_client,
+};
 use grading::harness::{ELECTION_TIME, Lab};
 use grading::suites::{HandoutStep, MAX_RAFT_STATE, PART_3B, Setup, step};
+use testbed::{Fault, FaultRule, Messages};
 
 const THREE: Setup = Setup::reliable(3).key_value(MAX_RAFT_STATE);
 
 /// The server that a step disconnects from the start.
 const S2: usize = 2;
+
+/// The key to which [`write_until_compacted`] appends.
+const FILLER: &str = "filler";
 
 pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_3B, 1, "step_compacts_3b", THREE, compacts)
@@ -25,13 +36,15 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_3B, 2, "step_restores_3b", THREE, restores)
         .shows("a restarted server restores its store from the snapshot")
         .situation(
-            "S2 is disconnected. A client writes a key, and S0 and S1 take snapshots. All servers crash and restart, \
-             and a client reads the key.",
+            "S2 is disconnected. A client writes one key, and appends to another until S0 and S1 have taken \
+             snapshots. All servers crash and restart, and a client reads both keys.",
         )
         .hints(&[
             "After a restart, Raft delivers an `ApplyMsg::Snapshot` instead of the commands that the snapshot covers. \
-             Do not ignore it.",
+             Do not ignore it. If you track the last applied index, set it to the snapshot's index.",
             "Decode the snapshot as the same type that you encoded.",
+            "If one append is missing, check the order in your apply thread. Execute the command at `index` before \
+             you encode the store, because Raft will not deliver that command again.",
         ]),
     step(PART_3B, 2, "step_installs_3b", THREE, installs)
         .shows("a lagging server replaces its store with the leader's snapshot")
@@ -45,10 +58,14 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
     step(PART_3B, 2, "step_keeps_numbers_3b", THREE, keeps_numbers)
         .shows("a server that installs a snapshot still recognizes a retry")
-        .situation("An append's replies are lost. S2 catches up from a snapshot, and receives the retry as the leader.")
+        .situation(
+            "The servers restart, and a clerk retries the last append in their snapshots. Then another append's \
+             replies are lost. S2 catches up from a snapshot, and receives the retry as the leader.",
+        )
         .hints(&[
             "S2 never receives the append's log entry, so the snapshot must contain each clerk's last sequence number.",
             "When you install a snapshot, restore the sequence numbers along with the values.",
+            "Record a command's sequence number before you take a snapshot that covers the command.",
         ]),
     step(PART_3B, 2, "step_covered_call_3b", THREE, covered_call)
         .shows("a call whose index is covered by a snapshot is retried")
@@ -65,23 +82,25 @@ pub(crate) const STEPS: &[HandoutStep] = &[
 ];
 
 /// Writes until each connected server has discarded every entry that was committed before this call.
+///
+/// Every write is an append of a different value, so a get of [`FILLER`] reveals any write that a snapshot lacks.
 fn write_until_compacted(lab: &Lab) {
-    /// The number of puts between checks of the log size.
-    const PUTS_PER_CHECK: usize = 50;
+    /// The number of writes between checks of the log size.
+    const WRITES_PER_CHECK: usize = 50;
 
     with_connected_client(lab, |client| {
         let lab = client.lab().clone();
         let mut uncompacted = lab.connected();
         let mut written_bytes = 0;
-        let mut puts = 0;
+        let mut writes = 0;
         // The loop terminates: either `written_bytes` eventually exceeds the size of each log, or a log outgrows its
         // limit and fails the check.
         while !uncompacted.is_empty() {
-            let value = format!("value {puts:04}");
-            client.put("filler", &value);
+            let value = format!("value {writes:03};");
+            client.append(FILLER, &value);
             written_bytes += value.len();
-            puts += 1;
-            if puts % PUTS_PER_CHECK == 0 {
+            writes += 1;
+            if writes % WRITES_PER_CHECK == 0 {
                 lab.run_for(ELECTION_TIME); // A service may take its snapshots periodically.
                 lab.check_sizes();
             }
@@ -121,10 +140,15 @@ fn restores(lab: &Lab) {
     start_without_s2(lab);
     with_connected_client(lab, |client| client.put("k", "v"));
     write_until_compacted(lab);
+    lab.run_for(ELECTION_TIME); // The crash would discard a snapshot that has not been synced yet.
 
     lab.restart_all();
     leader(lab);
-    with_connected_client(lab, |client| client.expect("k", "v"));
+    with_connected_client(lab, |client| {
+        client.expect("k", "v");
+        client.get(FILLER);
+    });
+    lab.judge_history();
 }
 
 fn installs(lab: &Lab) {
@@ -143,11 +167,49 @@ fn installs(lab: &Lab) {
 
 fn keeps_numbers(lab: &Lab) {
     start_without_s2(lab);
+    retry_last_command_of_snapshot(lab);
+
     let append = UnansweredAppend::start(lab);
     write_until_compacted(lab);
 
     make_leader(lab, S2);
     append.retry(lab);
+}
+
+/// Appends until the leader takes its first snapshot, and restarts all of the servers before the latest reply
+/// arrives. The clerk then retries the last command that the snapshot covers.
+fn retry_last_command_of_snapshot(lab: &Lab) {
+    /// Enough time for the step to notice the snapshot.
+    const REPLY_DELAY: std::ops::Range<Duration> = Duration::from_millis(50)..Duration::from_millis(60);
+
+    let leader = leader(lab);
+    let has_restarted = Arc::new(AtomicBool::new(false));
+    let is_done = Arc::clone(&has_restarted);
+    let task = lab.client(&lab.connected(), move |client| {
+        client.lab().inject(FaultRule::on(Messages::replies().caller(own_node())).then(Fault::Delay(REPLY_DELAY)));
+        for number in (0..).take_while(|_| !is_done.load(Ordering::Relaxed)) {
+            client.append("last", &format!("value {number:03};"));
+        }
+        client.get("last");
+    });
+
+    // Cutting a link does not drop the replies that are already in flight.
+    let client = task.node();
+    lab.network().add_fault(move |arrival| {
+        if arrival.to == client && !arrival.link().up {
+            arrival.lose();
+        }
+    });
+
+    wait_until(lab, || lab.snapshot_bytes(leader) > 0);
+    lab.restrict_client(client, &[]);
+    // The follower learns from the next heartbeat that the command is committed, and takes its own snapshot.
+    lab.run_for(ELECTION_TIME);
+    lab.restart_all();
+    has_restarted.store(true, Ordering::Relaxed);
+    lab.connect_clients();
+    lab.finish(task);
+    lab.judge_history();
 }
 
 fn covered_call(lab: &Lab) {
