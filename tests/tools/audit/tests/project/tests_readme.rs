@@ -62,11 +62,16 @@ fn the_page_quotes_what_is_printed() {
     assert_eq!(quotes.len(), 1, "a mark was lost");
 }
 
+/// Returns the contents of all files in `folder` and its subfolders.
+fn sources(folder: &Path) -> String {
+    let paths = fs::read_dir(package().join(folder)).unwrap().map(|entry| entry.unwrap().path());
+    paths.map(|path| if path.is_dir() { sources(&path) } else { text(path) }).collect()
+}
+
 #[test]
-fn the_harness_has_the_verbs_of_the_page() {
-    let folder = |name| fs::read_dir(package().join(name)).expect("the folder has sources");
-    let files = folder("framework/grading/src/harness").chain(folder("framework/testbed/src/world"));
-    let harness: String = files.map(|file| text(file.expect("it can be read").path())).collect();
+fn every_method_that_the_page_lists_exists() {
+    let folders = ["framework/grading/src/harness", "framework/testbed/src/world"];
+    let harness = folders.map(|folder| sources(Path::new(folder))).concat();
     let page = text("README.md");
     let rows = page.lines().filter(|line| line.starts_with("| ") && line.contains("(`"));
     let verbs: Vec<&str> = rows
