@@ -1,4 +1,4 @@
-//! Defines the steps of the Raft handouts, with one file for each part.
+//! Defines the steps of the Raft handouts, with one module for each part.
 //!
 //! `cluster.rs` provides the helpers that the steps use. See `tests/docs/changing.md` for how to add a step.
 

@@ -1,0 +1,123 @@
+//! The steps for tasks 6 and 7 of part 2B: committing entries, and delivering them to the service.
+
+use super::replication::{continues_without_s0, repairs_s0};
+use super::voting::{add_lone_entries, lone_entries};
+use crate::steps::calls::{ANY, Call, Fate, appends};
+use crate::steps::cluster::{Cluster, S0, S1, S2, S3, heartbeats};
+use grading::harness::Lab;
+
+/// Gives the leader, S0, a command, and waits until the `leader_commit` in its requests covers that command.
+fn commits_new_entry(cluster: &Cluster<'_>) {
+    cluster.elect(S0);
+    let offer = cluster.offer(S0);
+    cluster.peers(S0).into_iter().for_each(|peer| drop(cluster.stores(S0, peer, &offer)));
+    let what =
+        format!("S0 to commit entry {}, which a majority has stored, and update `leader_commit`", offer.id.index);
+    cluster.expect_call(&what, appends(S0, S1), |call| call.leader_commit >= offer.id.index);
+}
+
+pub(super) fn commits(lab: &Lab) {
+    let cluster = Cluster::start(lab, &[]);
+    cluster.elect(S0);
+    cluster.cut_off(S2);
+    cluster.cut_off(S3);
+    let offer = cluster.offer(S0);
+    let early = || cluster.find(appends(S0, S1), |call| call.leader_commit >= offer.id.index);
+    if let Some(call) = cluster.wait(heartbeats(3), early) {
+        let what = format!("S0 not to commit entry {}, which only two of four servers have", offer.id.index);
+        cluster.check_call(&call, false, &what);
+    }
+    cluster.connect(S2);
+    commits_new_entry(&cluster);
+}
+
+pub(super) fn old_term(lab: &Lab) {
+    let (cluster, old) = lone_entries(lab, 1);
+    cluster.elect(S1);
+    cluster.set(appends(S0, ANY), Fate::Arrives);
+    cluster.elect(S0);
+    cluster.stores(S0, S1, &old);
+    cluster.run_for(heartbeats(2));
+
+    // S1 acknowledges the old entry once more, and the reply arrives when S0's log ends with an entry of its own term.
+    cluster.set(appends(S0, S1), Fate::ReplyLate(heartbeats(0)));
+    let since = labsim::elapsed();
+    cluster.wait(heartbeats(1), || cluster.find(appends(S0, S1), |call| call.sent_at > since));
+    cluster.set(appends(S0, ANY), Fate::Lost);
+    cluster.offer(S0);
+    cluster.run_for(2 * heartbeats(0));
+    cluster.set(appends(S0, ANY), Fate::Arrives);
+    commits_new_entry(&cluster);
+}
+
+pub(super) fn applies(lab: &Lab) {
+    let cluster = Cluster::start(lab, &[]);
+    cluster.elect(S0);
+    cluster.applies(&[S0, S1, S2], &cluster.offer(S0));
+    cluster.applies(&[S0, S1, S2], &cluster.offer_many(S0, 2));
+
+    // S1 has to answer requests while its applier thread waits for the service. The wait must end without the step's
+    // help, because the step cannot even call `status` on a server whose lock is held.
+    let busy = heartbeats(12);
+    let busy_until = labsim::elapsed() + busy;
+    lab.stall(S1, busy);
+    let waiting = cluster.offer_many(S0, 10).id.index;
+    let route = appends(S0, S1);
+    let what = format!("S0 to tell S1 that entry {waiting} is committed");
+    let told = cluster.expect_call(&what, route, |call| call.leader_commit >= waiting);
+    cluster.run_for(heartbeats(0));
+    let last = cluster.offer(S0);
+    let call = cluster.stores(S0, S1, &last);
+    let is_prompt = call.replies[0].sent_at < busy_until || told.sent_at + heartbeats(4) > busy_until;
+    let what = "S1 to answer requests while its service is busy";
+    cluster.check_call_with_guess(&call, is_prompt, what, "the server holds its lock while it sends on `apply`");
+    cluster.applies(&[S0, S1, S2], &last);
+    lab.kill_all();
+}
+
+pub(super) fn catches_up(lab: &Lab) {
+    let cluster = Cluster::start(lab, &[]);
+    heartbeat_before_conflict(&cluster);
+
+    cluster.elect(S0);
+    // A leader that backs up by whole terms resends these entries in a request that ends before the two wrong ones.
+    let shared = cluster.offer_many(S0, 3);
+    cluster.stores(S0, S1, &shared);
+    cluster.stores(S0, S2, &shared);
+    cluster.set(appends(S0, ANY), Fate::Lost);
+    cluster.offer_many(S0, 2);
+    let last = continues_without_s0(&cluster, 7);
+    cluster.applies(&[S1, S2], &last);
+    repairs_s0(&cluster, &last);
+    cluster.applies(&[S0], &last);
+}
+
+/// Sends S0 a heartbeat whose `prev` is just before a conflicting entry, and whose `leader_commit` covers that index.
+/// Afterward, all servers have the same log.
+///
+/// A leader that backs up exactly to the conflict, and sends entries with every heartbeat, never builds such a request.
+/// That hides a follower's bug in rule 5 until the student changes the leader in 2C, so the step edits a heartbeat.
+fn heartbeat_before_conflict(cluster: &Cluster<'_>) {
+    let route = appends(S1, S0);
+    let delay = heartbeats(4);
+    add_lone_entries(cluster, 1);
+    cluster.elect(S1);
+
+    cluster.with_slow_clock(S0, || {
+        cluster.set(route, Fate::Late(delay));
+        let since = labsim::elapsed();
+        let is_delayed = |call: &Call| call.sent_at > since && call.commands.is_empty();
+        let Some(heartbeat) = cluster.wait(heartbeats(2), || cluster.find(route, is_delayed)) else { return };
+        cluster.set(route, Fate::Lost);
+        let committed = cluster.offer(S1);
+        cluster.applies(&[S1], &committed);
+        if cluster.term(S1) == heartbeat.term {
+            cluster.raise_leader_commit(&heartbeat, committed.id.index);
+        }
+        cluster.run_for(delay);
+    });
+
+    cluster.set(appends(ANY, ANY), Fate::Arrives);
+    cluster.elect(S1);
+    cluster.applies(&[S0, S1, S2], &cluster.offer(S1));
+}
