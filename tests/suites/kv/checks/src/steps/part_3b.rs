@@ -63,7 +63,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
              replies are lost. S2 catches up from a snapshot, and receives the retry as the leader.",
         )
         .hints(&[
-            "S2 never receives the append's log entry, so the snapshot must contain each clerk's last sequence number.",
+            "A server that restores a snapshot never receives the entries that it covers, so the snapshot must contain \
+             each clerk's last sequence number.",
             "When you install a snapshot, restore the sequence numbers along with the values.",
             "Record a command's sequence number before you take a snapshot that covers the command.",
         ]),
