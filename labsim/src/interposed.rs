@@ -6,7 +6,7 @@
 //! | function | used by | inside a simulation |
 //! |---|---|---|
 //! | `getrandom` | the keys of `HashMap`, the seed of `rand::rng()` | drawn from the seed |
-//! | `clock_gettime` | `Instant::now`, `SystemTime::now` | virtual time; each reading advances it slightly |
+//! | `clock_gettime` | `Instant::now`, `SystemTime::now` | virtual time; only a polling loop advances it |
 //! | `nanosleep`, `clock_nanosleep` | `thread::sleep` | the run fails, and reports the thread and source location |
 //! | `pthread_create` | `thread::spawn` | the run fails in the same way |
 //! | `exit` | `process::exit` | the run fails in the same way, and then the process exits |

@@ -336,6 +336,38 @@ fn a_loop_on_the_clock_of_std_ends() {
     assert!(outcome.elapsed >= Duration::from_millis(50));
 }
 
+/// Returns the result and the hash of a lost update under many seeds. `observe` is called in the middle of the race.
+fn races_with(observe: fn()) -> Vec<(u32, u64)> {
+    let race = move || {
+        let sum = labsim::sync::Mutex::new(0);
+        let add = || {
+            let read = *sum.lock();
+            observe();
+            *sum.lock() = read + 1;
+        };
+        thread::scope(|scope| (0..2).for_each(|_| drop(scope.spawn("adder", add))));
+        sum.into_inner()
+    };
+    (0..200).map(|seed| simulate(Config::seed(seed), race)).map(|run| (run.result.unwrap(), run.hash)).collect()
+}
+
+#[test]
+fn reading_the_clock_of_std_does_not_change_the_run() {
+    assert!(races_with(|| (0..100).for_each(|_| _ = std::time::SystemTime::now())) == races_with(|| ()));
+}
+
+#[test]
+fn a_lookup_in_a_hash_map_does_not_change_the_run() {
+    assert!(races_with(|| assert_eq!(HashMap::from([(1, 2)])[&1], 2)) == races_with(|| ()));
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn each_reading_of_the_clock_of_std_is_later_than_the_last() {
+    let readings = simulate(Config::seed(1), || Vec::from_iter((0..30_000).map(|_| std::time::Instant::now())));
+    assert!(readings.result.unwrap().is_sorted_by(|earlier, later| earlier < later));
+}
+
 #[test]
 fn std_is_unchanged_outside_of_simulations() {
     let begun = std::time::Instant::now();

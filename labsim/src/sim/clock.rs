@@ -20,6 +20,18 @@ use crate::base::node_clock::NodeClock;
 const OPERATION_NANOS_MIN: u64 = 512;
 /// The number of bits of random jitter added to the minimum, for a total of `512..1536` nanoseconds.
 const JITTER_BITS: u32 = 10;
+/// How often a thread can read std's clock between two operations before it is considered to be polling.
+const FREE_READINGS_MAX: u64 = 10_000;
+
+/// A reading of std's clock.
+#[derive(Clone, Copy, Default)]
+struct StdReading {
+    nanos: u64,
+    /// The run's operation count just after the reading.
+    operations: u64,
+    /// The number of readings, including this one, since the last other operation.
+    streak: u64,
+}
 
 /// A run's virtual time and operation count.
 #[derive(Default)]
@@ -32,6 +44,7 @@ pub(super) struct Clock {
     /// Copies of the node clocks that have been changed, so that reading the time does not lock the node table.
     node_clocks: RefCell<BTreeMap<NodeId, NodeClock>>,
     was_used: Cell<bool>,
+    last_std_reading: Cell<StdReading>,
 }
 
 impl Clock {
@@ -129,12 +142,21 @@ impl Core {
         self.clock.timer_events.set(self.clock.timer_events.get() + fired);
     }
 
-    /// Returns the virtual time to a program that reads std's clock. Each call counts as one operation, so a loop that
-    /// polls the clock eventually ends. It never switches threads, because the caller may be at a point where it cannot
-    /// be unwound.
+    /// Returns the virtual time to a program that reads std's clock. It never switches threads, because the caller may be
+    /// at a point where it cannot be unwound.
+    ///
+    /// Other systems cannot intercept the reading, so it must not affect the run. The exception is a loop that does
+    /// nothing but poll the clock: its readings count as operations, so that the loop ends.
     pub(crate) fn read_clock(&self) -> u64 {
-        self.count_operation();
-        self.now()
+        let last = self.clock.last_std_reading.get();
+        let streak = if last.operations == self.clock.operations() { last.streak + 1 } else { 1 };
+        if streak > FREE_READINGS_MAX {
+            self.count_operation();
+        }
+        // No two readings are equal, because programs use them as IDs.
+        let nanos = self.now().max(last.nanos + 1);
+        self.clock.last_std_reading.set(StdReading { nanos, operations: self.clock.operations(), streak });
+        nanos
     }
 
     /// Returns the time as seen by the running thread, which uses its node's clock if the node has one.

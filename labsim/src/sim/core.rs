@@ -138,11 +138,10 @@ impl Core {
         table.map_or(Cow::Borrowed("scheduler"), |table| table.name(self.running.slot()))
     }
 
-    /// Draws 64 bits from the seed, for code that asks the operating system for randomness.
+    /// Draws 64 bits from the seed, for code that asks the operating system for randomness. They are left out of the
+    /// run's hash, which would otherwise differ on systems where such requests cannot be intercepted.
     pub(crate) fn draw_entropy(&self) -> u64 {
-        let bits = self.world.entropy.lock().next_u64();
-        self.mix(bits);
-        bits
+        self.world.entropy.lock().next_u64()
     }
 
     #[inline]
