@@ -119,8 +119,8 @@ impl Decider {
     /// Panics if called outside a simulation, or if a decider is already installed.
     #[track_caller]
     pub fn install(&self) {
-        let set = dispatch::in_simulation(|core| core.with_world(|world| world.decisions.set(Arc::clone(&self.0))));
-        assert!(matches!(set, Some(Ok(()))), "a decider must be installed inside `simulate`, and only once");
+        let is_installed = dispatch::in_simulation(|core| core.restrict_to(&self.0));
+        assert!(is_installed == Some(true), "a decider must be installed inside `simulate`, and only once");
     }
 
     /// Returns the faults, preemptions and other optional events that have happened. Call this when the run is over.

@@ -122,11 +122,14 @@ pub struct Kept {
     pub names: BTreeSet<Name>,
     /// A salt that changes the numbers that nodes draw from [`rand`](crate::rand), and therefore their random timeouts.
     /// A salt of 0 leaves the numbers unchanged. Unlike a fault, a timeout cannot be removed, so the shrinker tries
-    /// several salts instead.
+    /// several salts instead. If the upper 32 bits are not 0, they also change the scheduler's choices.
     pub variant: u64,
 }
 
 impl Kept {
+    /// The position of the lowest bit of `variant` that changes the schedule.
+    pub(crate) const SCHEDULE_SHIFT: u32 = 32;
+
     /// Returns a `Kept` that keeps every random event, and therefore reproduces the seed's original run.
     pub fn all() -> Self {
         Self { kinds: Kind::all().collect(), ..Self::default() }

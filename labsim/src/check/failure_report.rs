@@ -30,12 +30,12 @@ pub(super) fn for_seed(program: &Program, outcome: &Outcome<()>, failure: &Failu
         return text; // This failure cannot be reproduced by running a single seed.
     }
     let caveat = if failure.follows_static_reset { static_reset_warning(first_seed, seed) } else { String::new() };
-    let should_shrink = std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0");
+    let should_shrink = is_shrinking_wanted();
     let whole_run = [("LAB_SHRINK", "0".to_owned()), ("LAB_SEED", seed.to_string())];
 
     // Prefer to report a shrunk run, which is easier to understand. Its replay command needs a saved file.
     let shrunk = should_shrink.then(|| program.smallest(outcome)).flatten().filter(|(_, all)| !all.names.is_empty());
-    let saved = shrunk.and_then(|(file, all)| Some((save(&file)?, file, all)));
+    let saved = shrunk.and_then(|(file, all)| Some((save(&file, "")?, file, all)));
     if let Some((path, file, all)) = saved {
         println!("-- seed {seed} fails; output of the shrunk run follows --");
         let (shrunk, taken) = traced(program, &file.kept);
@@ -89,36 +89,16 @@ fn static_reset_warning(first_seed: u64, seed: u64) -> String {
     format!("{warning}\nto include the earlier runs: {}\n", command(&seeds))
 }
 
-/// Replays a saved run and returns a report if it fails. A run saved by a different test is skipped with a warning.
-pub(super) fn for_saved_run(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
-    if let Some(test) = test_name().filter(|test| *test != file.test) {
-        warn(&format!("skipped the check in {test}: LAB_RUN is a saved run of {}\n", file.test));
-        return None;
-    }
-    let (outcome, taken) = traced(program, &file.kept);
-    let Err(failure) = &outcome.result else {
-        let why = file.first_mismatch(&taken.story)?;
-        warn(&format!(
-            "{} does not fail, but it no longer matches the program: {why}; test again without LAB_RUN\n",
-            path.display()
-        ));
-        return None;
-    };
-    let details = details(&outcome, failure);
-    let story = story(file, &outcome, &taken);
-    Some(format!(
-        "{} fails: {details}this run has {story}the last turns:\n{}{}",
-        path.display(),
-        turns(&outcome),
-        rerun_hint(path)
-    ))
+/// Returns false if `LAB_SHRINK=0` is set.
+pub(super) fn is_shrinking_wanted() -> bool {
+    std::env::var_os("LAB_SHRINK").is_none_or(|value| value != "0")
 }
 
-fn traced(program: &Program, kept: &Kept) -> (Outcome<()>, Taken) {
+pub(super) fn traced(program: &Program, kept: &Kept) -> (Outcome<()>, Taken) {
     program.run(kept, |config| (config.trace, config.record) = (true, true))
 }
 
-fn details(outcome: &Outcome<()>, failure: &Failure) -> String {
+pub(super) fn details(outcome: &Outcome<()>, failure: &Failure) -> String {
     let mut text = format!("{failure}\n{}", failure.backtrace.as_deref().unwrap_or_default());
     for ThreadStack { thread, stack } in &failure.stacks {
         let _ = write!(text, "the stack of {thread}:\n{stack}");
@@ -129,7 +109,7 @@ fn details(outcome: &Outcome<()>, failure: &Failure) -> String {
 
 /// Formats the events that led to a failure: the number of faults and preemptions, followed by the most recent
 /// decisions, one per line.
-fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
+pub(super) fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
     let mut text = format!("{taken}{}\n", if taken.story.is_empty() { "" } else { ":" });
     let line = |decision: &Decision| format!("{} {}", Seconds(nanos(decision.at.as_nanos())), decision.text);
     let hidden = taken.story.len().saturating_sub(TURNS_SHOWN);
@@ -144,8 +124,8 @@ fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> String {
 }
 
 /// Saves a failed run for replay and returns the file's path. Uses cargo's target folder, falling back to the temporary
-/// folder.
-fn save(file: &RunFile) -> Option<PathBuf> {
+/// folder. `suffix` follows the seed in the file's name.
+pub(super) fn save(file: &RunFile, suffix: &str) -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
     // Cargo keeps a lock file in each profile folder. It is named `.cargo-build-lock` in a separate `build.build-dir`.
     let is_profile = |folder: &&Path| folder.join(".cargo-lock").exists() || folder.join(".cargo-build-lock").exists();
@@ -154,7 +134,7 @@ fn save(file: &RunFile) -> Option<PathBuf> {
     // Include the executable's name, because tests in different executables may have the same name.
     let name = format!("{}-{}", program.file_stem()?.to_str()?.split('-').next()?, file.test.replace("::", "-"));
     let path = folder.join(format!(
-        "{}-{}.run",
+        "{}-{}{suffix}.run",
         name.replace(|char: char| !char.is_alphanumeric() && char != '-', "_"),
         file.seed
     ));
@@ -162,12 +142,12 @@ fn save(file: &RunFile) -> Option<PathBuf> {
     Some(std::env::current_dir().ok().and_then(|here| Some(path.strip_prefix(here).ok()?.to_owned())).unwrap_or(path))
 }
 
-fn rerun_hint(path: &Path) -> String {
+pub(super) fn rerun_hint(path: &Path) -> String {
     format!("run it again: {}", command(&[("LAB_RUN", path.to_string_lossy().into_owned())]))
 }
 
 /// Returns the name of the calling test. The test runner names each thread after its test.
-fn test_name() -> Option<String> {
+pub(super) fn test_name() -> Option<String> {
     std::thread::current().name().filter(|name| *name != "main").map(str::to_owned)
 }
 
@@ -184,7 +164,7 @@ fn command(variables: &[(&str, String)]) -> String {
 }
 
 /// Writes a warning directly to stderr, because the test runner hides the captured output of passing tests.
-fn warn(text: &str) {
+pub(super) fn warn(text: &str) {
     let _ = io::Write::write_all(&mut io::stderr(), format!("warning: {text}").as_bytes());
 }
 
@@ -207,7 +187,7 @@ pub(super) fn warn_if_labsim_unused(last: &Outcome<()>, has_used_objects: bool) 
 }
 
 /// Formats the last few thread switches of a run. Each line shows where the thread resumed and why it stopped.
-fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
+pub(super) fn turns(Outcome { trace, record, .. }: &Outcome<()>) -> String {
     let mut text = String::new();
     for (at, turn) in trace.steps.iter().enumerate().skip(trace.steps.len().saturating_sub(TURNS_SHOWN)) {
         let is_same_thread = |other: &&TraceStep| other.thread == turn.thread;

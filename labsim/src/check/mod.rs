@@ -3,6 +3,7 @@
 //! Boundary: this module chooses which seeds to run, and leaves their execution to `simulate`.
 
 mod failure_report;
+mod saved_run;
 mod shrinking;
 
 use std::ops::{Range, RangeInclusive};
@@ -111,7 +112,8 @@ impl Check {
     /// [shrunk](crate::shrink) and saved to a file in cargo's target folder.
     ///
     /// Environment variables override the seeds. `LAB_SEED=S` selects a single seed, and `LAB_SEEDS=N` or
-    /// `LAB_SEEDS=A..B` selects a range. `LAB_RUN=FILE` replays a saved run instead.
+    /// `LAB_SEEDS=A..B` selects a range. `LAB_RUN=FILE` replays a saved run instead. If an edit has made that run pass,
+    /// variations of it are tried too, unless the test runs with `--nocapture` or under a debugger.
     ///
     /// # Panics
     ///
@@ -146,9 +148,7 @@ impl Check {
         // A saved run replaces the whole sweep.
         if let Some(path) = std::env::var_os("LAB_RUN").filter(|path| !path.is_empty()) {
             let file = RunFile::read(path.as_ref()).unwrap_or_else(|error| panic!("LAB_RUN: {error}"));
-            let Some(report) =
-                failure_report::for_saved_run(&self.program(file.seed, body, place), &file, path.as_ref())
-            else {
+            let Some(report) = saved_run::check(&self.program(file.seed, body, place), &file, path.as_ref()) else {
                 return;
             };
             panic!("{report}");

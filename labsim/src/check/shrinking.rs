@@ -13,10 +13,10 @@ use crate::base::outcome::Outcome;
 use crate::decision::{Decider, Kept, Taken};
 use crate::shrink::{RunFile, Runner, Trial, TrialResult, Verdict, shrink};
 
-/// The total budget, in simulator operations, for all the replays that shrink one failed run.
-const OPERATION_BUDGET: u64 = 4_000_000;
-/// The CPU time limit for shrinking a failed run. It matters for programs whose operations are very slow.
-const CPU_MAX: Duration = Duration::from_secs(20);
+/// The total budget, in simulator operations, for all the replays that shrink or vary one run.
+pub(super) const OPERATION_BUDGET: u64 = 4_000_000;
+/// The CPU time limit for those replays. It matters for programs whose operations are very slow.
+pub(super) const CPU_MAX: Duration = Duration::from_secs(20);
 
 /// A test body with a fixed seed and configuration, which can be replayed any number of times.
 pub(super) struct Program {
@@ -26,6 +26,10 @@ pub(super) struct Program {
 }
 
 impl Program {
+    pub(super) fn with_seed(&self, seed: u64) -> Self {
+        Self { config: Config { seed, ..self.config.clone() }, body: Arc::clone(&self.body), place: self.place }
+    }
+
     /// Replays the test body with only the faults and preemptions in `kept`, after `change` has adjusted the
     /// configuration. Returns the outcome, and the faults and preemptions that have happened.
     pub(super) fn run(&self, kept: &Kept, change: impl FnOnce(&mut Config)) -> (Outcome<()>, Taken) {
@@ -43,6 +47,11 @@ impl Program {
     /// Minimizes a failed run. Returns the smallest run that fails in the same way, and all the faults and
     /// preemptions of the original run.
     pub(super) fn smallest(&self, original: &Outcome<()>) -> Option<(RunFile, Taken)> {
+        self.shrunk(Kept::all(), original, OPERATION_BUDGET)
+    }
+
+    /// Like [`smallest`](Self::smallest), for a run that had only the decisions in `kept`.
+    pub(super) fn shrunk(&self, kept: Kept, original: &Outcome<()>, budget: u64) -> Option<(RunFile, Taken)> {
         let failure = original
             .result
             .as_ref()
@@ -51,8 +60,8 @@ impl Program {
         let mut trials = Trials { program: self, wanted: signature(failure), cpu_left: Some(CPU_MAX) };
 
         // Rerun the seed to collect its decisions. A run that does not repeat exactly cannot be shrunk.
-        let (first, all) = Some(self.run(&Kept::all(), |_| {})).filter(|(first, _)| first.hash == original.hash)?;
-        let shrunk = shrink(Kept::all(), trials.judge(&first, all.clone()), OPERATION_BUDGET, &mut trials);
+        let (first, all) = Some(self.run(&kept, |_| {})).filter(|(first, _)| first.hash == original.hash)?;
+        let shrunk = shrink(kept, trials.judge(&first, all.clone()), budget, &mut trials);
 
         // Decisions get descriptions only in a recorded run, so replay the result once more with recording on.
         let (small, taken) = self.run(&shrunk.kept, |config| config.record = true);

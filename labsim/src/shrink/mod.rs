@@ -9,6 +9,7 @@
 
 mod run_file;
 mod search;
+mod variations;
 
 use std::time::Duration;
 

@@ -21,7 +21,7 @@ use crate::base::shared_sort;
 const TEST_KINDS: [Kind; 5] = [Kind::Scenario, Kind::Size, Kind::Fault, Kind::Operation, Kind::Pause];
 /// The kinds of decisions that the simulator makes, such as preemptions and lost messages. They are hard to remove
 /// individually, because after most changes to a run, the same name refers to a different event.
-const SIMULATOR_KINDS: [Kind; 7] =
+pub(super) const SIMULATOR_KINDS: [Kind; 7] =
     [Kind::Preemption, Kind::WakeUp, Kind::Duplicate, Kind::Loss, Kind::SlowSync, Kind::LateStart, Kind::Delay];
 
 /// How much longer a replay may last than the smallest failing run so far, in virtual time. This is roughly the
@@ -32,7 +32,7 @@ const TIME_SLACK: Duration = Duration::from_millis(500);
 const OPERATION_SLACK: u64 = 20_000;
 /// The fixed cost of starting a replay, expressed in simulator operations. It is charged to the budget in addition to
 /// the replay's own operations.
-const TRIAL_COST: u64 = 300;
+pub(super) const TRIAL_COST: u64 = 300;
 /// `keep_one_part` splits the events of one kind, such as client calls, into at most this many slices, and checks
 /// whether a single slice reproduces the failure.
 const PARTS: usize = 16;

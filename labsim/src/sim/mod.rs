@@ -74,6 +74,7 @@ pub(crate) use self::slot::{ThreadKey, WaitKind, Waiter};
 pub(crate) use self::spawn::NewThread;
 pub use self::stalls::{Stall, Unlock};
 pub(crate) use self::wait_list::WaitList;
+pub(crate) use self::watchdog::is_traced;
 
 pub(crate) fn simulate<T: Send + 'static>(
     config: Config,

@@ -1,15 +1,28 @@
 //! Decides whether a random event (a fault, a preemption) happens, or is left out to shrink a failing run. An ordinary
 //! run keeps all of these events and does not track them.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::core::Core;
+use super::random_streams::Draws;
 use super::recording::event_causes::Causes;
-use crate::base::decision::{Decision, Kind, Name, Taken};
+use crate::base::decision::{Decision, Kept, Kind, Name, Taken};
 use crate::base::event::Class;
+use crate::base::random_stream::scramble;
 use crate::world::Decisions;
 
 impl Core {
+    /// Limits the run to the decisions that `decisions` keeps. Returns false if the run is already limited.
+    pub(crate) fn restrict_to(&self, decisions: &Arc<Decisions>) -> bool {
+        let salt = decisions.kept.variant >> Kept::SCHEDULE_SHIFT;
+        if salt != 0 {
+            // Each thread derives its stream from its parent's, so this changes all later threads too.
+            self.running.set_draws(Draws::new(self.running.draws().key ^ scramble(salt)));
+        }
+        self.world.decisions.set(Arc::clone(decisions)).is_ok()
+    }
+
     /// Returns true if the fault or preemption `name` should happen, or false if shrinking has removed it.
     #[inline]
     pub(crate) fn decide(&self, name: Name, text: impl Fn() -> String) -> bool {

@@ -70,7 +70,7 @@ fn a_report_has_the_smallest_run_and_its_file_repeats_that() {
     assert_says(printed("LAB_RUN", path), "this run has no fault and 1 preemption:");
     assert!(!printed("LAB_SHRINK", "0").contains("shrunk from"));
     std::fs::write(path, std::fs::read_to_string(path).unwrap().replace("]\n", "000]\n")).unwrap();
-    assert_says(printed("LAB_RUN", path), "no longer matches the program");
+    assert_says(printed("LAB_RUN", path), "no longer shows the bug");
     assert_says(printed("LAB_RUN", "nowhere.run"), "LAB_RUN: nowhere.run cannot be read");
 }
 

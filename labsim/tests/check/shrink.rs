@@ -32,6 +32,13 @@ pub(super) fn sum() -> u32 {
 }
 
 #[test]
+fn only_the_upper_half_of_a_variant_changes_the_schedule() {
+    let [usual, low, high] = [0, 1, 1 << 32].map(|variant| run(1, Kept { variant, ..Kept::all() }, sum).0.hash);
+    assert_eq!(low, usual);
+    assert_ne!(high, usual);
+}
+
+#[test]
 fn a_seed_all_of_its_decisions_and_the_list_of_them_are_one_run() {
     for seed in 0..64 {
         let (all, taken) = run(seed, Kept::all(), sum);

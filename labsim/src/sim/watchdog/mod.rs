@@ -29,7 +29,7 @@ mod failure_diagnosis;
 mod process_status;
 mod shared_run_state;
 
-pub(super) use self::process_status::is_traced;
+pub(crate) use self::process_status::is_traced;
 pub(super) use self::shared_run_state::{Fate, OutcomeSender, SharedRunState};
 
 const CHECK_EVERY: Duration = Duration::from_millis(50);

@@ -17,7 +17,7 @@ pub(super) fn memory_in_use() -> u64 {
 }
 
 /// Returns true if a debugger is attached, or `LAB_WATCHDOG=off` turns the watchdog off.
-pub(in crate::sim) fn is_traced() -> bool {
+pub(crate) fn is_traced() -> bool {
     if std::env::var_os("LAB_WATCHDOG").is_some_and(|value| value == "off") {
         return true;
     }

@@ -199,7 +199,7 @@ fn ctrl_c_keeps_the_best_run_so_far() {
 
 #[test]
 #[ignore = "builds the workspace a second time, with a bug"]
-fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
+fn a_run_in_the_runs_folder_is_replayed_before_the_seeds() {
     let (student, file, sweep) = (Student::with_bug(), "raft/runs/stale.run", "run adversary_2b --seeds 1..2");
     let points = student.lab(&format!("{sweep} --json"), 0, &["\"failed\":0"]).lines().count();
     student.lab(&format!("shrink {FAILING} -o {file}"), 10, &[]);
@@ -211,7 +211,7 @@ fn a_saved_run_is_tried_first_until_it_has_lost_its_meaning() {
     student.lab("run reelection --seeds 2", 0, &[]);
 
     let student = student.fixed();
-    student.lab(sweep, 0, &["passed raft/runs/stale.run\n"]);
+    student.lab(sweep, 0, &["passed raft/runs/stale.run and "]);
     student.write(file, &(student.read(file) + "1.0 `gone` is preempted [preemption 1 1]"));
     student.lab(sweep, 0, &["no longer matches the program: \"`gone` is preempted\" no longer happens"]);
     student.write(file, &student.read(file).replace("adversary_2b", "mine_2b"));

@@ -84,6 +84,11 @@ pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
             }
             run.into()
         }
+        Task::Variation { trial, checks_disks } => {
+            let mut run = once::run_trial(job, trial, *checks_disks);
+            run.decisions.names.clear();
+            run.into()
+        }
         Task::Describe(saved) => saved.describe(job),
         Task::Replay(saved) => with_page(saved.record(job)),
         Task::WithPrintedLines(task) => with_printed_lines(|| execute(job, mode, task)),

@@ -43,6 +43,7 @@ mod released_names;
 mod resumed_sweeps;
 mod rule_citations;
 mod runner_api;
+mod saved_run_variations;
 mod scenario_command;
 mod scenario_manual;
 mod scenario_stalls;

@@ -43,7 +43,8 @@ fn a_file_name_that_looks_like_an_option_is_printed_as_a_path() {
 fn a_saved_run_that_no_longer_fits_runs_and_says_so() {
     let lab = other_labs();
     lab.write("saved.run", CRASH.replace("[fault 0 2]", "[fault 0 99]"));
-    lab.run("run saved.run").exits(0).prints(&["no longer matches"]);
+    lab.run("replay saved.run").exits(0).prints(&["no longer matches"]);
+    lab.run("run saved.run").exits(12).prints(&["saved.run no longer shows the bug"]);
 }
 
 #[test]

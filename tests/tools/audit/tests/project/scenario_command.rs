@@ -136,6 +136,7 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
     run_printed(&lab, r#"replay "my files/it's.scenario" --seed 0 --ndjson whole.ndjson"#).exits(16);
 
     lab.write("my files/it's.scenario", QUIET);
+    lab.run("run --failed").exits(0).warns(&["this does not prove a fix"]);
     let saved = "target/lab/its.scenario-0.run";
     play_all(&lab.run(&format!("run {saved} --verbose")).exits(16).prints(&["target/lab/copy-"]));
     lab.run("replay whole.ndjson").exits(16);
@@ -148,6 +149,23 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
     lab.run(&format!("replay {saved} --html shrunk.html")).exits(16);
     fs::write(super::html_pages::failure_path("what-if-shrunk.html"), lab.read("shrunk.html"))
         .expect("the folder takes files");
+}
+
+#[test]
+fn the_scenario_of_a_saved_run_contains_only_the_kept_statements() {
+    let lab = solution();
+    lab.write("empty.run", "labsim run, version 1\ntest: swarm_2b\nseed: 3\ndecisions: 0");
+    let kept = lab.run("scenario empty.run").exits(0).warns(&["its run differs"]).stdout;
+    let whole = lab.run("scenario swarm_2b --seed 3").exits(0).stdout;
+    assert!(whole.contains("heal") && !kept.contains("heal"), "{kept}");
+    lab.write("kept.scenario", kept);
+    lab.run("run kept.scenario").exits(0);
+    for flag in ["--harm", "--strict"] {
+        assert_eq!(
+            lab.run(&format!("scenario swarm_2b --seed 3 {flag}")).exits(0).warns(&["do not affect"]).stdout,
+            whole
+        );
+    }
 }
 
 #[test]

@@ -26,8 +26,8 @@ use crate::run::pool::AS_WORKER;
 use crate::run::pool::protocol::Task;
 use crate::run::sources::{self, Difference};
 use crate::run::{
-    Job, Limits, Mode, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, once, parse_seed,
-    strictness, variable,
+    Job, Limits, Mode, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, VariationBudget, once,
+    parse_seed, strictness, variable,
 };
 use crate::worker;
 
@@ -131,11 +131,15 @@ fn first_failure(
         None if seeds.len() == 1 => (Vec::new(), seeds),
         None => (Saved::all(), seeds),
     };
+    let budget = match variable("LAB_RUN") {
+        Some(_) => VariationBudget::for_named_file(report::is_shrinking_wanted()),
+        None => VariationBudget::shared_by(files.len(), report::is_shrinking_wanted()),
+    };
     for saved in files {
         let Some(saved) = Some(saved?).filter(|saved| saved.belongs_to(case)) else { continue };
         let job = saved.find_job(registry, strictness)?;
         crash_reporter.begins(job, Some(&saved.path));
-        let report = replay(job, saved);
+        let report = replay(job, saved, budget);
         if report.run.failure().is_some() {
             return Ok(Some(report));
         }
@@ -164,15 +168,19 @@ fn first_failure(
     Ok(None)
 }
 
-/// Replays a saved run. A worker can label the run's output with servers and times, so it is preferred, unless the user
-/// watches this process.
-fn replay(job: Job, saved: Saved) -> Report {
+/// Replays a saved run, and tries variations if it passes. A worker can label the run's output with servers and times,
+/// so it is preferred. A user who watches this process gets exactly one run, in this process.
+fn replay(job: Job, saved: Saved, budget: VariationBudget) -> Report {
     let is_watched = output_labels::is_uncaptured() || ProcessStatus::own().is_traced;
     let in_worker = worker_pool(job).filter(|_| !is_watched).and_then(|mut pool| pool.replay(job, &saved));
-    in_worker.filter(|report| report.run.has_ended_cleanly()).unwrap_or_else(|| {
+    let replayed = in_worker.filter(|report| report.run.has_ended_cleanly()).unwrap_or_else(|| {
         output_labels::announce(job.case.test, &saved.path);
         worker::execute(job, Mode::Simulated, &Task::Replay(saved))
-    })
+    });
+    if is_watched {
+        return replayed;
+    }
+    worker_pool(job).unwrap_or_else(|| worker::pool(&Setting::of(0))).vary(replayed, budget)
 }
 
 /// Returns a pool whose worker is this very `#[test]` in another process. The output of its runs is not shown, they

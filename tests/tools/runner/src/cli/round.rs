@@ -27,7 +27,8 @@ use crate::debug::latest_failure;
 use crate::report::{self, Card, Style};
 use crate::run::paths::lab_folder;
 use crate::run::{
-    FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, sources, strictness,
+    FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, VariationBudget,
+    sources, strictness,
 };
 
 /// How many seeds a sample has of each step. It has one seed of each graded test.
@@ -326,6 +327,8 @@ impl Examiner for Tests<'_> {
         for saved in self.saved.iter().filter(|saved| tests.iter().any(|test| saved.is_of(test))) {
             let job = saved.find_job(self.registry, self.strictness).ok();
             let replayed = job.and_then(|job| self.pool.replay(job, saved));
+            let budget = VariationBudget::shared_by(self.saved.len(), true);
+            let replayed = replayed.map(|replayed| self.pool.vary(replayed, budget));
             let Some(failing) = replayed.filter(|report| report.run.failure().is_some()) else { continue };
             match skipping::covering(self.skipped_in(failing.run.job.case.test), &failing.run).cloned() {
                 Some(entry) if self.encountered_skips.iter().any(|known| known.code == entry.code) => {}

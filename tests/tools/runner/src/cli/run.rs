@@ -11,7 +11,7 @@ use labsim::shrink::RunFile;
 use super::harm::{HarmOptions, NamedRuns, show_harm};
 use super::part_searches::SearchLimits;
 use super::run_selector::{RunSelector, SelectedRun, is_json};
-use super::saved_run_replay::{SavedResults, run_files, run_saved};
+use super::saved_run_replay::{ReplayOptions, SavedResults, run_files, run_saved};
 use super::strict_flag::StrictFlag;
 use super::sweep::{Sweep, SweepOptions};
 use super::sweep_record::{self, RecordWriter, RunSet, SweepFile, SweepPlan, SweepResults, SweepStore};
@@ -143,9 +143,10 @@ impl RunCommand {
             let options = HarmOptions { setting, operations, shrinks: !self.no_shrink, json: self.json, style };
             return show_harm(&self.named_runs(registry)?, registry, &options);
         }
+        let mut replay = ReplayOptions { setting: of_files, shrinks: !self.no_shrink, json: self.json, style };
         if self.has_files()? {
-            let setting = Setting { shows_output: self.words.len() == 1, ..of_files };
-            return run_files(&self.words, registry, &setting, self.strict, self.json, style);
+            replay.setting.shows_output = self.words.len() == 1;
+            return run_files(&self.words, registry, self.strict, &replay);
         }
         let scoring = Scoring::of_workspace()?;
         let mut saved = SavedResults::default();
@@ -154,14 +155,7 @@ impl RunCommand {
         } else if let Some(word) = &self.failed {
             let plan = failed(word, self.strict, registry)?;
             // No record says which of the saved runs failed.
-            saved = run_saved(
-                &Vec::from_iter(registry.all().map(TestCase::whole)),
-                registry,
-                &of_files,
-                plan.strictness,
-                self.json,
-                style,
-            );
+            saved = run_saved(&Vec::from_iter(registry.all().map(TestCase::whole)), registry, plan.strictness, &replay);
             if plan.runs.jobs(registry, plan.strictness).is_empty() {
                 if let Some(code) = saved.code() {
                     eprint!("{}", saved.reminder());
@@ -179,7 +173,7 @@ impl RunCommand {
             let cases = select_cases(registry, &self.words, self.only)?;
             let strictness = self.strict.strictness()?;
             if self.seed.is_none() && !self.real && self.shard.is_none_or(|shard| shard.has(0)) {
-                saved = run_saved(&cases, registry, &of_files, strictness, self.json, style);
+                saved = run_saved(&cases, registry, strictness, &replay);
             }
             self.sweep(&cases, strictness, registry)
         };

@@ -10,11 +10,19 @@ use super::strict_flag::StrictFlag;
 use super::{USAGE, print};
 use crate::debug::latest_failure;
 use crate::report::{self, RunSummary, Style};
-use crate::run::{Job, Report, Saved, Setting, TestCase, interrupted};
+use crate::run::{Job, Pool, Report, Saved, Setting, TestCase, VariationBudget, interrupted};
 use crate::worker;
 use grading::check::Kind;
 use grading::suites::Registry;
 use grading::watch::Strictness;
+
+/// How `lab run` replays saved runs and reports them.
+pub(super) struct ReplayOptions {
+    pub(super) setting: Setting,
+    pub(super) shrinks: bool,
+    pub(super) json: bool,
+    pub(super) style: Style,
+}
 
 /// The outcome of replaying saved runs (`.run` files) in one `lab run`: their failures, and the reports that are still
 /// to be printed.
@@ -42,8 +50,15 @@ impl SavedResults {
 
     /// Replays one saved run (a `.run` file), and records its failure, if any. The callback `say` gets the run's
     /// report, and either prints it or hands it back to be printed later.
-    fn run(&mut self, job: Job, saved: &Saved, setting: &Setting, say: &dyn Fn(Report) -> Option<Report>) {
-        let Some(result) = worker::pool(setting).replay(job, saved) else {
+    fn run(
+        &mut self,
+        job: Job,
+        saved: &Saved,
+        setting: &Setting,
+        budget: VariationBudget,
+        say: &dyn Fn(Report) -> Option<Report>,
+    ) {
+        let Some(result) = replay_and_vary(job, saved, setting, budget) else {
             let line = format!("{} did not run to completion", saved.path);
             eprintln!("note: {line}");
             return self.failures.push((interrupted().unwrap_or(Kind::Harness.exit_code()), line));
@@ -59,6 +74,16 @@ impl SavedResults {
     }
 }
 
+/// Replays a saved run, and tries variations if it passes. Returns `None` if a signal or the machine prevents a verdict.
+fn replay_and_vary(job: Job, saved: &Saved, setting: &Setting, budget: VariationBudget) -> Option<Report> {
+    let replayed = worker::pool(setting).replay(job, saved)?;
+    if setting.workers == 0 {
+        return Some(replayed); // With `--debug`, the user expects exactly one run.
+    }
+    let report = Pool::new(&Setting { shows_output: false, ..setting.clone() }).vary(replayed, budget);
+    (report.run.failure().is_some() || interrupted().is_none()).then_some(report)
+}
+
 fn text(result: &Report, style: Style) -> String {
     match result.run.failure() {
         Some(_) if style.is_verbose => report::full_report(result, style) + "\n",
@@ -71,11 +96,10 @@ fn text(result: &Report, style: Style) -> String {
 pub(super) fn run_files(
     paths: &[String],
     registry: &Registry,
-    setting: &Setting,
     strict: StrictFlag,
-    json: bool,
-    style: Style,
+    options: &ReplayOptions,
 ) -> Result<ExitCode, String> {
+    let ReplayOptions { ref setting, shrinks, json, style } = *options;
     let read = |path: &String| {
         let run = RunSelector { what: path.clone(), seed: None, only: None, strict }.choose(registry)?;
         let saved = run
@@ -87,12 +111,14 @@ pub(super) fn run_files(
         print(&if json { RunSummary::from(&result.run).json() + "\n" } else { text(&result, style) });
         if json && result.run.failure().is_none() {
             eprint!("{}", report::file_verdict(&result));
+        } else if json && let Some(note) = report::recurrence(&result) {
+            eprintln!("note: {note}: cargo lab run {}", result.command_arguments());
         }
         None
     };
     let mut results = SavedResults::default();
     for (job, saved) in paths.iter().map(read).collect::<Result<Vec<_>, String>>()? {
-        results.run(job, &saved, setting, &say);
+        results.run(job, &saved, setting, VariationBudget::for_named_file(shrinks), &say);
     }
     Ok(results.code().map_or(ExitCode::SUCCESS, ExitCode::from))
 }
@@ -101,11 +127,10 @@ pub(super) fn run_files(
 pub(super) fn run_saved(
     cases: &[TestCase],
     registry: &Registry,
-    setting: &Setting,
     strictness: Strictness,
-    json: bool,
-    style: Style,
+    options: &ReplayOptions,
 ) -> SavedResults {
+    let ReplayOptions { ref setting, shrinks, json, style } = *options;
     let say = |result: Report| {
         if json {
             eprint!("{}", text(&result, Style::for_stderr(style.is_verbose)));
@@ -124,12 +149,14 @@ pub(super) fn run_saved(
         job.case.file.is_some() && case.is_whole() && job.case.test.part.name == case.test.part.name
     };
     let mut results = SavedResults::default();
-    for saved in Saved::all().into_iter().take_while(|_| interrupted().is_none()) {
+    let files = Saved::all();
+    let budget = VariationBudget::shared_by(files.len(), shrinks);
+    for saved in files.into_iter().take_while(|_| interrupted().is_none()) {
         match saved.map(|saved| (saved.find_job(registry, strictness), saved)) {
             Err(error) => results.failures.push((USAGE, format!("error: {error}"))),
             Ok((Err(unknown), _)) => eprintln!("note: {unknown}"),
             Ok((Ok(job), saved)) if cases.iter().any(|case| saved.belongs_to(*case) || is_of_part(job, case)) => {
-                results.run(job, &saved, setting, &say);
+                results.run(job, &saved, setting, budget, &say);
             }
             Ok(_) => {}
         }

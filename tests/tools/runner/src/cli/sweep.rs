@@ -149,6 +149,12 @@ impl Sweep {
             eprint!("{}", saved.reminder());
             print(&report.unwrap_or_default());
         }
+        if self.plan.have_failed && after.missing == 0 && self.results.card.total().failed == 0 {
+            eprintln!(
+                "note: this does not prove a fix, because any edit can change which seeds fail; run the report's \
+                 `again` command, and then the whole sweep"
+            );
+        }
         self.exit_code(&after, &saved)
     }
 

@@ -13,7 +13,7 @@
 //! | `duplicate_reports.rs` | Avoids repeating reports and remarks that have already been printed |
 //! | `handout_step.rs` | Describes handout steps |
 //! | `harm.rs` | Formats the result of a harm search |
-//! | `shrink.rs` | Describes shrunk and saved runs |
+//! | `shrink.rs`, `saved_run.rs` | Describe shrunk and saved runs |
 //! | `service_failures.rs` | Omits Raft details from reports about services |
 //! | `scenario.rs` | Describes scenario files in reports and HTML pages |
 //! | `std_use_warnings.rs` | Warns about uses of `std` that the simulator cannot intercept on this platform |
@@ -41,6 +41,7 @@ mod run_facts;
 mod run_json;
 mod run_page;
 mod run_report;
+mod saved_run;
 mod scenario;
 mod service_failures;
 mod shrink;
@@ -67,8 +68,8 @@ pub use self::run_json::{RunLine, RunSummary, Verdict};
 pub use self::run_page::write_page_of;
 pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_page, write_run_record};
 pub(crate) use self::run_report::{full_report, guided_report};
+pub(crate) use self::saved_run::{file_verdict, file_verdict_in, recurrence};
 pub(crate) use self::scenario::command as scenario_command;
-pub(crate) use self::shrink::{file_verdict, file_verdict_in};
 pub(crate) use self::std_use_warnings::{std_use_reminder, std_use_warnings};
 pub(crate) use self::test_command::{Runs, is_shrinking_wanted, test_command};
 

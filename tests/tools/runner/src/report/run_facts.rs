@@ -139,7 +139,7 @@ pub(super) fn debug_command(report: &Report) -> Option<String> {
 
 /// Says why the command in the report may not repeat the run, or why the failure may not be the program's fault.
 pub(super) fn caveats(report: &Report) -> Vec<String> {
-    let mut lines = Vec::new();
+    let mut lines = Vec::from_iter(super::recurrence(report));
     if report.run.stats.is_real {
         lines.push("a run on OS threads cannot be reproduced from its seed; try the simulator".to_owned());
     }

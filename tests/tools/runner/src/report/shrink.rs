@@ -101,52 +101,6 @@ pub(super) fn sweep_command(run: &Run, style: Style) -> String {
     format!("cargo lab run {case} --seeds 200{}", strictness::flag(strictness))
 }
 
-/// Formats the line that is printed when the replay of a `.run` file does not fail. It says `passed`, or why the replay
-/// does not prove that the bug is fixed.
-pub(crate) fn file_verdict(report: &Report) -> String {
-    file_verdict_in(report, Style::default())
-}
-
-/// Formats [`file_verdict`] with the commands that suit `style`.
-pub(crate) fn file_verdict_in(report: &Report, style: Style) -> String {
-    let Some(saved) = &report.saved else { return String::new() };
-    // The field `breaks` of the file begins with the id of the rule.
-    let is_own = |rule: &&str| saved.file.breaks.split(' ').next() == Some(rule);
-    if report.run.excused_wait().and_then(|violation| violation.rule).filter(is_own).is_some() {
-        return format!(
-            "note: {} has no verdict: the test timed out, possibly waiting for a fault that the file omits\n",
-            saved.path
-        );
-    }
-    if let Some(warning) =
-        report.run.warnings.iter().find(|warning| warning.rule_id().is_some_and(|rule| is_own(&rule.as_str())))
-    {
-        let (file, code) = (report.arguments(), warning.definition());
-        let command = if style.is_cargo_test {
-            test_command(Job { strictness: Strictness::only(code), ..report.run.job }, Runs::Saved(&saved.path), false)
-        } else {
-            format!("cargo lab run {file} --strict={code}")
-        };
-        return format!(
-            "note: {file} is not fixed: the run still produces a warning about the same rule\n  full \
-             report: {command}\n"
-        );
-    }
-    match saved.file.first_mismatch(&report.run.decisions.story) {
-        None if saved.file.removed > 0 => {
-            format!("passed {}, with {} of its original decisions removed\n", saved.path, saved.file.removed)
-        }
-        None if !report.run.warnings.is_empty() => format!("passed {}, with warnings\n", saved.path),
-        None => format!("passed {}\n", saved.path),
-        Some(why) => format!(
-            "note: {} does not fail, but it no longer matches the program: {why}\n  this does not prove that the \
-             bug is fixed; you can delete the file and retest with: {}\n",
-            saved.path,
-            sweep_command(&report.run, style)
-        ),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use labsim::decision::Taken;

@@ -36,6 +36,7 @@ pub(crate) mod submission;
 mod swarm_scenario;
 pub(crate) mod trace_diff;
 mod transcript;
+mod variations;
 
 pub use self::captured_output::Output;
 pub(crate) use self::captured_output::without_controls;
@@ -55,6 +56,7 @@ pub use self::seeds::{SeedRange, parse_seed};
 pub(crate) use self::shrink::Search;
 pub use self::shrink::{ShrinkBudget, ShrinkResult};
 pub use self::swarm_scenario::SwarmScenario;
+pub(crate) use self::variations::VariationBudget;
 
 /// Returns the value of an environment variable, unless it is unset or empty.
 pub(crate) fn variable(name: &str) -> Option<String> {

@@ -20,6 +20,7 @@ use super::sources::quoted_path;
 use super::strictness;
 use super::swarm_scenario::SwarmScenario;
 use super::transcript::Transcript;
+use super::variations::Variations;
 
 /// The result of running one test with one seed. A worker process sends a `Run<()>`, because its pool knows the job.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -330,6 +331,9 @@ pub struct Report<J = Job> {
     /// The scenario file that fails in the same way, if the run is of a swarm test.
     #[serde(skip)]
     pub scenario: Option<SwarmScenario>,
+    /// The variations that were tried because a saved run passed. If `run` has failed, it is one of them.
+    #[serde(skip)]
+    pub(crate) variations: Option<Variations>,
 }
 
 impl Report {
@@ -369,6 +373,7 @@ impl From<Run> for Report {
             origin: None,
             transcript: None,
             scenario: None,
+            variations: None,
         }
     }
 }
@@ -377,8 +382,20 @@ impl<J> Report<J> {
     /// Returns this report with `job` in place of its job. A worker uses it to strip the job before it sends the
     /// report, and the pool to put the job back.
     pub(crate) fn with_job<K>(self, job: K) -> Report<K> {
-        let Self { run, saved, original, story, origin, transcript, page, repairs, symptom, isolated_ending, scenario } =
-            self;
+        let Self {
+            run,
+            saved,
+            original,
+            story,
+            origin,
+            transcript,
+            page,
+            repairs,
+            symptom,
+            isolated_ending,
+            scenario,
+            variations,
+        } = self;
         Report {
             run: run.with_job(job),
             saved,
@@ -391,6 +408,7 @@ impl<J> Report<J> {
             symptom,
             isolated_ending,
             scenario,
+            variations,
         }
     }
 }

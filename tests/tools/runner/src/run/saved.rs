@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use course_config::Course;
+use grading::check::{CodeDefinition, Finding, RuleId};
 use grading::suites::{LabTest, Registry};
 use grading::watch::Strictness;
 use labsim::record::Record;
@@ -14,7 +15,7 @@ use story::{between_faults, first_effect, repairs, stepped};
 
 use super::job::{Job, TestCase};
 use super::once;
-use super::result::{Outcome, Report};
+use super::result::{Outcome, Report, Run};
 use super::sources::root;
 use crate::units::seconds;
 
@@ -80,6 +81,26 @@ impl Saved {
         if case.is_whole() { self.is_of(case.test) } else { self.file.test == case.stored() }
     }
 
+    /// True if the run broke `rule` when it was saved.
+    pub(crate) fn broke(&self, rule: &str) -> bool {
+        self.file.breaks.split(' ').next() == Some(rule)
+    }
+
+    /// True if the run failed with the code of `finding` when it was saved. If the file does not name a code, any finding
+    /// about the same rule matches.
+    pub(crate) fn failed_with(&self, finding: &Finding) -> bool {
+        let bracketed = self.file.breaks.strip_suffix(']').and_then(|text| text.rsplit_once('['));
+        match bracketed.and_then(|(_, name)| CodeDefinition::find(name)) {
+            Some(code) => code == finding.definition(),
+            None => self.broke(rule_or_kind(finding)),
+        }
+    }
+
+    /// True if `run` timed out as the saved run did, but may have been waiting for a fault that it omits.
+    pub(crate) fn lacks_verdict(&self, run: &Run) -> bool {
+        run.excused_wait().and_then(|violation| violation.rule).is_some_and(|rule| self.broke(rule))
+    }
+
     /// Replays the saved run in this process, and records its events.
     pub(crate) fn record(&self, job: Job) -> (Report, Record) {
         let trial = Trial::whole(self.file.kept.clone());
@@ -117,9 +138,14 @@ impl Saved {
         let neighbour = self.neighbour().map(|neighbour| neighbour.record(job));
         // A test that stops early, because it misses the omitted fault, has not passed.
         let passing = neighbour.filter(|(neighbour, _)| matches!(neighbour.run.outcome, Outcome::Passed));
-        let breaks = run.violation().map(|violation| {
+        let breaks = run.finding().map(|finding| {
             let headline = story.as_ref().map_or("", |story| &story.headline);
-            format!("{} at {}: {headline}", violation.rule.unwrap_or(violation.kind.name()), seconds(run.stats.elapsed))
+            format!(
+                "{} at {}: {headline} [{}]",
+                rule_or_kind(finding),
+                seconds(run.stats.elapsed),
+                finding.definition()
+            )
         });
         let file = RunFile {
             breaks: breaks.unwrap_or_default(),
@@ -132,4 +158,9 @@ impl Saved {
         };
         Report { saved: Some(Self { file, path: self.path.clone() }), ..report }
     }
+}
+
+/// Returns the first word of the `breaks` field for a run that failed with `finding`.
+fn rule_or_kind(finding: &Finding) -> &'static str {
+    finding.rule_id().map_or(finding.kind.name(), RuleId::as_str)
 }

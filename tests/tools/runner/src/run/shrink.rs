@@ -24,7 +24,7 @@ pub(super) const RUN_OPERATIONS: u64 = 1000;
 pub(super) const CALL_OPERATIONS: u64 = 5;
 /// The cost of one RPC, in simulator operations, when disks are checked for unsaved state. It is high because that
 /// check starts a server from a copy of the disk.
-const CHECKED_CALL_OPERATIONS: u64 = 70;
+pub(super) const CHECKED_CALL_OPERATIONS: u64 = 70;
 /// The number of message bytes that count as one simulator operation in the shrinking budget.
 const BYTES_PER_OPERATION: u64 = 50;
 

@@ -79,6 +79,8 @@ pub(crate) enum Task {
     /// Runs one attempt at shrinking a failed run, with only the faults and preemptions that `trial` keeps. If `wanted`
     /// is set, the result lists the run's random decisions only if the run fails in that same way.
     Trial { trial: Trial, checks_disks: bool, wanted: Option<FailureSignature> },
+    /// Run a variation of a saved run. This is like `Trial`, but the reply never lists the run's decisions.
+    Variation { trial: Trial, checks_disks: bool },
     /// Replays a shrunk run, and fills in the descriptive fields of its `.run` file.
     Describe(Saved),
     /// Replays a `.run` file, and stores the HTML page if the run fails.

@@ -1,0 +1,126 @@
+//! Checks whether the bug of a saved run is gone, once an edit has made the run pass. labsim chooses variations of the
+//! run, and a pool executes them until one fails with the saved run's finding code.
+
+use std::ops::ControlFlow;
+
+use grading::check::{CodeDefinition, Kind};
+use labsim::decision::Kept;
+
+use super::job::Job;
+use super::paths::run_file_of;
+use super::pool::Pool;
+use super::pool::protocol::Task;
+use super::result::{Report, Run};
+use super::saved::Saved;
+use super::shrink::{CALL_OPERATIONS, CHECKED_CALL_OPERATIONS, Search, ShrinkBudget, overhead};
+use super::sources::root;
+use super::strictness;
+
+/// The budget, in operations, for a file that the user has named.
+const FILE_OPERATIONS: u64 = 4_000_000;
+/// The budget that all files in the `runs` folders share. It is spent every time the tests run.
+const FOLDER_OPERATIONS: u64 = 1_000_000;
+
+/// How much work to spend on the variations of one saved run.
+#[derive(Clone, Copy)]
+pub(crate) struct VariationBudget {
+    operations: u64,
+    /// Whether a variation that fails is shrunk.
+    shrinks: bool,
+}
+
+impl VariationBudget {
+    pub(crate) fn for_named_file(shrinks: bool) -> Self {
+        Self { operations: FILE_OPERATIONS, shrinks }
+    }
+
+    /// Returns the budget for each of the `files` in the `runs` folders. The shares are equal, so that a file's result
+    /// does not depend on which tests are selected, or on their order.
+    pub(crate) fn shared_by(files: usize, shrinks: bool) -> Self {
+        Self { operations: FOLDER_OPERATIONS / files.max(1) as u64, shrinks }
+    }
+}
+
+/// The results of a saved run's variations.
+#[derive(Clone, Debug)]
+pub(crate) struct Variations {
+    /// The path of the saved run.
+    pub(crate) original: String,
+    pub(crate) passed: u64,
+    /// The code of the first variation that failed differently, or that had the saved finding as a warning.
+    pub(crate) other_finding: Option<CodeDefinition>,
+}
+
+impl Pool {
+    /// Tries variations if the saved run in `replayed` has passed as a different run. Returns the report of the first
+    /// variation that fails like the saved run, or else `replayed`. The saved run's file is never changed.
+    pub(crate) fn vary(&mut self, replayed: Report, budget: VariationBudget) -> Report {
+        let run = &replayed.run;
+        let has_changed = |saved: &&Saved| run.failure().is_none() && saved.file.needs_variations(run.stats.hash);
+        let Some(saved) = replayed.saved.as_ref().filter(has_changed) else { return replayed };
+
+        let (variations, recurrence) = self.try_variations(saved, run, budget.operations);
+        let report = match recurrence {
+            None => replayed,
+            // If no file can be saved, the original file still leads to this failure.
+            Some((kept, failed)) => self
+                .save_variation(kept, &failed, budget)
+                .unwrap_or_else(|| Report { saved: replayed.saved, ..failed.into() }),
+        };
+        Report { variations: Some(variations), ..report }
+    }
+
+    fn try_variations(&mut self, saved: &Saved, replay: &Run, operations: u64) -> (Variations, Option<(Kept, Run)>) {
+        let mut disk_codes = CodeDefinition::all().filter(|code| code.kind() == Kind::PromisedBeforePersisted);
+        let checks_disks = disk_codes.any(|code| saved.failed_with(&code.finding("")));
+        let call_operations = if checks_disks { CHECKED_CALL_OPERATIONS } else { CALL_OPERATIONS };
+        let mut variations = Variations { original: saved.path.clone(), passed: 0, other_finding: None };
+        let mut recurrence = None;
+        let mut cpu_left = ShrinkBudget::REPORT.cpu;
+
+        saved.file.vary(operations, replay.decisions.has_variants, &mut |seed, trial| {
+            let task = Task::Variation { trial: trial.clone(), checks_disks };
+            let report = self.run_batch(Job { seed, ..replay.job }, vec![task]).and_then(|mut reports| reports.pop());
+            let Some(Report { run, .. }) = report.filter(|report| report.run.stats.steps < trial.step_limit) else {
+                return ControlFlow::Break(());
+            };
+            if run.finding().is_some_and(|finding| saved.failed_with(finding)) {
+                recurrence = Some((trial.kept, run));
+                return ControlFlow::Break(());
+            }
+            variations.count(saved, &run);
+            cpu_left = cpu_left.saturating_sub(run.stats.cpu);
+            if cpu_left.is_zero() || !run.has_ended_cleanly() {
+                return ControlFlow::Break(());
+            }
+            ControlFlow::Continue(run.stats.steps + overhead(&run, call_operations))
+        });
+        (variations, recurrence)
+    }
+
+    /// Shrinks a failed variation and writes it to a new file.
+    fn save_variation(&mut self, kept: Kept, failed: &Run, budget: VariationBudget) -> Option<Report> {
+        let root = root().filter(|_| failed.has_ended_cleanly())?;
+        let steps = if budget.shrinks { ShrinkBudget::REPORT.steps } else { 0 };
+        let search = Search::begin(self, failed.job, kept, ShrinkBudget { steps, ..ShrinkBudget::REPORT })?;
+        search.original.failure()?;
+        let suffix = format!("-{:04x}{}", failed.stats.hash as u16, strictness::suffix(failed.job.strictness));
+        let path = run_file_of(failed.job, &suffix);
+        let report = search.finish(&path)?.report;
+        report.saved.as_ref()?.file.write(&root.join(path)).ok()?;
+        // The variation was not shrunk from the run of its seed, which may well pass.
+        Some(Report { original: None, ..report })
+    }
+}
+
+impl Variations {
+    /// Counts a variation that did not fail like the saved run.
+    fn count(&mut self, saved: &Saved, run: &Run) {
+        let as_warning = run.warnings.iter().find(|warning| saved.failed_with(warning));
+        if let Some(finding) = run.finding().or(as_warning) {
+            self.other_finding.get_or_insert(finding.definition());
+        } else if !saved.lacks_verdict(run) {
+            self.passed += 1;
+        }
+    }
+}
