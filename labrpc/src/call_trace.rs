@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | `send` | `call`, `method`, `from`, `to`, `bytes`, `leg`, and `delivery` for a reply | the sending thread |
 //! | `duplicate` | `call`, `from`, `to`, `leg` | the sending thread |
-//! | `deliver` | the same as `send` | the receiving thread, with the `send` event as its cause |
+//! | `deliver` | the same as `send`, except for `delivery` | the receiving thread, with the `send` event as its cause |
 //! | `loss` | `call`, `from`, `to`, `leg`, `why` | the thread that owned the message |
 //!
 //! `leg` is `request` or `reply`. `delivery` is the number of the request's `deliver` event. `why` is `lost` for a

@@ -87,9 +87,10 @@ impl ClientEnd {
 
     /// Sends `args` to the server and waits for its reply.
     ///
-    /// Returns when the reply arrives or the network gives up. If the link is cut, the network gives up within 7 s of
-    /// virtual time, or within 100 ms if long delays are disabled. If the handler never returns, the call blocks for as
-    /// long as the server is up and reachable. Calls may overlap and may arrive out of order.
+    /// Returns when the reply arrives or the network gives up. If the link is cut before the reply is sent, the network
+    /// gives up within 7 s of virtual time, or within 100 ms if long delays are disabled. If the handler never returns,
+    /// the call blocks for as long as the server is up and reachable. A reply on a held link waits until the link is
+    /// released, regardless of cuts and server crashes. Calls may overlap and may arrive out of order.
     ///
     /// `A` and `R` must match the argument and reply types of the server's method. Both must implement `Debug` so that
     /// the run's log can show the messages. For calls between processes, see [`tcp`](crate::tcp).
@@ -126,7 +127,8 @@ impl ClientEnd {
     /// require an extra thread.
     ///
     /// A timeout does not cancel the request, which can still arrive and run its handler to completion. A late reply is
-    /// dropped, and [observers](crate::Network::observe) do not see it arrive.
+    /// dropped, and [observers](crate::Network::observe) do not see it arrive. Changing the caller's clock while the
+    /// reply is in transit does not affect whether the reply is late.
     ///
     /// ```
     /// use labrpc::{CallError, Network, Service};
@@ -167,8 +169,8 @@ impl ClientEnd {
     /// arguments and the result.
     ///
     /// In a simulation, the call runs on a new thread whose name is given by `thread`. Over TCP, the callback runs on
-    /// the connection's thread, or on the calling thread if the call fails immediately. The callback may acquire a lock
-    /// that the calling thread does not hold, but should not block on anything else.
+    /// the connection's thread, or on the calling thread if the call fails immediately. The callback may acquire a
+    /// lock, but should not block on anything else. As with `call`, do not hold a lock when you call this method.
     #[track_caller]
     pub fn call_then<A, R>(
         &self,

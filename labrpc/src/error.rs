@@ -9,8 +9,8 @@ pub enum CallError {
     /// cannot distinguish between a crashed server, a slow server and a broken link.
     Lost,
     /// The server has no such method or, over TCP, the arguments are malformed or too large. The request was not
-    /// executed and never will be. Over TCP, [`ClientEnd::last_error`](crate::ClientEnd::last_error) returns the
-    /// server's reason.
+    /// executed and never will be, unless a simulated duplicate arrives after the server has registered the method.
+    /// Over TCP, [`ClientEnd::last_error`](crate::ClientEnd::last_error) returns the server's reason.
     Refused,
 }
 

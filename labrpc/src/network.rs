@@ -45,7 +45,7 @@ impl Network {
     }
 
     /// Returns an RPC endpoint for calls from node `from` to node `to`. Once every clone of this network has been
-    /// dropped, the endpoint's calls get no reply.
+    /// dropped and no call is in progress, the endpoint's calls are lost immediately.
     pub fn end(&self, from: Node, to: Node) -> ClientEnd {
         ClientEnd::simulated(&self.state, from, to)
     }
@@ -74,7 +74,8 @@ impl Network {
     /// Registers a callback that sees every message as it leaves and as it arrives. It runs on the sending or receiving
     /// thread, with no network lock held, and must not block. It may end the run, change links, and crash nodes,
     /// including its own. Observers run in the order in which they were added. If one ends the run or crashes its own
-    /// node, the rest do not see that message.
+    /// node, the rest do not see that message. If the server has no such method, observers see only the request
+    /// leaving.
     ///
     /// ```
     /// use std::sync::{Arc, atomic::{AtomicU64, Ordering}};
@@ -103,7 +104,7 @@ impl Network {
     }
 
     /// Registers `fault`, which may change or drop each message as it arrives. It runs on the receiver's thread, and
-    /// must not block.
+    /// must not block. Faults do not apply to the reply that reports an unknown method.
     ///
     /// ```
     /// use labrpc::{CallError, Network, Service};
@@ -154,7 +155,7 @@ impl Network {
     }
 
     /// Returns the number of requests that `node` has started handling since its service was last registered with
-    /// [`serve`](Self::serve).
+    /// [`serve`](Self::serve). Returns 0 if the service has been withdrawn.
     pub fn requests_to(&self, node: Node) -> u64 {
         self.state.server(node).map_or(0, |server| server.requests.load(Ordering::Relaxed))
     }

@@ -45,8 +45,8 @@ const SNAPSHOT_FILE: &str = "snapshot";
 /// Registers `observer` to be called for every disk write and sync in this run, on the thread that performed it.
 ///
 /// The observer must not block. It may end the run, change links or crash any node, which lets a test crash a node
-/// between two writes. Observers are called in registration order. If one ends the run or crashes the writing node, the
-/// rest are skipped for that write or sync.
+/// between two writes. Observers are called in registration order. If one ends the run or kills the writing thread by
+/// crashing its node, the rest are skipped for that write or sync.
 ///
 /// ```
 /// use labsim::disk::{self, Change};
@@ -82,7 +82,8 @@ pub fn observe(observer: impl Fn(&Written<'_>) + Send + Sync + 'static) {
 }
 
 /// Registers `observer` to be called with a node's id whenever that node starts a sync in this run, before the data
-/// becomes durable. The same rules apply as for [`observe`].
+/// becomes durable. The same rules apply as for [`observe`]. The observer is also called for a sync that has no effect
+/// because the node has crashed since the handle was created.
 ///
 /// ```
 /// use labsim::{Config, disk, node::Node, simulate};
@@ -163,7 +164,7 @@ pub struct Staged(Content);
 pub enum Activity {
     /// A sync has made some writes durable.
     Synced {
-        /// The number of bytes written.
+        /// The size of the encoded changes in the journal, which excludes the contents of large staged files.
         bytes: usize,
         /// How long the sync took.
         took: Duration,
@@ -185,15 +186,16 @@ impl Disk {
         Self { backing: Backing::Node(incarnation) }
     }
 
-    /// Opens the disk stored in `folder`, creating it if necessary. New files are accessible only to their owner. The
-    /// folder stays locked until the last clone of the `Disk` is dropped.
+    /// Opens the disk stored in `folder`, creating it if necessary. On Unix, new files are accessible only to their
+    /// owner. The folder stays locked until the last clone of the `Disk` is dropped.
     ///
     /// If a crash interrupted a sync, the partially written data is removed. Some kinds of corruption look the same, so
     /// the removed bytes are saved to a file in the folder, and its name is logged with [`note!`](crate::note!).
     ///
     /// [`sync`](Self::sync) and [`stage`](Self::stage) block while the file system is full or the process is out of
-    /// file descriptors, and panic on any other error. Unlike a node's disk, this disk does not support images or sync
-    /// delays.
+    /// file descriptors, and panic on any other error. So does `open` while it recovers an existing disk. Reading a
+    /// large staged file panics if that file has been deleted or corrupted. Unlike a node's disk, this disk does not
+    /// support images or sync delays.
     ///
     /// # Errors
     ///
@@ -278,7 +280,7 @@ impl Disk {
         self.write(file, usize::MAX, |content| content.extend_from_slice(bytes));
     }
 
-    /// Truncates a file to `len` bytes. A shorter file is left unchanged.
+    /// Truncates a file to `len` bytes. A shorter file is left unchanged, and a missing file is created empty.
     #[track_caller]
     pub fn truncate(&self, file: &str, len: usize) {
         self.write(file, len, |content| content.truncate(len));

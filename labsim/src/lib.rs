@@ -154,7 +154,8 @@
 //! | [`Failure`], [`exit`] | | describe a run's first failure; exit the process |
 //!
 //! A *world* is the set of threads, nodes and links of one run, simulated or real. Using an object outside the world
-//! that it belongs to causes a panic with an explanatory message.
+//! that it belongs to causes a panic with an explanatory message. `Node` and `Disk` handles are an exception: in
+//! another run, they refer to the node with the same id, if there is one.
 //!
 //! # What a seed determines
 //!

@@ -36,8 +36,9 @@ pub fn get(from: Node, to: Node) -> Link {
     dispatch::on_world(|world| world.links.with_link(from.id(), to.id(), Link::clone))
 }
 
-/// Changes the link from `from` to `to`. The new settings apply to messages sent afterward. Clearing [`Link::held`]
-/// releases any held messages immediately.
+/// Changes the link from `from` to `to`. The new settings apply to messages sent afterward, but [`Link::held`] also
+/// applies to messages that the link is delaying. Clearing it wakes the threads that deliver held messages. If the link
+/// is held again before those threads run, their messages continue to wait.
 ///
 /// ```
 /// use labsim::{Config, links, node::Node, simulate};
@@ -145,7 +146,8 @@ pub fn is_up(from: Node, to: Node) -> bool {
     from == to || dispatch::on_world(|world| world.links.with_link(from.id(), to.id(), |link| link.up))
 }
 
-/// Returns true if the link currently neither delays nor holds messages, so that they arrive immediately.
+/// Returns true if the link does not currently delay, reorder, duplicate or hold messages. The link may still be cut or
+/// lose messages.
 #[track_caller]
 pub fn is_instant(from: Node, to: Node) -> bool {
     let is_instant = |link: &Link| !link.held && link.is_quick();

@@ -5,9 +5,9 @@
 //! that incarnation crashes. Its destructors still run, but have no effect on other threads. A restart begins a new
 //! incarnation with the data that was synced to disk.
 //!
-//! On OS threads, a crash takes effect at each thread's next call into labsim, and interrupts most blocking labsim
-//! calls, though not a wait for a lock or for the end of a thread scope. Until the crash takes effect, the thread's
-//! changes to disks and links are ignored.
+//! On OS threads, a crash takes effect at each thread's next operation (see [`Node::pause`]), and interrupts most
+//! blocking labsim calls, though not a wait for a lock or for the end of a thread scope. Until the crash takes effect,
+//! the thread's changes to disks and links are ignored.
 //!
 //! A node can also be *paused*, like a process during a virtual machine migration, and its clock can drift or jump.
 //! These faults break leases that assume uninterrupted execution or an accurate clock.
@@ -81,7 +81,8 @@ impl Node {
     /// Runs `call` on the calling thread as if that thread belonged to this node, so a test can call a server's code
     /// directly. Threads that `call` spawns belong to the node and die with it, and [`current`](Self::current) returns
     /// the node. As in [`visit`], the calling thread survives a crash of the node, but the threads that it spawns after
-    /// the crash never run. This method never switches threads by itself.
+    /// the crash never run. The calling thread keeps its own clock and random stream, and continues to run if the node
+    /// is paused. This method never switches threads by itself.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, thread};
@@ -293,8 +294,9 @@ impl Node {
     /// If the calling thread belongs to the node, this method blocks until the node is resumed. If it is called from a
     /// lock's observer, the thread pauses as soon as the lock is released.
     ///
-    /// On OS threads, a pause takes effect when a thread next calls into labsim or wakes up from a blocking labsim
-    /// call.
+    /// On OS threads, a pause takes effect when a thread wakes up from a blocking labsim call or starts an operation,
+    /// such as locking, using a channel, writing to disk or reading the clock. Reading the disk, drawing a random
+    /// number and accessing link settings are not operations.
     ///
     /// ```
     /// use labsim::{Config, node::Node, simulate, thread, time::{Duration, Instant}};

@@ -79,8 +79,9 @@ impl Instant {
         }
     }
 
-    /// Returns the time from the start of the simulation to this instant, saturating at zero. Returns `None` if the
-    /// instant came from the real clock. This is not a simulator operation.
+    /// Returns the time from the start of the simulation to this instant, saturating at zero. The result includes any
+    /// drift or jumps of the node's clock, unlike [`elapsed`](crate::elapsed). Returns `None` if the instant came from
+    /// the real clock. This is not a simulator operation.
     pub fn since_start(self) -> Option<Duration> {
         (self.clock == Clock::Virtual).then(|| Duration::from_nanos(self.virtual_nanos()))
     }

@@ -22,11 +22,12 @@ pub struct Limits {
     /// The maximum size of the arguments of a client's request. A larger request is
     /// [refused](crate::CallError::Refused) and discarded.
     pub request_bytes: usize,
-    /// The maximum total size of all clients' unanswered requests. Large requests may fill only half of this limit. A
-    /// request that does not fit waits for up to a second, and is then [lost](crate::CallError::Lost).
+    /// Once all clients' unanswered requests reach this total size, a new request waits for up to a second, and is then
+    /// [lost](crate::CallError::Lost). For large requests, the threshold is half of this size. The total can exceed the
+    /// threshold by one request, so also set `request_bytes`.
     pub open_bytes: usize,
-    /// The maximum total size of the replies that clients have not read yet. If a large reply does not fit, the server
-    /// closes that client's connection.
+    /// Once the replies that clients have not read reach this total size, another large reply closes its client's
+    /// connection. The total can exceed this size by one reply.
     pub unread_bytes: usize,
     /// The time limit for a connection's handshake. If memory is limited (`open_bytes`, `unread_bytes`), a client also
     /// has four times this long to finish sending a large request, and to resume reading its replies.

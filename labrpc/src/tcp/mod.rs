@@ -17,14 +17,16 @@
 //! All calls on an endpoint share one connection, which is opened on the first call and reopened on the next call after
 //! a failure. A call is [lost](crate::CallError::Lost) if the connection cannot be established, if it breaks, or if the
 //! server sends nothing for two seconds despite being pinged. As in a simulation, a slow handler does not cause a call
-//! to fail.
+//! to fail. However, a [`method_later`](crate::Service::method_later) handler must return promptly, because its
+//! connection cannot answer pings while the handler runs.
 //!
 //! | Limit | When exceeded |
 //! |---|---|
-//! | 1 GiB per message | the call is lost |
+//! | 1 GiB per request | the call is lost |
+//! | 1 GiB per reply, or 64 MiB of unsent replies per connection | the connection is closed |
 //! | 4,096 pending calls or 64 MiB of unsent data per endpoint | further calls are lost immediately |
-//! | 1,024 concurrent [`Service::method`](crate::Service::method) handlers | further calls are lost |
-//! | 4,096 connections per server | the least recently used connection is closed |
+//! | 1,024 concurrent [`Service::method`](crate::Service::method) handlers each for clients and peers | further calls are lost |
+//! | 4,096 client connections or 64 peer connections per server | the least recently used connection is closed |
 //! | 5 seconds for a caller's handshake | the connection is closed |
 //!
 //! Use [`Limits`] to change the last two limits and to cap the server memory that clients can use.

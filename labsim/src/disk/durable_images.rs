@@ -22,8 +22,8 @@ pub fn image_of(node: NodeId) -> Image {
     dispatch::on_world(|world| world.disks.lock().get(&node).map_or_else(Image::default, |disk| disk.durable.clone()))
 }
 
-/// Returns the number of syncs that have made new data durable on a node's disk. The result of [`image_of`] changes
-/// only when this number does. Never switches threads.
+/// Returns a counter that increases whenever a node's disk syncs pending writes or is restored from an image. The
+/// result of [`image_of`] changes only when this number does. Never switches threads.
 ///
 /// # Panics
 ///
@@ -46,7 +46,7 @@ impl Disk {
         image_of(self.incarnation().node)
     }
 
-    /// Returns the number of syncs that have made new data durable on this disk. See [`version_of`].
+    /// Returns a counter that increases whenever this disk's durable files may have changed. See [`version_of`].
     #[track_caller]
     pub fn version(&self) -> u64 {
         version_of(self.incarnation().node)
