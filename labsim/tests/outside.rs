@@ -608,6 +608,35 @@ mod faults {
         });
     }
 
+    /// Executes a trap instruction.
+    fn trap() {
+        // SAFETY: This deliberately triggers a fault, as above.
+        unsafe {
+            #[cfg(target_arch = "x86_64")]
+            std::arch::asm!("int3", "nop");
+            #[cfg(target_arch = "aarch64")]
+            std::arch::asm!("brk #1");
+        }
+    }
+
+    #[test]
+    fn a_trap_is_reported() {
+        is_named("was killed by SIGTRAP", || {
+            println!("what follows is a trap");
+            trap();
+        });
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn a_trap_of_another_os_thread_ends_the_process() {
+        let Some(std::process::Output { status, .. }) = in_own_process() else {
+            simulate(Config::seed(1), || ()).result.unwrap();
+            return trap();
+        };
+        assert_eq!(std::os::unix::process::ExitStatusExt::signal(&status), Some(libc::SIGTRAP), "{status:?}");
+    }
+
     /// A segmentation fault on an OS thread that is not running a simulation terminates the process as usual.
     #[test]
     #[cfg(target_os = "linux")]

@@ -41,14 +41,15 @@ pub(in crate::sim) enum SignalKind {
     Bus = 4,
     Ill = 5,
     Fpe = 6,
+    Trap = 7,
     /// No fault has occurred: the watchdog sent a signal to sample the thread's stack trace, and the thread continues
     /// afterwards.
-    Sampled = 7,
+    Sampled = 8,
 }
 
 impl SignalKind {
-    const ALL: [Self; 7] =
-        [Self::StackOverflow, Self::Abort, Self::Segv, Self::Bus, Self::Ill, Self::Fpe, Self::Sampled];
+    const ALL: [Self; 8] =
+        [Self::StackOverflow, Self::Abort, Self::Segv, Self::Bus, Self::Ill, Self::Fpe, Self::Trap, Self::Sampled];
 
     fn from_code(code: u32) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| *kind as u32 == code)
@@ -61,6 +62,7 @@ impl SignalKind {
             Self::Bus => Some(("SIGBUS", "unsafe code accessed nonexistent or misaligned memory")),
             Self::Ill => Some(("SIGILL", "illegal instruction, possibly because unsafe code overwrote memory")),
             Self::Fpe => Some(("SIGFPE", "unsafe code divided by zero, or the result was too large")),
+            Self::Trap => Some(("SIGTRAP", "trap instruction, possibly because unsafe code has undefined behavior")),
             Self::StackOverflow | Self::Abort | Self::Sampled => None,
         }
     }

@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | SIGSEGV or SIGBUS in a guard page | A simulated thread overflowed its stack | Sleeps forever |
 //! | Any other SIGSEGV or SIGBUS, SIGILL, SIGFPE | A bug in unsafe code | Sleeps forever |
+//! | SIGTRAP | A trap instruction, which compilers emit on Arm where x86-64 raises SIGILL | Sleeps forever |
 //! | SIGABRT | A destructor panicked during unwinding, or `abort` was called | Sleeps forever |
 //! | SIGURG | The watchdog requested a stack sample | Continues |
 //!
@@ -36,7 +37,7 @@ const SENT_BY_KILL: libc::c_int = 0;
 
 /// The handlers that were installed before, for signals that a simulation does not handle.
 static PREVIOUS: [AtomicPtr<libc::sigaction>; FATAL.len()] = [const { AtomicPtr::new(ptr::null_mut()) }; FATAL.len()];
-const FATAL: [libc::c_int; 5] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGABRT, libc::SIGILL, libc::SIGFPE];
+const FATAL: [libc::c_int; 6] = [libc::SIGSEGV, libc::SIGBUS, libc::SIGABRT, libc::SIGILL, libc::SIGFPE, libc::SIGTRAP];
 
 pub(super) fn install() {
     static ONCE: Once = Once::new();
@@ -98,7 +99,8 @@ extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context
         } else {
             libc::sigaction(signal, previous, ptr::null_mut());
         }
-        if (*info).si_code <= SENT_BY_KILL {
+        // A trap does not recur on x86-64 either, because execution resumes after the instruction.
+        if (*info).si_code <= SENT_BY_KILL || signal == libc::SIGTRAP {
             libc::raise(signal);
             let mut now = MaybeUninit::<libc::sigaction>::uninit();
             let is_known = libc::sigaction(signal, ptr::null(), now.as_mut_ptr()) == 0;
@@ -116,6 +118,8 @@ fn classify(signal: libc::c_int, code: libc::c_int, address: usize, sender: libc
         // A signal from another process targets this whole process, not one thread. Only the sender identifies that
         // case, because macOS gives `abort` and `kill` the same code (`psignal_internal` in XNU).
         libc::SIGABRT => (u32::try_from(sender) == Ok(std::process::id())).then_some(SignalKind::Abort),
+        // A trap without a sender comes from the processor, even if the system provides no code for it.
+        libc::SIGTRAP if code > SENT_BY_KILL || sender == 0 => Some(SignalKind::Trap),
         _ if code <= SENT_BY_KILL => None,
         libc::SIGSEGV | libc::SIGBUS if fiber::is_in_guard(address) => Some(SignalKind::StackOverflow),
         libc::SIGSEGV => Some(SignalKind::Segv),

@@ -54,7 +54,12 @@ impl SharedRunState {
                      allowed"
                 ),
             ),
-            SignalKind::Segv | SignalKind::Bus | SignalKind::Ill | SignalKind::Fpe | SignalKind::Sampled => {
+            SignalKind::Segv
+            | SignalKind::Bus
+            | SignalKind::Ill
+            | SignalKind::Fpe
+            | SignalKind::Trap
+            | SignalKind::Sampled => {
                 let Some((signal, why)) = report.kind.fault() else { return };
                 (FailureKind::Panic, format!("thread `{thread}` was killed by {signal}: {why}"))
             }
