@@ -56,6 +56,18 @@ const theAddressKeepsTheView = async (page) => {
   assert.deepEqual(await look(), changed);
 };
 
+// WebKit throws if a page changes its address too often.
+const aRejectedAddressIsWrittenLater = async (page) => {
+  await page.evaluate(() => {
+    history.replaceState = () => {
+      throw new DOMException("too many calls", "SecurityError");
+    };
+  });
+  for (const key of ["+", "+"]) await press(page, key);
+  await page.evaluate(() => delete history.replaceState);
+  await page.waitForURL(/zoom=4/);
+};
+
 const thePointerPreviews = async (page) => {
   await drawn(page);
   const [states, address] = [await text(page, "#states"), page.url()];
@@ -200,6 +212,7 @@ const uses = [
   ["red/newer.html", theBannerSays(/version 9/)],
   ["red/damaged.html", theBannerSays(/line 31/)],
   ["initial_election_2a.html", theAddressKeepsTheView],
+  ["initial_election_2a.html", aRejectedAddressIsWrittenLater],
   ["initial_election_2a.html", thePointerPreviews],
   ["initial_election_2a.html", bothThemesAreLegible],
   ["adversary_2c.html", aMessageSaysWhatTheNetworkDid],

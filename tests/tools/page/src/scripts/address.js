@@ -25,9 +25,21 @@ const readAddress = (run) => {
   return { step: number("step") - 1, event: number("event"), after, view, playback, namesOpen: given.has("open") };
 };
 
+// WebKit throws after 100 changes of the address in 10 seconds. The latest address is then retried until it is accepted.
+const ADDRESS_RETRY_MS = 1000;
+let addressRetry;
+const replaceAddress = (address) => {
+  clearTimeout(addressRetry);
+  try {
+    history.replaceState(null, "", address);
+  } catch {
+    addressRetry = setTimeout(() => replaceAddress(address), ADDRESS_RETRY_MS);
+  }
+};
+
 const writeAddress = ({ step, event, after }, view, { speed, nonstop }) => {
   const parts = [step >= 0 ? `step=${step + 1}` : `event=${event}`, view.zoom > 1 && `zoom=${view.zoom}`, ...SWITCHES.filter((name) => view[name])];
   parts.push(after !== undefined && `after=${after}`, speed !== 1 && `speed=${speed}`, nonstop && "nonstop");
   if (view.open) parts.push(...(view.open.length > 0 ? view.open : [""]).map((name) => `open=${encodeURIComponent(name)}`), view.call && `call=${view.call}`);
-  history.replaceState(null, "", `#${parts.filter(Boolean).join("&")}`);
+  replaceAddress(`#${parts.filter(Boolean).join("&")}`);
 };
