@@ -2,6 +2,9 @@
 //!
 //! A variable that stayed set would silently change later commands. For example, `LAB_RUN` skips all other tests.
 
+/// The characters that PowerShell interprets inside double quotes. It treats typographic quotes like plain ones.
+const SPECIAL_IN_POWERSHELL: [char; 6] = ['$', '`', '"', '“', '”', '„'];
+
 /// Returns a command that runs `cargo test ARGUMENTS` with the given `variables`, in this platform's shell syntax.
 pub fn cargo_test(variables: &[(&str, String)], arguments: &str) -> String {
     if cfg!(windows) {
@@ -25,8 +28,15 @@ fn with_assignments(variables: &[(&str, String)], arguments: &str) -> String {
 }
 
 /// Uses cargo's `[env]` table, because PowerShell and cmd cannot set a variable for a single command. The quoting works
-/// in both shells and in Git Bash. `current` looks up a variable's current value.
+/// in both shells and in Git Bash, unless a value contains a character such as `$`. No quoting protects that in all
+/// three, so the command is then written for Git Bash if that shell is in use, and otherwise for PowerShell. `current`
+/// looks up a variable's current value.
 fn with_cargo_config(variables: &[(&str, String)], arguments: &str, current: fn(&str) -> Option<String>) -> String {
+    let is_special =
+        |value: &str| value.contains(SPECIAL_IN_POWERSHELL) || value.contains('!') || value.contains(r"\\");
+    if current("MSYSTEM").is_some() && variables.iter().any(|(_, value)| is_special(value)) {
+        return with_assignments(variables, arguments);
+    }
     let mut command = "cargo test".to_owned();
     for (name, value) in variables {
         // TOML's literal strings have no escapes, so they keep the backslashes of a path.
@@ -34,12 +44,29 @@ fn with_cargo_config(variables: &[(&str, String)], arguments: &str, current: fn(
         let literal = format!("{quote}{value}{quote}");
         // Cargo overrides an existing environment variable only if `force` is set.
         if current(name).is_some_and(|current| current != *value) {
-            command += &format!(" --config \"env.{name}.value={literal}\" --config \"env.{name}.force=true\"");
+            command += &config_option(&format!("env.{name}.value={literal}"));
+            command += &config_option(&format!("env.{name}.force=true"));
         } else {
-            command += &format!(" --config \"env.{name}={literal}\"");
+            command += &config_option(&format!("env.{name}={literal}"));
         }
     }
     format!("{command} {arguments}")
+}
+
+fn config_option(setting: &str) -> String {
+    format!(" --config {}", quoted_for_windows(setting))
+}
+
+/// Quotes `word` with double quotes, which cmd also accepts, or with single quotes if PowerShell would change it.
+pub fn quoted_for_windows(word: &str) -> String {
+    if !word.contains(SPECIAL_IN_POWERSHELL) {
+        return format!("\"{word}\"");
+    }
+    let mut escaped = word.to_owned();
+    for quote in ["'", "‘", "’", "‚", "‛"] {
+        escaped = escaped.replace(quote, &quote.repeat(2));
+    }
+    format!("'{escaped}'")
 }
 
 #[cfg(all(test, unix))]
@@ -48,6 +75,19 @@ mod tests {
     use std::process::Command;
 
     use super::*;
+
+    #[test]
+    fn a_value_that_the_shell_would_expand_is_single_quoted() {
+        let command = |value: &str, current| with_cargo_config(&[("FILE", value.to_owned())], "-q", current);
+        for value in ["a$b.run", "a`b.run", "a“b”.run"] {
+            assert_eq!(command(value, |_| None), format!("cargo test --config 'env.FILE=''{value}''' -q"));
+        }
+        assert_eq!(command("$it’s", |_| None), "cargo test --config 'env.FILE=''$it’’s''' -q");
+        for value in ["a$b.run", "a`b.run", "a!b.run", r"\\host\a.run"] {
+            let in_git_bash = command(value, |name| (name == "MSYSTEM").then(String::new));
+            assert_eq!(in_git_bash, format!("FILE='{value}' cargo test -q"));
+        }
+    }
 
     /// Runs both forms with the real cargo, in a package whose only test is a program that prints its variables.
     #[test]

@@ -195,6 +195,10 @@ fn profile() -> Option<String> {
 
 /// Quotes a word for a shell.
 pub(crate) fn quoted(word: &str) -> String {
+    // shlex may escape these characters with a backslash, which PowerShell does not understand.
+    if SHELL == Shell::Windows && word.contains(['$', '`']) {
+        return labsim::test_command::quoted_for_windows(word);
+    }
     shlex::try_quote(word).map_or_else(|_| word.to_owned(), Into::into)
 }
 
