@@ -32,7 +32,7 @@ impl Deadline {
     #[track_caller]
     pub(crate) fn sleep(self, duration: Duration) -> bool {
         match self.0 {
-            Some(deadline) if deadline.saturating_duration_since(Instant::now()) < duration => {
+            Some(deadline) if links::travel_time_until(deadline) < duration => {
                 record::quietly(|| thread::sleep_until(deadline));
                 false
             }

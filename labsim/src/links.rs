@@ -177,6 +177,15 @@ pub fn travel(duration: Duration) {
     }
 }
 
+/// Returns how long a message can [`travel`] before the calling thread's clock reaches `deadline`.
+#[doc(hidden)]
+#[track_caller]
+pub fn travel_time_until(deadline: Instant) -> Duration {
+    let left = deadline.saturating_duration_since(Instant::now());
+    let Some(incarnation) = dispatch::incarnation() else { return left };
+    dispatch::on_world(|world| world.nodes.lock().clock(incarnation.node).world_time(left))
+}
+
 /// Like [`travel`], but returns true when the sleep completes.
 ///
 /// If a simulated thread is killed while sleeping, this function may return false instead of unwinding the thread,

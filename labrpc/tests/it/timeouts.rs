@@ -79,3 +79,17 @@ fn zero_and_maximum_timeouts_work() {
     });
     assert_eq!(outcome.result.unwrap(), [Err(CallError::Lost), Ok(7_u64)]);
 }
+
+#[test]
+fn a_timeout_follows_the_callers_clock_while_the_reply_travels() {
+    for (rate_ppm, delay_ms, expected) in [(900_000, 90, Err(CallError::Lost)), (-500_000, 150, Ok(7_u64))] {
+        let outcome = simulate(Config::seed(1), move || {
+            let pair = Pair::new();
+            served(&pair).change_reply_link(|link| link.delay = ms(delay_ms)..ms(delay_ms + 1));
+            pair.client.set_clock_rate(rate_ppm);
+            let end = pair.end.clone();
+            pair.client.spawn("caller", move || end.call_timeout("echo", &7_u64, ms(100))).join().unwrap()
+        });
+        assert_eq!(outcome.result.unwrap(), expected, "at {rate_ppm} ppm");
+    }
+}

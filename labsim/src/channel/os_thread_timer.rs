@@ -17,6 +17,8 @@ use crate::time::Instant;
 pub(super) struct Alarm {
     /// The time on the node's clock when the tick is due. `None` if the timer is stopped or its tick has been received.
     due: Mutex<Option<Instant>>,
+    /// For a repeating timer, the time from receiving one tick until the next is due.
+    period: Option<Duration>,
     nudge: Sender<()>,
     /// The channel that a thread blocks on while waiting for this timer. A message on it does not mean that the timer
     /// has expired, only that the thread should check the timer again, for example after a reset.
@@ -24,9 +26,9 @@ pub(super) struct Alarm {
 }
 
 impl Alarm {
-    pub(super) fn stopped() -> Self {
+    pub(super) fn new(due: Option<Instant>, period: Option<Duration>) -> Self {
         let (nudge, nudges) = crossbeam_channel::bounded(1);
-        Self { due: Mutex::new(None), nudge, nudges }
+        Self { due: Mutex::new(due), period, nudge, nudges }
     }
 
     /// Sets the deadline, or stops the timer if `due` is `None`. Returns whether an earlier tick was still pending.
@@ -52,9 +54,13 @@ impl Alarm {
         self.time_left().is_zero()
     }
 
-    /// If the timer has expired, stops it and returns the time at which it expired. Otherwise returns `None`.
+    /// If the timer has expired, stops it or starts its next period, and returns the time at which it expired.
+    /// Otherwise returns `None`.
     pub(super) fn take(&self) -> Option<Instant> {
         let now = Instant::now(); // Read the clock before locking, because this call blocks a paused thread.
-        self.due.lock().take_if(|due| *due <= now)
+        let mut due = self.due.lock();
+        let expired = due.take_if(|due| *due <= now)?;
+        *due = self.period.and_then(|period| now.checked_add(period));
+        Some(expired)
     }
 }

@@ -69,7 +69,7 @@ impl Timer {
     pub fn stopped() -> Self {
         let ticks = match mode() {
             Mode::Simulated => simulated(None, None),
-            Mode::Real | Mode::Outside => Receiver(ReceiverKind::Alarm(Arc::new(Alarm::stopped()), |moment| moment)),
+            Mode::Real | Mode::Outside => alarm(None, None),
         };
         Self { ticks }
     }
@@ -162,7 +162,8 @@ pub fn after(duration: Duration) -> Receiver<Instant> {
 pub fn at(moment: Instant) -> Receiver<Instant> {
     match mode() {
         Mode::Simulated => simulated(Some(moment.virtual_nanos()), None),
-        Mode::Real | Mode::Outside => match moment.to_std() {
+        Mode::Real => moment.to_std().map_or_else(never, |_| alarm(Some(moment), None)),
+        Mode::Outside => match moment.to_std() {
             Some(moment) => Receiver(ReceiverKind::RealTimer(crossbeam_channel::at(moment), |moment| moment)),
             None => never(),
         },
@@ -191,10 +192,8 @@ pub fn tick(duration: Duration) -> Receiver<Instant> {
             Some(first) => simulated(Some(first.virtual_nanos()), Some(duration)),
             None => never(),
         },
-        Mode::Real | Mode::Outside => {
-            crate::real::check();
-            Receiver(ReceiverKind::RealTimer(crossbeam_channel::tick(duration), |moment| moment))
-        }
+        Mode::Real => alarm(Instant::now().checked_add(duration), Some(duration)),
+        Mode::Outside => Receiver(ReceiverKind::RealTimer(crossbeam_channel::tick(duration), |moment| moment)),
     }
 }
 
@@ -218,4 +217,9 @@ pub(super) fn silent<T>() -> Receiver<T> {
 fn simulated(due: Option<u64>, period: Option<Duration>) -> Receiver<Instant> {
     let clock = Clock { due, period, as_message: |moment| moment };
     Receiver(ReceiverKind::Simulated(Channel::new(Some(1), Unread::DropWithReceivers, Some(clock))))
+}
+
+/// Creates a timer for OS threads. Unlike crossbeam's timers, it follows the node's clock.
+fn alarm(due: Option<Instant>, period: Option<Duration>) -> Receiver<Instant> {
+    Receiver(ReceiverKind::Alarm(Arc::new(Alarm::new(due, period)), |moment| moment))
 }

@@ -322,3 +322,21 @@ fn a_stopped_clock_is_rejected() {
     let failure = failure(1, || Node::new("S0").set_clock_rate(-1_000_000));
     assert!(failure.message.contains("a clock drift of -1000000 ppm"), "{failure}");
 }
+
+#[test]
+fn timer_channels_follow_the_node_clock_on_os_threads() {
+    let outcome = labsim::run_real(Config::seed(1), || {
+        let node = Node::new("server");
+        let hour = 3_600_000 * MS;
+        node.advance_clock(hour);
+        let waiter = node.spawn("waiter", move || {
+            let timers = [channel::after(hour), channel::at(Instant::now() + hour), channel::tick(hour)];
+            [Duration::ZERO, hour, Duration::ZERO, hour].map(|jump| {
+                node.advance_clock(jump);
+                timers.each_ref().map(|timer| timer.try_recv().is_ok())
+            })
+        });
+        waiter.join().unwrap()
+    });
+    assert_eq!(outcome.result.unwrap(), [[false; 3], [true; 3], [false; 3], [false, false, true]]);
+}
