@@ -220,11 +220,7 @@ impl Disk {
     /// Returns the file's contents, including unsynced writes. A missing file is treated as empty.
     #[track_caller]
     pub fn read(&self, file: &str) -> Vec<u8> {
-        let bytes = match &self.backing {
-            Backing::Node(_) => self.with(|disk| disk.files.get(file).cloned()).flatten().unwrap_or_default(),
-            Backing::Directory(directory) => directory.read(file),
-        };
-        record::flow::note_bytes("load", &bytes);
+        let [bytes] = self.read_all([file]);
         bytes
     }
 
@@ -277,19 +273,19 @@ impl Disk {
     /// Appends `bytes` to a file, creating the file if it does not exist.
     #[track_caller]
     pub fn append(&self, file: &str, bytes: &[u8]) {
-        self.write(file, usize::MAX, |content| content.extend_from_slice(bytes));
+        self.edit(file, usize::MAX, |content| content.extend_from_slice(bytes));
     }
 
     /// Truncates a file to `len` bytes. A shorter file is left unchanged, and a missing file is created empty.
     #[track_caller]
     pub fn truncate(&self, file: &str, len: usize) {
-        self.write(file, len, |content| content.truncate(len));
+        self.edit(file, len, |content| content.truncate(len));
     }
 
     /// Replaces a file's entire contents, creating the file if it does not exist.
     #[track_caller]
     pub fn replace(&self, file: &str, bytes: Vec<u8>) {
-        self.write(file, 0, |content| *content = bytes);
+        self.edit(file, 0, |content| *content = bytes);
     }
 
     /// Writes the concatenation of `parts` ahead of time, so that `replace_staged` can later replace a large file
@@ -314,7 +310,9 @@ impl Disk {
     /// Atomically makes all previous writes durable.
     ///
     /// Once this returns, everything that any thread wrote before the call will survive a crash, even if another
-    /// thread's sync was in progress. If the node crashes first, all unsynced writes are lost.
+    /// thread's sync was in progress. If the node crashes first, all unsynced writes are lost. Another thread's sync
+    /// can occur between two of your writes, so if they must become durable together, use [`save`](Self::save) or guard
+    /// the writes and all syncs with one lock.
     ///
     /// A sync takes the time configured with [`set_sync_delay`](Self::set_sync_delay). You may hold a lock during the
     /// call, because a sync does not depend on a response from another thread.
@@ -348,32 +346,66 @@ impl Disk {
         }
     }
 
-    /// Saves Raft's state and the service's snapshot, atomically and durably. Use [`load`](Self::load) to read them
-    /// back.
+    /// Saves Raft's state and the service's snapshot, atomically and durably, even if another thread syncs or saves at
+    /// the same time. Use [`load`](Self::load) to read them back.
     #[track_caller]
     pub fn save(&self, state: Vec<u8>, snapshot: Vec<u8>) {
-        self.replace(STATE_FILE, state);
-        self.replace(SNAPSHOT_FILE, snapshot);
+        match &self.backing {
+            Backing::Node(_) => {
+                // Each file counts as one write. The first write replaces both, so that another thread's sync cannot
+                // separate them, and the second only reports the snapshot.
+                let mut snapshot_lengths = (0, 0);
+                self.write(STATE_FILE, |disk| {
+                    snapshot_lengths = disk.write(SNAPSHOT_FILE, 0, |content| *content = snapshot);
+                    disk.write(STATE_FILE, 0, |content| *content = state)
+                });
+                self.write(SNAPSHOT_FILE, |_| snapshot_lengths);
+            }
+            Backing::Directory(directory) => directory.replace_all([(STATE_FILE, state), (SNAPSHOT_FILE, snapshot)]),
+        }
         self.sync();
     }
 
     /// Returns the state and the snapshot that [`save`](Self::save) stored last. Both are empty before the first save.
     #[track_caller]
     pub fn load(&self) -> (Vec<u8>, Vec<u8>) {
-        (self.read(STATE_FILE), self.read(SNAPSHOT_FILE))
+        self.read_all([STATE_FILE, SNAPSHOT_FILE]).into()
     }
 
-    /// Makes each later [`sync`](Self::sync) take a random time from `range`. An empty range turns the delay off.
+    /// Makes each later [`sync`](Self::sync) take a random time from `range`. `a..a` is a fixed delay of `a`, and
+    /// `Duration::ZERO..Duration::ZERO` turns the delay off.
     #[track_caller]
     pub fn set_sync_delay(&self, range: Range<Duration>) {
         self.with(|disk| disk.sync_delay = range);
     }
 
+    /// Reads several files atomically.
     #[track_caller]
-    fn write(&self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) {
-        if let Backing::Directory(directory) = &self.backing {
-            return directory.write(file, kept, change);
+    fn read_all<const N: usize>(&self, files: [&str; N]) -> [Vec<u8>; N] {
+        let contents = match &self.backing {
+            Backing::Node(_) => self
+                .with(|disk| files.map(|file| disk.files.get(file).cloned().unwrap_or_default()))
+                .unwrap_or([const { Vec::new() }; N]),
+            Backing::Directory(directory) => directory.read_all(files),
+        };
+        for bytes in &contents {
+            record::flow::note_bytes("load", bytes);
         }
+        contents
+    }
+
+    /// Applies `change` to a file. The change must leave the file's first `kept` bytes as they are.
+    #[track_caller]
+    fn edit(&self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) {
+        match &self.backing {
+            Backing::Node(_) => self.write(file, |disk| disk.write(file, kept, change)),
+            Backing::Directory(directory) => directory.write(file, kept, change),
+        }
+    }
+
+    /// Performs and reports one write operation on a node's disk. `change` returns the old and new length of `file`.
+    #[track_caller]
+    fn write(&self, file: &str, change: impl FnOnce(&mut DiskEntry) -> (usize, usize)) {
         let place = Location::caller();
         if mode() == Mode::Simulated {
             sim::with(sim::Core::announce_disk_write);
@@ -382,8 +414,7 @@ impl Disk {
         if dispatch::is_dying() {
             return;
         }
-        let lengths = self.with(|disk| disk.write(file, kept, change));
-        if let Some((before, after)) = lengths {
+        if let Some((before, after)) = self.with(change) {
             let place = record::place(place);
             let fields = || {
                 vec![

@@ -216,8 +216,9 @@ impl Node {
         thread::start_detached(name.into(), self.current_incarnation(), delay, body);
     }
 
-    /// Delays the start of each new thread on the node by a random time from `range`. An empty range turns the delay
-    /// off. The delay reveals code that relies on threads starting in order.
+    /// Delays the start of each new thread on the node by a random time from `range`. `a..a` is a fixed delay of `a`,
+    /// and `Duration::ZERO..Duration::ZERO` turns the delay off. The delay reveals code that relies on threads starting
+    /// in order.
     #[track_caller]
     pub fn set_start_delay(self, range: Range<Duration>) {
         if dispatch::is_dying() {

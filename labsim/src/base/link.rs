@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::event::Field;
-use super::random_stream::Stream;
+use super::random_stream::{Stream, is_no_delay};
 
 /// The fault and delay settings for messages from one node to another. By default, a link is up and has no faults or
 /// delays.
@@ -14,13 +14,13 @@ pub struct Link {
     pub up: bool,
     /// The probability that a message is lost.
     pub loss: f64,
-    /// The range from which each message's delay is drawn. An empty range means no delay.
+    /// The range from which each message's delay is drawn. `a..a` is a fixed delay of `a`.
     pub delay: Range<Duration>,
     /// The probability that a message arrives twice. The duplicate gets its own random delay.
     pub duplicate: f64,
     /// The probability that a message gets an extra delay from `reorder_delay`, which lets later messages overtake it.
     pub reorder: f64,
-    /// The range from which the extra delay of a reordered message is drawn.
+    /// The range from which the extra delay of a reordered message is drawn. `a..a` is a fixed delay of `a`.
     pub reorder_delay: Range<Duration>,
     /// While true, the link holds its messages back. They are delivered when this becomes false again.
     pub held: bool,
@@ -80,7 +80,7 @@ impl Link {
 
     /// Returns true if the link neither delays, duplicates nor reorders messages.
     pub(crate) fn is_quick(&self) -> bool {
-        self.delay.is_empty() && self.duplicate <= 0.0 && self.reorder <= 0.0
+        is_no_delay(&self.delay) && self.duplicate <= 0.0 && self.reorder <= 0.0
     }
 }
 

@@ -105,6 +105,11 @@ pub(crate) fn chance_of(p: f64, bits: u64) -> bool {
     ((bits >> 11) as f64) < p * (1u64 << 53) as f64
 }
 
+/// Returns true if `range` turns a delay off, because it is zero or reversed. Any other `a..a` is a fixed delay.
+pub(crate) fn is_no_delay(range: &Range<Duration>) -> bool {
+    range.end.is_zero() || range.end < range.start
+}
+
 pub(crate) fn between_with(range: Range<Duration>, below: impl FnOnce(u64) -> u64) -> Duration {
     let width = range.end.saturating_sub(range.start).as_nanos();
     let width = u64::try_from(width).unwrap_or(u64::MAX);

@@ -121,9 +121,11 @@ impl Directory {
         })
     }
 
-    pub(super) fn read(&self, file: &str) -> Vec<u8> {
-        let content = self.files.lock().contents.get(file).cloned();
-        content.map(Content::into_bytes).unwrap_or_default()
+    pub(super) fn read_all<const N: usize>(&self, names: [&str; N]) -> [Vec<u8>; N] {
+        let files = self.files.lock();
+        let contents = names.map(|name| files.contents.get(name).cloned());
+        drop(files); // Reading a blob is slow.
+        contents.map(|content| content.map(Content::into_bytes).unwrap_or_default())
     }
 
     pub(super) fn lengths(&self) -> Vec<(String, usize)> {
@@ -154,6 +156,14 @@ impl Directory {
             assert!(blob.path.parent() == Some(&self.folder), "{file} was staged on another disk");
         }
         self.files.lock().set(file, 0, content);
+    }
+
+    /// Replaces several files atomically, so that a concurrent sync stores either all of them or none.
+    pub(super) fn replace_all<const N: usize>(&self, contents: [(&str, Vec<u8>); N]) {
+        let mut files = self.files.lock();
+        for (name, bytes) in contents {
+            files.set(name, 0, Content::Bytes(bytes));
+        }
     }
 
     pub(super) fn sync(&self) {
@@ -204,11 +214,12 @@ impl std::fmt::Debug for Directory {
 
 impl Files {
     fn write(&mut self, file: &str, kept: usize, change: impl FnOnce(&mut Vec<u8>)) {
-        let (kept, mut bytes) = match self.contents.remove(file).filter(|_| kept > 0) {
-            Some(Content::Bytes(bytes)) => (kept.min(bytes.len()), bytes),
-            Some(Content::Blob(blob)) => (0, blob.read()),
-            None => (0, Vec::new()),
-        };
+        let previous = self.contents.remove(file).filter(|_| kept > 0);
+        if matches!(previous, Some(Content::Blob(_))) {
+            self.kept.insert(file.to_owned(), 0); // The journal contains none of a blob's bytes.
+        }
+        let mut bytes = previous.map(Content::into_bytes).unwrap_or_default();
+        let kept = kept.min(bytes.len());
         change(&mut bytes);
         self.set(file, kept, Content::Bytes(bytes));
     }
@@ -301,7 +312,10 @@ pub(super) fn read_files(folder: &Path) -> Result<BTreeMap<String, Vec<u8>>, Ope
     let read = |content| match content {
         Content::Bytes(bytes) => Ok(bytes),
         Content::Blob(blob) => {
-            let bytes = blob.read_verified().map_err(io_error_at(&blob.path))?;
+            let bytes = match blob.read_verified() {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+                read => read.map_err(io_error_at(&blob.path))?,
+            };
             bytes.ok_or_else(|| OpenError::Damaged { file: blob.path.clone(), at: 0 })
         }
     };

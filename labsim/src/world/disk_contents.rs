@@ -9,7 +9,7 @@ use super::disk_image::Image;
 use crate::base::decision::{Drawn, Kind, Name};
 use crate::base::event::Value;
 use crate::base::ids::NodeId;
-use crate::base::random_stream::between_once;
+use crate::base::random_stream::{between_once, is_no_delay};
 
 #[derive(Debug, Default)]
 pub(crate) struct DiskEntry {
@@ -108,7 +108,7 @@ impl DiskEntry {
 
     pub(crate) fn draw_sync_delay(&mut self, seed: u64, node: NodeId) -> Option<Drawn> {
         self.syncs += 1;
-        if self.sync_delay.is_empty() {
+        if is_no_delay(&self.sync_delay) {
             return None;
         }
         let delay = between_once(seed, "sync", u64::from(node.0), self.syncs, self.sync_delay.clone());

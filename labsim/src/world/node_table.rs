@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::base::decision::{Drawn, Kind, Name};
 use crate::base::ids::{Incarnation, NodeId};
 use crate::base::node_clock::NodeClock;
-use crate::base::random_stream::{Stream, between_once};
+use crate::base::random_stream::{Stream, between_once, is_no_delay};
 
 #[derive(Debug, Default)]
 pub(crate) struct NodeTable {
@@ -101,7 +101,7 @@ impl NodeTable {
     #[inline]
     pub(crate) fn draw_start_delay(&mut self, seed: u64, id: NodeId) -> Option<Drawn> {
         let node = self.get_mut(id);
-        if node.start_delay.is_empty() {
+        if is_no_delay(&node.start_delay) {
             return None;
         }
         node.threads_delayed += 1;

@@ -170,3 +170,13 @@ fn the_seed_of_a_world_is_known_in_it() {
     assert_eq!(run(99, labsim::seed), Some(99));
     assert_eq!(labsim::seed(), None);
 }
+
+#[test]
+fn equal_bounds_are_a_fixed_start_delay() {
+    let started = run(1, || {
+        let node = Node::new("server");
+        node.set_start_delay(5 * MS..5 * MS);
+        node.spawn("late", labsim::elapsed).join().unwrap()
+    });
+    assert!((5 * MS..6 * MS).contains(&started), "the thread started at {started:?}");
+}

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labsim::disk::{self, Change};
 use labsim::node::Node;
 use labsim::sync::Arc;
-use labsim::time::Instant;
+use labsim::time::{Duration, Instant};
 use labsim::{Config, simulate, thread};
 use proptest::prelude::*;
 
@@ -17,6 +17,49 @@ use crate::spawn_on;
 fn reboot(node: Node) {
     node.crash();
     node.restart();
+}
+
+#[test]
+fn a_save_is_atomic_while_other_threads_sync_and_save() {
+    run_seeds(|| {
+        disk::observe(|written| {
+            let image = disk::image_of(written.node);
+            assert_eq!(image.read("state"), image.read("snapshot"));
+        });
+        let node = Node::new("server");
+        crate::join_all([
+            node.spawn("saver", move || (0..5).for_each(|n| node.disk().save(vec![n], vec![n]))),
+            node.spawn("rival", move || (5..10).for_each(|n| node.disk().save(vec![n], vec![n]))),
+            node.spawn("syncer", move || (0..10).for_each(|_| node.disk().sync())),
+        ]);
+    });
+}
+
+#[test]
+fn a_save_is_scheduled_like_two_writes_and_a_sync() {
+    let hash_of = |seed, crash_at: usize, save: fn(disk::Disk)| {
+        let outcome = simulate(Config::seed(seed), move || {
+            let node = Node::new("server");
+            let changes = std::sync::atomic::AtomicUsize::new(0);
+            disk::observe(move |_| {
+                if changes.fetch_add(1, Ordering::Relaxed) == crash_at {
+                    node.crash();
+                }
+            });
+            let saver = node.spawn("saver", move || save(node.disk()));
+            super::let_others_run();
+            saver.join().is_ok()
+        });
+        (outcome.hash, outcome.result.unwrap())
+    };
+    let separately = |disk: disk::Disk| {
+        disk.replace("state", vec![1]);
+        disk.replace("snapshot", vec![2]);
+        disk.sync();
+    };
+    for (seed, crash_at) in (0..40).zip((0..4).cycle()) {
+        assert_eq!(hash_of(seed, crash_at, |disk| disk.save(vec![1], vec![2])), hash_of(seed, crash_at, separately));
+    }
 }
 
 /// A disk observer sees each change and may crash the writing node, both in a simulation and on OS threads.
@@ -155,7 +198,9 @@ fn a_sync_takes_its_configured_time() {
         let slow = sync_time();
         assert!((5 * MS..11 * MS).contains(&slow), "a sync took {slow:?}");
         disk.set_sync_delay(MS..MS);
-        assert!(sync_time() < MS, "an empty range ends the delay");
+        assert!((MS..2 * MS).contains(&sync_time()), "equal bounds are a fixed delay");
+        disk.set_sync_delay(Duration::ZERO..Duration::ZERO);
+        assert!(sync_time() < MS, "zero bounds end the delay");
     });
 }
 

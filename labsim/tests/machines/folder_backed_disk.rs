@@ -266,3 +266,41 @@ fn a_disk_waits_for_a_free_file_descriptor() {
     assert_eq!(wait_rx.try_iter().count(), 3);
     assert_eq!(disk::read_folder(&folder).unwrap()["state"], [2]);
 }
+
+/// A sync collects its changes under the same lock as `files`, so it can store any state that `files` can see.
+#[test]
+fn other_threads_never_see_half_of_a_save() {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = Disk::open(folder.path()).unwrap();
+    disk.save(Vec::new(), Vec::new());
+    std::thread::scope(|scope| {
+        let saver = scope.spawn(|| (0..500).for_each(|len| disk.save(vec![0; len], vec![0; len])));
+        while !saver.is_finished() {
+            let files = disk.files();
+            assert_eq!(files[0].1, files[1].1, "the files are from different saves");
+            let (state, snapshot) = disk.load();
+            assert_eq!(state.len(), snapshot.len(), "`load` mixed two saves");
+        }
+    });
+}
+
+#[test]
+fn an_append_to_a_staged_file_counts_only_the_new_bytes() {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = Disk::open(folder.path()).unwrap();
+    disk.replace_staged("a", disk.stage(&[&vec![0; LARGE]]));
+    disk.append("a", b"x");
+    disk.replace_staged("b", disk.stage(&[&vec![0; LARGE]]));
+    disk.truncate("b", 5);
+    assert_eq!(disk.written_bytes(), 2 * LARGE as u64 + 1);
+}
+
+#[test]
+fn read_folder_reports_a_missing_large_file_as_damage() {
+    let folder = tempfile::tempdir().unwrap();
+    let disk = Disk::open(folder.path()).unwrap();
+    disk.replace_staged("a", disk.stage(&[&vec![0; LARGE]]));
+    disk.sync();
+    fs::remove_file(&blobs(folder.path())[0]).unwrap();
+    assert!(matches!(disk::read_folder(folder.path()), Err(OpenError::Damaged { .. })));
+}

@@ -324,3 +324,11 @@ fn a_message_that_waits_at_a_held_link_dies_with_its_node() {
         links::wait_until_released(a, b);
     });
 }
+
+#[test]
+fn equal_bounds_are_a_fixed_link_delay() {
+    for loss in [0.0, 1e-9] {
+        let fates = fates(1, 1, move |link| *link = Link { delay: 5 * MS..5 * MS, loss, ..Link::PERFECT });
+        assert_eq!(fates, [Fate::Arrives { after: 5 * MS, again_after: None }]);
+    }
+}
