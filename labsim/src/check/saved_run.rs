@@ -15,9 +15,7 @@ use crate::sim;
 #[derive(Default)]
 struct Variations {
     passed: u64,
-    /// Describes the first failure that differs from the saved one.
-    other_failure: Option<String>,
-    /// The variation that fails like the saved run, and that ended the search.
+    /// The variation that failed. A check's failures have no codes to tell bugs apart, so any failure ends the search.
     recurrence: Option<(Kept, Outcome<()>)>,
 }
 
@@ -38,7 +36,7 @@ pub(super) fn check(program: &Program, file: &RunFile, path: &Path) -> Option<St
     let variations = if may_vary { vary(program, file, taken.has_variants) } else { Variations::default() };
     if let Some((kept, outcome)) = variations.recurrence {
         let report = describe_recurrence(&program.with_seed(outcome.seed), kept, &outcome, path)?;
-        return Some(format!("{shown} no longer shows the bug, but a variation of it still fails: {report}"));
+        return Some(format!("{shown} no longer shows the bug, but a variation of it fails: {report}"));
     }
 
     let mismatch = file.first_mismatch(&taken.story).map(|why| format!("it no longer matches the program: {why}"));
@@ -46,9 +44,8 @@ pub(super) fn check(program: &Program, file: &RunFile, path: &Path) -> Option<St
     let mut text = format!("{shown} does not fail, but {difference}\n");
     if may_vary {
         let _ = writeln!(text, "  variations of the run that passed: {}", variations.passed);
-    }
-    if let Some(failure) = variations.other_failure {
-        let _ = writeln!(text, "  a variation fails in a different way: {failure}");
+    } else if has_changed && is_watched() {
+        text += "  to try variations of the run, test without --nocapture, --show-output or a debugger\n";
     }
     warn(&(text + "  to check all seeds, test again without LAB_RUN\n"));
     None
@@ -64,6 +61,7 @@ fn is_watched() -> bool {
 
 fn vary(program: &Program, file: &RunFile, has_variants: bool) -> Variations {
     let mut variations = Variations::default();
+    println!("-- the saved run passes; the output of its variations follows --");
     let mut cpu_left = CPU_MAX;
     file.vary(OPERATION_BUDGET, has_variants, &mut |seed, trial| {
         let (outcome, _) = program.with_seed(seed).run(&trial.kept, |config| {
@@ -72,11 +70,10 @@ fn vary(program: &Program, file: &RunFile, has_variants: bool) -> Variations {
         match &outcome.result {
             Ok(()) => variations.passed += 1,
             Err(_) if outcome.steps >= trial.step_limit => {} // The budget ran out during this run.
-            Err(failure) if category(&failure.message) == category(&file.breaks) => {
+            Err(_) => {
                 variations.recurrence = Some((trial.kept, outcome));
                 return ControlFlow::Break(());
             }
-            Err(failure) => _ = variations.other_failure.get_or_insert_with(|| failure.to_string()),
         }
         cpu_left = cpu_left.saturating_sub(outcome.cpu);
         if cpu_left.is_zero() || !is_reproducible(&outcome) {
@@ -85,12 +82,6 @@ fn vary(program: &Program, file: &RunFile, has_variants: bool) -> Variations {
         ControlFlow::Continue(outcome.steps)
     });
     variations
-}
-
-/// Returns the words that introduce a failure's message, such as `panicked` or `deadlock`. The rest of the message
-/// contains values, names and source locations, which an edit or another schedule can change.
-fn category(message: &str) -> &str {
-    message.split(|char: char| !char.is_alphabetic() && char != ' ').next().unwrap_or_default().trim()
 }
 
 /// Shrinks and saves a failed variation of the run at `original`, and returns its report.

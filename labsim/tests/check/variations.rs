@@ -55,18 +55,17 @@ fn a_saved_run_fails_until_its_bug_is_fixed() {
 
     let (has_passed, report) = run("edited", &file, &[]);
     assert!(!has_passed, "{report}");
-    assert_says(&report, "no longer shows the bug, but a variation of it still fails");
+    assert_says(&report, "no longer shows the bug, but a variation of it fails");
     let new_file = file_in(&report);
     assert_ne!(new_file, file);
     assert_eq!(new_file, file_in(&run("edited", &file, &[]).1));
     assert_says(run("edited", &new_file, &["--nocapture"]).1, "this run has no fault and 1 preemption");
 
     let (has_passed, text) = run("edited", &file, &["--nocapture"]);
-    assert!(has_passed && text.contains("no longer matches the program") && !text.contains("variations of"), "{text}");
-    for (version, expected) in [("fixed", "that passed: 750"), ("hangs", "a variation fails in a different way")] {
-        let (has_passed, text) = run(version, &file, &[]);
-        assert!(has_passed && text.contains(expected), "{text}");
-    }
+    assert!(has_passed && text.contains("no longer matches the program") && !text.contains("that passed"), "{text}");
+    assert_says(run("hangs", &file, &[]).1, "a variation of it fails");
+    let (has_passed, text) = run("fixed", &file, &[]);
+    assert!(has_passed && text.contains("that passed: 750"), "{text}");
 }
 
 #[test]

@@ -292,6 +292,7 @@ impl From<Run> for Report {
                 output,
             },
             saved,
+            variations: None,
             original: result.whole.map(original),
             story,
             page,

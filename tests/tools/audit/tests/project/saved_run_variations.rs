@@ -50,7 +50,9 @@ fn a_run_that_is_inspected_or_changed_on_purpose_is_not_varied() {
 fn a_variation_with_another_finding_code_is_only_mentioned() {
     let lab = edited();
     lab.write("other.run", lab.read("edited.run").replace("[term-forgotten]", "[snapshot-not-saved]"));
-    lab.run("run other.run").exits(0).prints(&["does not fail", "but another reports `term-forgotten`"]);
+    lab.run("run other.run")
+        .exits(0)
+        .prints(&["does not fail", "but another reports `term-forgotten`: cargo lab run target/"]);
 }
 
 #[test]

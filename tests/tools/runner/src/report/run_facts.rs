@@ -117,9 +117,10 @@ pub(super) fn page(report: &Report) -> Option<String> {
 /// Returns the command that repeats the run.
 pub(super) fn command(report: &Report, style: Style) -> String {
     if style.is_cargo_test {
-        // Without a transcript, only the uncaptured output of a run is complete.
+        // Without a transcript, only the uncaptured output of a run is complete. However, `--nocapture` would keep a
+        // saved run from being varied after an edit.
         let has_transcript = report.transcript.as_ref().is_some_and(|transcript| transcript.includes_prints);
-        return test_command(report.run.job, runs_of(report), !has_transcript);
+        return test_command(report.run.job, runs_of(report), !has_transcript && report.saved.is_none());
     }
     // A single run would pass: only two runs can differ.
     let twice = if report.run.kind() == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };

@@ -5,7 +5,8 @@ use grading::watch::Strictness;
 use super::diagnostic::Style;
 use super::shrink::sweep_command;
 use super::test_command::{Runs, test_command};
-use crate::run::{Job, Report, Saved};
+use crate::run::sources::quoted_path;
+use crate::run::{Job, Report, Saved, strictness};
 
 /// Formats the result of a replay that did not fail. It says `passed`, or why the bug may not be fixed.
 pub(crate) fn file_verdict(report: &Report) -> String {
@@ -27,12 +28,20 @@ pub(crate) fn file_verdict_in(report: &Report, style: Style) -> String {
     };
 
     let sweep = sweep_command(&report.run, style);
+    let command = |path: &str| file_command(report.run.job, path, style);
     let tried = report.variations.as_ref().map(|tried| (tried.passed, tried.other_finding));
     let variations = |count| if count == 1 { "1 variation".to_owned() } else { format!("{count} variations") };
     let conclusion = match tried {
+        None if file.needs_variations(report.run.stats.hash) => {
+            format!("this does not prove that the bug is fixed; to try variations of it: {}", command(path))
+        }
         None => "this does not prove that the bug is fixed".to_owned(),
         Some((0, None)) => "no variation of it reached a verdict, so the bug may remain".to_owned(),
-        Some((passed, Some(code))) => format!("{} of it passed, but another reports `{code}`", variations(passed)),
+        Some((passed, Some(code))) => {
+            let other_file = report.variations.as_ref().and_then(|tried| tried.other_file.as_deref());
+            let how = other_file.map_or(String::new(), |path| format!(": {}", command(path)));
+            format!("{} of it passed, but another reports `{code}`{how}", variations(passed))
+        }
         Some((passed, None)) => {
             let passed = variations(passed);
             return format!("passed {path} and {passed} of it{warnings}\n  {doubt}\n  to test more seeds: {sweep}\n");
@@ -65,13 +74,18 @@ fn remaining_warning(report: &Report, saved: &Saved, style: Style) -> Option<Str
     let mut warnings = report.run.warnings.iter();
     let warning = warnings.find(|warning| warning.rule_id().is_some_and(|rule| saved.broke(rule.as_str())))?;
     let file = report.arguments();
-    let code = warning.definition();
-    let command = if style.is_cargo_test {
-        test_command(Job { strictness: Strictness::only(code), ..report.run.job }, Runs::Saved(&saved.path), false)
-    } else {
-        format!("cargo lab run {file} --strict={code}")
-    };
+    let strict = Job { strictness: Strictness::only(warning.definition()), ..report.run.job };
+    let command = file_command(strict, &saved.path, style);
     Some(format!(
         "note: {file} is not fixed: the run still produces a warning about the same rule\n  full report: {command}\n"
     ))
+}
+
+/// Returns the command that runs the `.run` file at `path` with the strictness of `job`.
+fn file_command(job: Job, path: &str, style: Style) -> String {
+    if style.is_cargo_test {
+        test_command(job, Runs::Saved(path), false)
+    } else {
+        format!("cargo lab run {}{}", quoted_path(path), strictness::flag(job.strictness))
+    }
 }

@@ -49,6 +49,8 @@ pub(crate) struct Variations {
     pub(crate) passed: u64,
     /// The code of the first variation that failed differently, or that had the saved finding as a warning.
     pub(crate) other_finding: Option<CodeDefinition>,
+    /// The file in which that variation was saved, if it failed.
+    pub(crate) other_file: Option<String>,
 }
 
 impl Pool {
@@ -64,7 +66,7 @@ impl Pool {
             None => replayed,
             // If no file can be saved, the original file still leads to this failure.
             Some((kept, failed)) => self
-                .save_variation(kept, &failed, budget)
+                .save_variation(kept, &failed, budget.shrinks)
                 .unwrap_or_else(|| Report { saved: replayed.saved, ..failed.into() }),
         };
         Report { variations: Some(variations), ..report }
@@ -74,8 +76,10 @@ impl Pool {
         let mut disk_codes = CodeDefinition::all().filter(|code| code.kind() == Kind::PromisedBeforePersisted);
         let checks_disks = disk_codes.any(|code| saved.failed_with(&code.finding("")));
         let call_operations = if checks_disks { CHECKED_CALL_OPERATIONS } else { CALL_OPERATIONS };
-        let mut variations = Variations { original: saved.path.clone(), passed: 0, other_finding: None };
+        let mut variations =
+            Variations { original: saved.path.clone(), passed: 0, other_finding: None, other_file: None };
         let mut recurrence = None;
+        let mut other = None;
         let mut cpu_left = ShrinkBudget::REPORT.cpu;
 
         saved.file.vary(operations, replay.decisions.has_variants, &mut |seed, trial| {
@@ -88,20 +92,28 @@ impl Pool {
                 recurrence = Some((trial.kept, run));
                 return ControlFlow::Break(());
             }
-            variations.count(saved, &run);
+            if let Some(finding) = run.finding().or(run.warnings.iter().find(|warning| saved.failed_with(warning))) {
+                variations.other_finding.get_or_insert(finding.definition());
+                other.get_or_insert_with(|| (trial.kept, run.clone()));
+            } else if !saved.lacks_verdict(&run) {
+                variations.passed += 1;
+            }
             cpu_left = cpu_left.saturating_sub(run.stats.cpu);
             if cpu_left.is_zero() || !run.has_ended_cleanly() {
                 return ControlFlow::Break(());
             }
             ControlFlow::Continue(run.stats.steps + overhead(&run, call_operations))
         });
+        if let Some((kept, run)) = other.filter(|_| recurrence.is_none()) {
+            variations.other_file = self.save_variation(kept, &run, false).and_then(|report| Some(report.saved?.path));
+        }
         (variations, recurrence)
     }
 
     /// Shrinks a failed variation and writes it to a new file.
-    fn save_variation(&mut self, kept: Kept, failed: &Run, budget: VariationBudget) -> Option<Report> {
+    fn save_variation(&mut self, kept: Kept, failed: &Run, shrinks: bool) -> Option<Report> {
         let root = root().filter(|_| failed.has_ended_cleanly())?;
-        let steps = if budget.shrinks { ShrinkBudget::REPORT.steps } else { 0 };
+        let steps = if shrinks { ShrinkBudget::REPORT.steps } else { 0 };
         let search = Search::begin(self, failed.job, kept, ShrinkBudget { steps, ..ShrinkBudget::REPORT })?;
         search.original.failure()?;
         let suffix = format!("-{:04x}{}", failed.stats.hash as u16, strictness::suffix(failed.job.strictness));
@@ -110,17 +122,5 @@ impl Pool {
         report.saved.as_ref()?.file.write(&root.join(path)).ok()?;
         // The variation was not shrunk from the run of its seed, which may well pass.
         Some(Report { original: None, ..report })
-    }
-}
-
-impl Variations {
-    /// Counts a variation that did not fail like the saved run.
-    fn count(&mut self, saved: &Saved, run: &Run) {
-        let as_warning = run.warnings.iter().find(|warning| saved.failed_with(warning));
-        if let Some(finding) = run.finding().or(as_warning) {
-            self.other_finding.get_or_insert(finding.definition());
-        } else if !saved.lacks_verdict(run) {
-            self.passed += 1;
-        }
     }
 }
