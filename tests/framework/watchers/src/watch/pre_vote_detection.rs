@@ -12,9 +12,9 @@
 //! that the request was a pre-vote. A program gets this benefit of the doubt only if it has already sent an unambiguous
 //! pre-vote in the same run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use raft_interface::RoleName;
+use raft_interface::{RoleName, Term};
 
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage};
 use testbed::check::{Code, Finding};
@@ -22,7 +22,8 @@ use testbed::check::{Code, Finding};
 /// Tracks which RequestVote calls are pre-votes, and which cannot be classified yet.
 #[derive(Debug, Default)]
 pub(super) struct PreVotes {
-    calls: BTreeSet<u64>,
+    /// The term that each pre-vote asks about.
+    calls: BTreeMap<u64, Term>,
     doubtful: BTreeSet<u64>,
 }
 
@@ -43,9 +44,9 @@ impl PreVotes {
     pub(super) fn classify(&mut self, model: &mut ClusterModel, event: &MessageEvent<'_>) -> MessageKind {
         // A reply may have shown that the call is a pre-vote. Its deferred request still gets its warning.
         let is_new_request = event.leaves && matches!(event.payload, RaftMessage::RequestVote(_));
-        if self.calls.contains(&event.call) && !is_new_request {
+        if let Some(asked) = self.calls.get(&event.call).filter(|_| !is_new_request) {
             // A vote that its voter shows is real: the candidate has only been late in publishing its view.
-            let is_shown = |view: LastView| (view.term, view.voted_for) == (event.term(), Some(event.to));
+            let is_shown = |view: LastView| (view.term, view.voted_for) == (*asked, Some(event.to));
             let is_vote = matches!(event.payload, RaftMessage::Vote(reply) if reply.granted);
             let is_real = is_vote && model.server(event.from).last_view.is_some_and(is_shown);
             return if is_real { MessageKind::Real } else { MessageKind::PreVote(None) };
@@ -65,7 +66,7 @@ impl PreVotes {
             // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
             RaftMessage::RequestVote(args) if own < args.term && sender.is_synced => false,
             RaftMessage::RequestVote(args) if own < args.term => {
-                self.calls.insert(event.call);
+                self.calls.insert(event.call, args.term);
                 model.has_pre_votes = true;
                 let warning = Finding::of(Code::VoteRequestWithoutCandidacy, event.from, event.at).peer(event.to);
                 let warning = warning.term(own).actual(args.term).expected(own).evidence([event.at]);
@@ -76,7 +77,7 @@ impl PreVotes {
                 has_sent_some && !sender.was(RoleName::Candidate, args.term)
             }
             RaftMessage::Vote(reply) if has_sent_some || self.doubtful.contains(&event.call) => {
-                let asked = model.asked(event.call).map_or(reply.term, |asked| asked.term());
+                let asked = asked_term(model, event);
                 let has_not_voted = own < asked || own == asked && voted_for != Some(event.to);
                 // A rejection promises nothing, and could equally be the reply to a pre-vote.
                 if reply.granted { has_not_voted } else { has_sent_some }
@@ -89,7 +90,12 @@ impl PreVotes {
         if sender.is_stale {
             return MessageKind::Doubtful;
         }
-        self.calls.insert(event.call);
+        self.calls.insert(event.call, asked_term(model, event));
         MessageKind::PreVote(None)
     }
+}
+
+/// Returns the term of the request that `event` sends or answers. The reply to a pre-vote carries an earlier term.
+fn asked_term(model: &ClusterModel, event: &MessageEvent<'_>) -> Term {
+    model.asked(event.call).map_or(event.term(), |asked| asked.term())
 }

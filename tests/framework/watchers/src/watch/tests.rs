@@ -372,6 +372,21 @@ fn a_pre_vote_that_leaves_late_is_no_vote_either() {
 }
 
 #[test]
+fn an_earlier_vote_for_the_same_server_does_not_make_a_pre_vote_real() {
+    let found = play(|play| {
+        play.pass(300);
+        play.show(candidate(S0, 1))?;
+        for term in [1, 2] {
+            let request = request_vote(term, S0, id(0, 0));
+            let voter = view(S1, 1, &[]).votes_for(S0);
+            play.call(S0, RaftMessage::RequestVote(&request), voter, RaftMessage::Vote(&vote(1)))?;
+        }
+        Ok(())
+    });
+    assert_eq!(found, (vec![Code::VoteRequestWithoutCandidacy], None));
+}
+
+#[test]
 fn nobody_has_to_adopt_the_term_of_a_pre_vote_that_only_its_reply_reveals() {
     let found = play(|play| {
         play.pass(900);
