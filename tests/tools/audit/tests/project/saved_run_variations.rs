@@ -6,12 +6,15 @@ use course::cli_testing::{Cli, Finished};
 use tests::harness::{Lab, Setup};
 use tests::suites::{self, LabTest};
 
+use super::lab_command::solution;
+use super::scenario_command::with_sources;
+
 const SAVED: &str = "target/lab/erased_and_panics_2c-0.run";
 const STILL_FAILS: &str = "no longer shows the bug";
 
 /// Returns a workspace whose `edited.run` passes although its test has a bug, because its crash no longer happens.
 fn edited() -> Cli {
-    let lab = Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR"));
+    let lab = with_sources(Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR")));
     lab.run("run erased_and_panics_2c --seed 0").exits(12);
     lab.write("edited.run", lab.read(SAVED).replace("[fault 0 ", "[fault 0 9"));
     lab
@@ -60,7 +63,7 @@ fn the_files_in_a_runs_folder_share_one_budget() {
     const FIXED: &str =
         "labsim run, version 1\ntest: reelection_2a\nseed: 0\nhash: 1\nbreaks: ElectionSafety\nall: fault";
 
-    let lab = super::lab_command::solution();
+    let lab = with_sources(solution());
     let variations = || -> u32 {
         let output = lab.run("run reelection_2a --seeds 1").exits(0).prints(&["the run differs"]);
         let (_, rest) = output.stdout.split_once("passed raft/runs/0.run and ").unwrap();

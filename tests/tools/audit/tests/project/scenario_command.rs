@@ -13,7 +13,11 @@ const FAILING: &str = "test initial_election_2a\n# No vote is asked for.\nwhenev
 
 /// Returns the `lab` command in a workspace that has its own `target/lab`.
 fn lab() -> Cli {
-    let lab = solution();
+    with_sources(solution())
+}
+
+/// Copies the sources into the folder of `lab`, so that its commands treat that folder as the workspace.
+pub(super) fn with_sources(lab: Cli) -> Cli {
     for name in ["Cargo.toml", "Cargo.lock", "labsim", "labrpc", "raft", "kvraft", "labs", "tests"] {
         let files = starter::collect(super::root(), [name]).expect("the workspace can be read");
         files.iter().for_each(|(path, bytes)| lab.write(&path.to_string_lossy(), bytes));
