@@ -373,17 +373,21 @@ fn a_pre_vote_that_leaves_late_is_no_vote_either() {
 
 #[test]
 fn an_earlier_vote_for_the_same_server_does_not_make_a_pre_vote_real() {
-    let found = play(|play| {
-        play.pass(300);
-        play.show(candidate(S0, 1))?;
-        for term in [1, 2] {
-            let request = request_vote(term, S0, id(0, 0));
-            let voter = view(S1, 1, &[]).votes_for(S0);
-            play.call(S0, RaftMessage::RequestVote(&request), voter, RaftMessage::Vote(&vote(1)))?;
+    use super::pre_vote_detection::{MessageKind, PreVotes};
+
+    let (_, failure) = play(|play| {
+        play.elect(vote(1))?;
+        let request = request_vote(2, S0, id(0, 0));
+        let reply = vote(1);
+        let mut pre_votes = PreVotes::default();
+        for (from, to, payload) in [(S0, S1, RaftMessage::RequestVote(&request)), (S1, S0, RaftMessage::Vote(&reply))] {
+            let event = MessageEvent { at: labsim::elapsed(), call: 9, from, to, leaves: true, payload, own: &() };
+            let kind = pre_votes.classify(&mut play.watchers.model, &event);
+            assert!(matches!(kind, MessageKind::PreVote(_)), "the message from {from} is {kind:?}");
         }
         Ok(())
     });
-    assert_eq!(found, (vec![Code::VoteRequestWithoutCandidacy], None));
+    assert_eq!(failure, None);
 }
 
 #[test]
