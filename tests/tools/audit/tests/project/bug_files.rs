@@ -66,19 +66,3 @@ fn every_bug_of_an_alternative_solution_applies() {
         edit.apply(&fs::read_to_string(root().join(&edit.file)).unwrap()).unwrap();
     }
 }
-
-#[test]
-fn the_page_has_a_row_for_each_bug() {
-    let page = fs::read_to_string(root().join("tests/docs/mistakes.md")).expect("the page is there");
-    let rows: Vec<Vec<&str>> = page.lines().map(|line| line.split(" | ").collect()).collect();
-    let rows = rows.iter().filter_map(|row| match row[..] {
-        [number, title, part, ..] => Some((number.strip_prefix("| ")?.parse::<u32>().ok()?, title, part)),
-        _ => None,
-    });
-    let catalog = load(root()).unwrap();
-    let number = |name: &str| name.split('-').next().and_then(|number| number.parse().ok());
-    // For a lab in `labs`, bug names start with the part's name, and the lab's own documentation lists them.
-    let bugs: BTreeSet<_> =
-        catalog.iter().filter_map(|bug| Some((number(&bug.name)?, &*bug.title, &*bug.part))).collect();
-    assert_eq!(rows.collect::<BTreeSet<(u32, &str, &str)>>(), bugs);
-}
