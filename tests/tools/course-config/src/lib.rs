@@ -18,6 +18,7 @@ mod dependencies;
 pub mod handout;
 mod lab;
 pub mod layout;
+mod name_hints;
 mod part;
 pub mod progress;
 mod shard;

@@ -47,7 +47,7 @@ fn select(registry: &Registry, words: &[String]) -> Result<Vec<&'static LabTest>
         return Ok(registry.all().filter(|test| test.is_expected()).collect());
     }
     let mut wanted = Vec::new();
-    // In the form of `starter --parts`.
+    // Accept comma-separated lists, as `starter --parts` does.
     for word in words.iter().flat_map(|word| word.split(',')) {
         wanted.extend(matching(registry, word)?);
     }
@@ -89,7 +89,7 @@ fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     let parts: Vec<&str> = registry.parts.iter().map(|part| part.name).collect();
     let course = workspace().and_then(|root| Course::read(&root)).unwrap_or_default();
     if let Some(hint) = mit_name_hints::hint(lower, &parts, &course) {
-        return format!("unknown part `{word}`. {hint}");
+        return format!("unknown part or test `{word}`. {hint}");
     }
     let names = parts.iter().copied().chain(registry.with_steps().map(|test| test.name));
     let names = names.map(|name| (name.to_owned(), name));
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_chosen() {
+    fn parts_names_and_substrings_select_tests() {
         assert_eq!(names(&["2a"]).len(), 5);
         assert_eq!(names(&["2A"]), names(&["2a"]));
         assert_eq!(names(&["2a,2b"]), names(&["2a", "2b"]));
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn one_scenario_is_of_one_test() {
+    fn selecting_a_scenario_requires_exactly_one_test() {
         let ask = |word: &str| select_cases(&Registry::labs(), &[word.to_owned()], Some(3));
         let name = ask("adversary_2b").unwrap()[0].to_string();
         assert_eq!(name, "adversary_2b --only 3");
@@ -133,12 +133,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_is_answered_with_what_is() {
+    fn an_unknown_name_gets_a_suggestion() {
         let ask = |word: &str| select(&Registry::labs(), &[word.to_owned()]).unwrap_err();
         assert!(ask("inital_election_2a").contains("did you mean initial_election_2a?"));
         assert!(ask("reelecton").contains("did you mean reelection_2a?"));
         assert!(ask("2z").contains("did you mean 2"));
-        assert!(ask("3C").contains("`3C`. 3c is persistence"), "{}", ask("3C"));
+        assert!(ask("3C").contains("`3C`. At MIT, 3c is persistence"), "{}", ask("3C"));
+        assert!(ask("TestBasic4A").contains("corresponds to basic_rsm"));
         assert!(ask("qqqqqq").contains("parts are 1a, 1b, 2a, 2b"));
         assert!(!ask("qqqqqq").contains("did you mean"));
         assert!(ask("").contains("unknown part or test"));

@@ -1,0 +1,80 @@
+//! Explains a name that selects no test, because it belongs to MIT's course or to a part that the workspace lacks.
+//!
+//! Each lab's manifest lists MIT's names for its parts and tests.
+
+use std::collections::BTreeSet;
+
+use crate::{Alias, Course};
+
+impl Course {
+    /// Explains what `name` refers to, and how to run it or add it to the workspace. Returns `None` for an unknown
+    /// name. Case is ignored.
+    ///
+    /// `parts` are the parts of the workspace. `command` is the command that runs tests, such as `cargo test`.
+    pub fn name_hint(&self, name: &str, parts: &[&str], command: &str) -> Option<String> {
+        let name = name.to_lowercase();
+        let mut lines = Vec::new();
+        let own_part = self.parts.iter().find(|part| part.name == name || part.tests.contains_key(&name));
+        if let Some(part) = own_part.filter(|part| !parts.contains(&part.name.as_str())) {
+            lines.push(self.how_to_add(&part.name, parts));
+        }
+
+        // MIT has used some names for different labs in different years.
+        for (meaning, counterpart) in self.meanings_at_mit(&name) {
+            // The name of a test ends with the name of its part.
+            let part = counterpart.rsplit('_').next().unwrap_or_default();
+            if parts.contains(&part) {
+                lines.push(format!("{meaning}: {command} {counterpart}"));
+            } else {
+                lines.push(format!("{meaning}."));
+                lines.push(self.how_to_add(part, parts));
+            }
+        }
+        (!lines.is_empty()).then(|| lines.join("\n"))
+    }
+
+    /// Returns a sentence for each meaning of the lowercase `name`, together with the corresponding part or test.
+    fn meanings_at_mit(&self, name: &str) -> Vec<(String, &str)> {
+        let mut meanings = Vec::new();
+        for lab in &self.labs {
+            for Alias { is, part, .. } in lab.aliases.iter().filter(|alias| alias.name == name) {
+                meanings.push((format!("At MIT, {name} is {is}; in Raftlab, that is part {part}"), part.as_str()));
+            }
+            for (alias, test) in &lab.test_aliases {
+                // `go test -run` does not require the prefix.
+                if alias.to_lowercase().trim_start_matches("test") == name.trim_start_matches("test") {
+                    meanings.push((format!("MIT's {alias} corresponds to {test}"), test.as_str()));
+                }
+            }
+        }
+        meanings
+    }
+
+    /// Says how to add the part `name` and its prerequisites to a workspace that contains `parts`.
+    fn how_to_add(&self, name: &str, parts: &[&str]) -> String {
+        let Some(part) = self.part(name) else { return format!("Your course does not include part {name}") };
+
+        // A part needs only earlier parts, so one backward pass finds all prerequisites.
+        let mut needed = BTreeSet::from([&part.name]);
+        for other in self.parts.iter().rev() {
+            if needed.contains(&other.name) {
+                needed.extend(&other.needs);
+            }
+        }
+
+        // A crate can be provided with its solution only if the student writes none of its parts.
+        let mut provided = BTreeSet::from_iter(&self.starter.given_solved);
+        for written in parts.iter().filter_map(|name| self.part(name)).chain([part]) {
+            provided.remove(&written.package);
+        }
+
+        let required =
+            self.parts.iter().filter(|part| needed.contains(&part.name) && !provided.contains(&part.package));
+        let missing = required.map(|part| part.name.as_str()).filter(|name| !parts.contains(name));
+        format!(
+            "Part {name}, {}, is not in this workspace; if your course includes it, run: lab starter . --update --add {}",
+            part.title,
+            Vec::from_iter(missing).join(",")
+        )
+    }
+}
