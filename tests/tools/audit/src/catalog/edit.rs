@@ -8,6 +8,10 @@
 //!
 //! Text may continue on the following lines, up to the next line that starts with a keyword. One `in` line may be
 //! followed by several `replace`/`with` pairs.
+//!
+//! If the text does not match exactly, it is matched again without comments, which may have been reworded.
+
+use super::comment_matching::replace_ignoring_comments;
 
 /// A search-and-replace edit of one source file.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -74,14 +78,16 @@ impl Edit {
     ///
     /// # Errors
     ///
-    /// If the old text does not occur exactly once.
+    /// If the old text does not occur exactly once, even when comments are ignored.
     pub fn apply(&self, text: &str) -> Result<String, String> {
         match text.matches(&self.replace).count() {
             1 => Ok(text.replacen(&self.replace, &self.with, 1)),
-            count => Err(format!(
-                "{} contains {count} matches for the text to replace; expected exactly one:\n{}",
-                self.file, self.replace
-            )),
+            count => replace_ignoring_comments(text, &self.replace, &self.with).ok_or_else(|| {
+                format!(
+                    "{} contains {count} matches for the text to replace; expected exactly one:\n{}",
+                    self.file, self.replace
+                )
+            }),
         }
     }
 }
@@ -96,6 +102,10 @@ fn keyword(line: &str) -> Option<(&'static str, &str)> {
 
 #[cfg(test)]
 mod tests {
+    use std::ops::Range;
+
+    use labsim::rand::Stream;
+
     use super::*;
 
     fn edit(file: &str, replace: &str, with: &str) -> Edit {
@@ -103,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_or_a_block_or_nothing() {
+    fn text_can_be_a_line_a_block_or_empty() {
         let text = "in a.rs\nreplace  one\nwith     1\nreplace\n    two\n\n    three\nwith\nin b.rs\n\nreplace\n  x\n\
                     with\n  y\n";
         let edits = Edit::parse(text, 1).unwrap();
@@ -130,10 +140,69 @@ mod tests {
     }
 
     #[test]
-    fn what_is_replaced_is_there_once() {
+    fn the_text_to_replace_must_occur_once() {
         let edit = edit("a.rs", "b", "x");
         assert_eq!(edit.apply("abc"), Ok("axc".to_owned()));
         assert!(edit.apply("ac").unwrap_err().contains("a.rs contains 0 matches"));
         assert!(edit.apply("abcb").unwrap_err().contains("a.rs contains 2 matches"));
+    }
+
+    fn applied(source: &str, replace: &str, with: &str) -> Option<String> {
+        edit("a.rs", replace, with).apply(source).ok()
+    }
+
+    #[test]
+    fn changed_code_does_not_match() {
+        assert_eq!(applied("b(); // Why.\n", "a(); // Why.", "x"), None);
+        assert_eq!(applied("a(); b();\n", "a(); // Why.", "x"), None);
+        assert_eq!(applied(r#"a('"', "\" // new");"#, r#"a('"', "\" // old");"#, "x"), None);
+    }
+
+    #[test]
+    fn the_position_of_a_comment_distinguishes_identical_code() {
+        assert_eq!(applied("a();\na(); // New.\n", "a(); // Old.", "x();").unwrap(), "a();\nx(); // New.\n");
+        assert_eq!(applied("a(); // One.\na(); // Two.\n", "a(); // Old.", "x();"), None);
+    }
+
+    #[test]
+    fn a_quote_without_code_needs_one_clearly_similar_comment() {
+        let source = "a();\n// Saves the current term.\nb();\n// Sends the current term.\nc();\n";
+        let expected = "a();\nx();\nb();\n// Sends the current term.\nc();\n";
+        assert_eq!(applied(source, "// Saves our term.", "x();").unwrap(), expected);
+        for quote in ["// Uses the current term.", "// Saves every entry.", "/// Saves our term.", "// ?"] {
+            assert_eq!(applied(source, quote, "x();"), None, "{quote}");
+        }
+    }
+
+    /// Returns one statement for each number, with random comments before, beside and after it.
+    fn commented(numbers: Range<u64>, random: &mut Stream) -> String {
+        let mut lines = Vec::new();
+        for number in numbers {
+            let code = format!("    f{number}(\"é//\");");
+            let comment = ["// One.", "/// \"§2", "//"][random.below(3) as usize];
+            lines.push(match random.below(4) {
+                0 => format!("    {comment}\n{code}"),
+                1 => format!("{code} {comment}"),
+                2 => format!("{code}\n    {comment}"),
+                _ => code,
+            });
+        }
+        lines.join("\n")
+    }
+
+    #[test]
+    fn random_comments_do_not_change_which_code_is_replaced() {
+        for seed in 0..500 {
+            let mut random = Stream::new(seed, "comments", 0, 0);
+            let start = random.below(6);
+            let end = start + 1 + random.below(6 - start);
+            let source = format!("{{\n{}\n}}", commented(0..6, &mut random));
+            let quote = commented(start..end, &mut random);
+            let edited = applied(&source, &quote, "    f9(); // New.").unwrap_or_else(|| panic!("seed {seed}"));
+
+            let calls = edited.lines().filter_map(|line| line.strip_prefix("    f"));
+            let numbers = Vec::from_iter(calls.map(|call| call[..1].parse::<u64>().unwrap()));
+            assert_eq!(numbers, Vec::from_iter((0..start).chain([9]).chain(end..6)), "seed {seed}:\n{edited}");
+        }
     }
 }

@@ -11,6 +11,7 @@
 
 mod alternative_solutions;
 mod bug;
+mod comment_matching;
 mod detection_trial;
 mod edit;
 mod faulty_functions;
