@@ -321,4 +321,9 @@ fn the_threads_of_any_labsim_program_can_be_listed() {
         let session = output_of(Command::new(debugger).args(batch_arguments(debugger, &commands)).arg(program));
         assert!(session.contains("* `adder ") && session.contains(" waits at "), "{debugger} lists no threads");
     }
+
+    let commands = ["source labsim/docs/lab.py", "rbreak add_carelessly", "run", "lab"];
+    let mut gdb = Command::new("gdb");
+    gdb.current_dir(root()).args(batch_arguments("gdb", &commands)).arg(program);
+    assert_prints(&output_of(&mut gdb), "* `adder ");
 }
