@@ -1,11 +1,17 @@
 //! Tests that saved runs and sweep records written by release dbbad082 can still be read. Never regenerate these files.
 //!
-//! `html_pages.rs` opens the recorded runs in the same folder.
+//! `html_pages.rs` opens the recorded runs in the same folder. The last tests cover the bug files, habit files and gdb
+//! script of earlier releases.
 
+use std::path::{Path, PathBuf};
+
+use course::catalog::{self, make_edits};
 use course::cli_testing::Cli;
+use course::habits;
 use serde_json::json;
 
 use super::lab_command::solution;
+use super::root;
 
 const CRASH: &str = include_str!("../records/crash.run");
 const TICKETS: &str = include_str!("../records/tickets.run");
@@ -53,4 +59,38 @@ fn a_sweep_record_keeps_its_results() {
     lab.write("sweep.ndjson", include_str!("../records/sweep-3.ndjson"));
     let summary = lab.run("report sweep.ndjson --json").exits(0).json().remove(0);
     assert_eq!(json!([summary["runs"], summary["passed"]]), json!([2, 2]));
+}
+
+/// The bugs and habits whose versions in dbbad082 and 71551890 quote code that has since changed.
+const QUOTING_CHANGED_CODE: [&str; 2] = ["151-prompt-reply-of-an-earlier-term", "px-weak-handlers"];
+
+/// `.ci/upgrade` sets `RAFTLAB_RELEASE` to a folder that contains an earlier release. The default is this release.
+#[test]
+fn released_bugs_and_habits_still_apply() {
+    let release = std::env::var_os("RAFTLAB_RELEASE").map_or_else(|| root().to_owned(), PathBuf::from);
+    let mut sources = ::starter::collect(root(), ["raft", "kvraft", "labs", "tests/suites"]).unwrap();
+    let mut errors = Vec::new();
+
+    let bugs = [catalog::load(&release), catalog::load_hard(&release), catalog::load_alternative(&release)];
+    for bug in bugs.into_iter().flat_map(Result::unwrap) {
+        let edited = bug.edits.iter().filter_map(|edit| sources.get_key_value(Path::new(&edit.file)));
+        let mut copy: ::starter::Files = edited.map(|(path, bytes)| (path.clone(), bytes.clone())).collect();
+        if let Err(error) = make_edits(&mut copy, &bug.edits) {
+            errors.push((bug.name, error));
+        }
+    }
+    // Habits are applied together, and one may edit the code that another has added.
+    for habit in habits::load(&release).unwrap() {
+        if let Err(error) = make_edits(&mut sources, &habit.edits) {
+            errors.push((habit.name, error));
+        }
+    }
+    errors.retain(|(name, _)| !QUOTING_CHANGED_CODE.contains(&name.as_str()));
+    assert!(errors.is_empty(), "{errors:#?}");
+}
+
+#[test]
+fn a_starter_contains_the_gdb_script() {
+    let starter = super::starter::starter("2a");
+    assert!(super::starter::text(&starter, "labsim/docs/lab.py").contains("labsim_threads"));
 }
