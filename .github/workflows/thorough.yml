@@ -21,14 +21,23 @@ jobs:
     container:
       image: rust:1-bookworm
       options: --init --cap-add SYS_PTRACE --security-opt seccomp=unconfined
+      volumes:
+        - /usr/local/lib/android:/unused/android
+        - /usr/share/dotnet:/unused/dotnet
     steps:
+      # The stages need 16 GB of disk space, but GitHub guarantees only 14 GB.
+      - name: Free disk space by removing the runner's unused SDKs
+        if: runner.environment == 'github-hosted'
+        run: |
+          rm -rf /unused/android/* /unused/dotnet/*
+          df -h .
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # The upgrade check builds an earlier release from the history.
       - uses: actions/setup-node@v5
         with:
           node-version: 22
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - name: Let git use the checkout, which belongs to another user
