@@ -439,7 +439,7 @@ fn operations_that_are_too_slow_are_reported() {
     let failure = outcome.result.unwrap_err();
     assert!(failure.message.contains(" to reach virtual time "), "{failure}");
     assert!(!failure.stacks.is_empty(), "the remaining threads have stacks");
-    assert!(failure.message.ends_with("its steps are too slow"), "{failure}");
+    assert!(failure.message.ends_with("its operations are too slow"), "{failure}");
     if cfg!(target_os = "linux") {
         assert_names(&failure, FailureKind::CpuLimit, " s of CPU time");
         assert!(failure.message.contains(" samples show thread `culprit` at labsim/tests/outside.rs:"), "{failure}");
@@ -453,7 +453,7 @@ fn an_operation_that_is_too_slow_is_abandoned() {
     alone(|| {
         let config = Config { stall_limit: Duration::from_secs(3600), ..short_cpu_limit(1) };
         let failure = failure(run(config, || while std::hint::black_box(true) {}));
-        assert_names(&failure, FailureKind::CpuLimit, "its steps are too slow");
+        assert_names(&failure, FailureKind::CpuLimit, "its operations are too slow");
     });
 }
 

@@ -35,7 +35,7 @@ const SAMPLES_MIN: u32 = 3;
 const STOP_WITHIN: Duration = Duration::from_secs(1);
 
 /// The end of the message for a run that spends most of its time saving. Its second line is the advice.
-const SLOW_SAVES: &str = "its steps are too slow\n\
+const SLOW_SAVES: &str = "its operations are too slow\n\
                           most of the time goes into saving: save only after a change, encode your state without \
                           cloning it, or write only the new data with `disk.append`";
 
@@ -149,7 +149,7 @@ impl SharedRunState {
             } else if profile.is_mostly_saving(&operations_before_writes.lock()) {
                 SLOW_SAVES
             } else {
-                "its steps are too slow"
+                "its operations are too slow"
             };
             let got_to = Seconds(nanos(at.as_nanos()));
             let message = format!("the run used {used} to reach virtual time {got_to}; {most_sampled}{why}");

@@ -188,7 +188,7 @@ fn a_slow_program_is_stopped_after_its_cpu_time() {
     assert_reported(needing(Needs::CpuLimit), &output, 1);
     assert_passed(&output, "innocent_last", 1);
     for program in needing(Needs::CpuLimit) {
-        assert!(report_of(&output.stdout, program.test.name).contains(": its steps are too slow"), "{output}");
+        assert!(report_of(&output.stdout, program.test.name).contains(": its operations are too slow"), "{output}");
     }
 }
 
@@ -216,7 +216,7 @@ fn a_report_of_the_cpu_limit_marks_the_programs_line() {
 fn a_report_of_the_cpu_limit_blames_saving_only_if_it_is_the_cause() {
     for (program, is_cause) in [("saving_loops", true), ("encoding_loops", false), ("computing_loops", false)] {
         let report = report_of(&run_out_of_cpu_time(program), program);
-        assert!(report.contains("its steps are too slow"), "{report}");
+        assert!(report.contains("its operations are too slow"), "{report}");
         assert_eq!(report.contains("`disk.append`"), is_cause, "{report}");
     }
 }
