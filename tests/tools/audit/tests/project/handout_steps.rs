@@ -109,3 +109,9 @@ fn the_solution_passes_all_steps_with_pre_vote_and_check_quorum() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
     assert!(PRE_VOTES.load(Ordering::Relaxed) > 0, "the settings have taken effect");
 }
+
+#[test]
+fn a_step_says_why_it_changes_a_clock() {
+    let log = lab("replay step_one_vote_2a --seed 0 --log short");
+    assert!(log.contains("the step speeds up its clock until it wins"), "{log}");
+}

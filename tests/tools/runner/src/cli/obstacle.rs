@@ -14,9 +14,6 @@ use guide::message::Obstacle;
 use crate::report;
 use crate::run::Report;
 
-/// Explains a step's report that speaks of a slow or a fast clock.
-const CLOCKS: &str = " This step changes clock speeds to control which server times out.";
-
 /// True if the run has failed because it has reached a stub of the skeleton.
 pub(super) fn reached_stub(report: &Report) -> bool {
     report.run.finding().is_some_and(|finding| finding.message().contains(STUB_MARKER))
@@ -37,9 +34,8 @@ pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, ro
     };
     if let Some((passed, step)) = steps.iter().enumerate().find(|(_, step)| step.test.name == test.name) {
         let (line, task) = step.passage().map_or((1, String::new()), |passage| (passage.line, passage.text));
-        let clocks = if obstacle.report.contains("clock runs") { CLOCKS } else { "" };
         return Obstacle {
-            situation: format!("{}{clocks}", step.situation).trim_start().to_owned(),
+            situation: step.situation.to_owned(),
             headline: format!("{part}, step {} of {}: {}", passed + 1, steps.len(), test.title),
             steps_passed: passed,
             place: format!("Task {} in {page}:{line}", step.task),
@@ -49,7 +45,7 @@ pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, ro
         };
     }
     let handout = std::fs::read_to_string(root.join(page)).unwrap_or_default();
-    // Where there are steps, they have led through all tasks, except for a task that names a test in their place.
+    // If the part has steps, they have already covered every task except those that name a graded test.
     let (place, task) = match section(&handout, "Task").filter(|_| steps.is_empty()) {
         Some((line, task)) => (format!("The tasks in {page}:{line}"), task),
         None => match Passage::naming(&handout, test.name) {

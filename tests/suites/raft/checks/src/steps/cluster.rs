@@ -151,7 +151,7 @@ impl<'a> Cluster<'a> {
 
     /// Cuts all links of a server, and slows its clock down until it is connected again.
     pub(super) fn cut_off(&self, server: usize) {
-        note!("step", "S{server} is cut off, and its clock runs slowly");
+        note!("step", "S{server} is cut off; the step slows its clock to delay its timeout");
         self.state.lock().cut_off.push(server);
         self.set_links(server);
     }
@@ -173,7 +173,7 @@ impl<'a> Cluster<'a> {
 
     /// Slows a server's clock down while `body` runs, so that the server can miss heartbeats and stay in its term.
     pub(super) fn with_slow_clock(&self, server: usize, body: impl FnOnce()) {
-        note!("step", "S{server}'s clock runs slowly for a while");
+        note!("step", "the step slows S{server}'s clock to delay its timeout");
         self.state.lock().slowed = Some(server);
         self.set_clocks();
         body();
@@ -216,7 +216,7 @@ impl<'a> Cluster<'a> {
         if state.favorite != Some(server) {
             state.former_favorite = state.favorite.replace(server);
             drop(state);
-            note!("step", "only S{server} can be elected; its clock runs fast until it wins");
+            note!("step", "only S{server} can be elected; the step speeds up its clock until it wins");
             self.lab.disturb();
             self.set_clocks();
         }
