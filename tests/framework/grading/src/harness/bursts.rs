@@ -32,7 +32,7 @@ impl Bursts {
         Self { calls_per_burst: calls_per_burst.max(1), fault_at: Arc::default() }
     }
 
-    /// Waits for `duration`, and has the clients calling when it ends. The test then injects its fault.
+    /// Waits for `duration`, and ensures that the clients are calling when it ends. The test then injects its fault.
     pub fn run_until_fault(&self, duration: Duration) {
         *self.fault_at.lock() = labsim::elapsed() + duration;
         labsim::thread::sleep(duration);
@@ -120,6 +120,7 @@ mod tests {
     #[test]
     fn a_slow_client_never_rests() {
         let calls = calls(1, 200 * MS, 2300 * MS);
+        assert_eq!(calls.len(), 17, "calls of 200 ms must fill all 3300 ms: {calls:?}");
         assert!(calls.windows(2).all(|pair| pair[1].start - pair[0].end < MS), "{calls:?}");
     }
 

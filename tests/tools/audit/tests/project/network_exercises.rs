@@ -69,7 +69,12 @@ fn held_requests_all_arrive_and_in_either_order() {
 #[test]
 fn held_requests_are_executed_after_the_release() {
     for seed in 0..SEEDS {
-        assert_eq!(events(2, seed)[3], "link to the server is released", "seed {seed}");
+        let events = events(2, seed);
+        let release = events.iter().position(|event| event == "link to the server is released").unwrap();
+        for execution in ["server executes A", "server executes B"] {
+            let position = events.iter().position(|event| event.starts_with(execution));
+            assert!(position.is_some_and(|position| position > release), "seed {seed}: {events:?}");
+        }
     }
 }
 
