@@ -23,7 +23,7 @@ const ERRORS_SHOWN: usize = 3;
 const REBUILDS_MAX: u32 = 3;
 /// The coarsest resolution of a file's time, which FAT has.
 const FILE_TIME_RESOLUTION: Duration = Duration::from_secs(2);
-/// After how many seconds a build says that it may take long.
+/// After how many seconds the first build says that it may take long.
 const LONG_BUILD_SECONDS: u64 = 10;
 
 // The arguments that `watch`, `next` and `hint` share. Clap would show a doc comment in their help.
@@ -46,6 +46,8 @@ pub(crate) struct Request {
     jobs: Option<u16>,
     /// True if that part is graded again even if it is done. That holds until a round has had a result.
     pub(crate) reopens: bool,
+    /// True if `lab` has never been built in this workspace.
+    pub(crate) is_first_build: bool,
     /// The failing run that the student wants to skip. The request applies to one round only.
     pub(crate) run_to_skip: Option<RunName>,
 }
@@ -63,8 +65,14 @@ impl Request {
                 return Err(format!("this workspace has no part `{part}`; choose one of {}", own.join(", ")));
             }
         }
-        Ok(Self { root, reopens: part.is_some(), part, jobs, run_to_skip: None })
+        Ok(Self { root, reopens: part.is_some(), part, jobs, is_first_build: !is_lab_built(), run_to_skip: None })
     }
+}
+
+/// Returns true if cargo has built `lab` before, in which case the first round takes only seconds.
+fn is_lab_built() -> bool {
+    let name = format!("{}{}", Program::LAB.binary, std::env::consts::EXE_SUFFIX);
+    std::env::current_exe().is_ok_and(|guide| guide.with_file_name(name).is_file())
 }
 
 /// What a round reports.
@@ -92,7 +100,7 @@ pub(crate) struct Round {
     child: Child,
     /// What cargo has reported, until the build is over.
     build: Option<Build>,
-    /// The lines of the child process that are no messages.
+    /// The lines of the child process that are not messages.
     printed: Vec<String>,
     rebuilds: u32,
     began: Instant,
@@ -101,6 +109,7 @@ pub(crate) struct Round {
 /// What cargo has reported of a build.
 #[derive(Default)]
 struct Build {
+    is_first: bool,
     errors: Vec<String>,
     program: Option<PathBuf>,
     progress: Progress,
@@ -116,7 +125,7 @@ impl Round {
         Ok(Self {
             request: request.clone(),
             child,
-            build: Some(Build { progress: Progress::begin(), ..Build::default() }),
+            build: Some(Build { is_first: request.is_first_build, progress: Progress::begin(), ..Build::default() }),
             printed: Vec::new(),
             rebuilds: 0,
             began: Instant::now(),
@@ -202,7 +211,8 @@ impl Round {
 impl Build {
     /// Returns a line that says how far the build is, unless that line was the last to be returned.
     fn news(&mut self, elapsed: Duration) -> Option<String> {
-        let remark = if elapsed.as_secs() < LONG_BUILD_SECONDS { "" } else { ". The first build takes a few minutes" };
+        let is_long = elapsed.as_secs() >= LONG_BUILD_SECONDS;
+        let remark = if self.is_first && is_long { ". The first build takes a few minutes" } else { "" };
         let line = self.progress.summary(elapsed) + remark;
         (std::mem::replace(&mut self.told, line.clone()) != line).then_some(line)
     }
@@ -234,8 +244,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_build_tells_its_crates_and_each_second() {
-        let mut build = Build::default();
+    fn a_slow_rebuild_is_not_called_the_first_build() {
+        assert_eq!(Build::default().news(Duration::from_secs(75)).unwrap(), "Building (1:15)");
+    }
+
+    #[test]
+    fn a_build_reports_its_progress_once_per_second() {
+        let mut build = Build { is_first: true, ..Build::default() };
         let lines = ["   Compiling log v0.4.1", "error: no", "   Compiling story v0.2.0 (/a b)"];
         assert_eq!(lines.map(|line| build.progress.read(line)), [true, false, true]);
         let news = [2000, 2900, 75_000].map(|millis| build.news(Duration::from_millis(millis)).unwrap_or_default());

@@ -15,8 +15,8 @@ const FOLDED_TASK_LINES: usize = 6;
 /// The width beyond which the task and the hints would be hard to read.
 const PROSE_WIDTH_MAX: usize = 100;
 
-const WELCOME: &str = "Building the workspace. The first build takes a few minutes. Your next task will appear here, \
-    and the screen will update whenever you save a file.";
+const WELCOME: &str = "Building the workspace. Your next task will appear here, and the screen will update \
+    whenever you save a file.";
 
 /// The contents of the screen.
 #[derive(Default)]
@@ -276,6 +276,12 @@ mod tests {
             press(&mut screen);
             assert!(shown(&mut screen).contains(expected), "{expected}");
         }
+    }
+
+    #[test]
+    fn the_welcome_text_does_not_assume_a_first_build() {
+        let text = shown(&mut Screen::new(None));
+        assert!(text.contains("Building the workspace") && !text.contains("first build"), "{text}");
     }
 
     #[test]

@@ -7,7 +7,6 @@ use std::time::Duration;
 use clap::Args;
 use console::Key;
 use course_config::handout::FirstTask;
-use plumbing::cargo::Program;
 use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
 use crate::round::{Event, Options, Request, Round};
@@ -41,7 +40,8 @@ impl Watch {
         if !Terminal::exists() {
             return Err("`watch` needs a terminal; without one, run `cargo lab next` after each save".to_owned());
         }
-        let first_task = if is_lab_built() { None } else { FirstTask::find(&request.root, request.part.as_deref()) };
+        let first_task =
+            if request.is_first_build { FirstTask::find(&request.root, request.part.as_deref()) } else { None };
         if cfg!(windows) {
             running_program::move_aside();
         }
@@ -68,12 +68,6 @@ impl Watch {
     }
 }
 
-/// Returns true if cargo has built `lab` before, in which case the first round takes only seconds.
-fn is_lab_built() -> bool {
-    let name = format!("{}{}", Program::LAB.binary, std::env::consts::EXE_SUFFIX);
-    std::env::current_exe().is_ok_and(|guide| guide.with_file_name(name).is_file())
-}
-
 /// The state of `watch`, apart from the terminal.
 struct Session {
     request: Request,
@@ -95,6 +89,7 @@ impl Session {
                 Event::Activity(activity) => self.screen.activity = Some(activity),
                 Event::Standing(standing) => {
                     self.request.reopens = false;
+                    self.request.is_first_build = false;
                     self.screen.show(*standing);
                 }
                 Event::End(result) => {
