@@ -1,6 +1,6 @@
 //! Parses `lab.toml`, the manifest that describes a lab to the tools.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde::Deserialize;
@@ -17,7 +17,7 @@ const VERSION: u32 = 1;
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Lab {
-    /// The folder that contains the manifest.
+    /// The folder that has the manifest.
     #[serde(skip)]
     pub folder: String,
     version: u32,
@@ -35,9 +35,6 @@ pub struct Lab {
     /// The names that other courses have for these parts.
     #[serde(default, rename = "alias")]
     pub aliases: Vec<Alias>,
-    /// Maps the name of each test in MIT's course to the closest test of this lab.
-    #[serde(default)]
-    pub test_aliases: BTreeMap<String, String>,
     /// The given files that exist in several places.
     #[serde(default, rename = "copy")]
     pub copies: Vec<CopiedFiles>,

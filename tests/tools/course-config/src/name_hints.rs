@@ -1,6 +1,7 @@
 //! Explains a name that selects no test, because it belongs to MIT's course or to a part that the workspace lacks.
 //!
-//! Each lab's manifest lists MIT's names for its parts and tests.
+//! Each lab's manifest lists MIT's names for its parts. The test names are in a separate file, because an older
+//! installed `lab` would reject a manifest with a new key.
 
 use std::collections::BTreeSet;
 
@@ -40,11 +41,11 @@ impl Course {
             for Alias { is, part, .. } in lab.aliases.iter().filter(|alias| alias.name == name) {
                 meanings.push((format!("At MIT, {name} is {is}; in Raftlab, that is part {part}"), part.as_str()));
             }
-            for (alias, test) in &lab.test_aliases {
-                // `go test -run` does not require the prefix.
-                if alias.to_lowercase().trim_start_matches("test") == name.trim_start_matches("test") {
-                    meanings.push((format!("MIT's {alias} corresponds to {test}"), test.as_str()));
-                }
+        }
+        for (alias, test) in include_str!("mit_tests.txt").lines().filter_map(|line| line.split_once(" = ")) {
+            // `go test -run` does not require the prefix.
+            if alias.to_lowercase().trim_start_matches("test") == name.trim_start_matches("test") {
+                meanings.push((format!("MIT's {alias} corresponds to {test}"), test));
             }
         }
         meanings

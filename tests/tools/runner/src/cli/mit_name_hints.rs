@@ -47,11 +47,11 @@ mod tests {
     }
 
     #[test]
-    fn every_test_alias_names_a_test_of_its_lab() {
-        for lab in &course().labs {
-            for (alias, test) in &lab.test_aliases {
-                assert!(lab.parts.iter().any(|part| part.tests.contains_key(test)), "{alias}: {test}");
-            }
+    fn every_counterpart_exists() {
+        let table = include_str!("../../../course-config/src/mit_tests.txt");
+        for line in table.lines().filter(|line| line.starts_with("Test")) {
+            let (_, test) = line.split_once(" = ").unwrap();
+            assert!(course().parts.iter().any(|part| part.tests.contains_key(test)), "{line}");
         }
     }
 
