@@ -317,20 +317,21 @@ impl Client {
         self.call(call, |clerk| clerk.append(key, value), |()| Outcome::Done);
     }
 
-    /// Reads a key, and ends the run with a linearizability report unless it has `value`. No other client may be
-    /// writing the key at the same time.
+    /// Reads a key, and ends the run unless it has `value`. No other client may be writing the key at the same time.
+    #[track_caller]
     pub fn expect(&mut self, key: &str, value: &str) {
         let got = self.get(key);
         if got != value {
-            self.lab.judge_history(); // Its report says which client wrote the value, and when.
-            let message = format!(
-                "client {} read {} from {key}, but the last value written was {}",
-                self.number,
-                linear::quoted(&got),
-                linear::quoted(value)
-            );
-            self.lab.end(Finding::quoting(Code::NotLinearizable, message));
+            self.lab.judge_history(); // If the service is at fault, this report says who wrote the value, and when.
         }
+        self.lab.check(got == value, || {
+            format!(
+                "the test expected client {} to read {} from {key}, but it read {}, which is a linearizable result",
+                self.number,
+                linear::quoted(value),
+                linear::quoted(&got)
+            )
+        });
     }
 
     /// Makes a call through the clerk, and records it. An error ends the run, because a clerk without a time limit must

@@ -1,5 +1,6 @@
 //! Provides the assertions and resource limits that tests use to fail a run.
 
+use std::panic::Location;
 use std::sync::atomic::Ordering;
 
 use labsim::time::Duration;
@@ -15,8 +16,11 @@ impl Testbed {
     }
 
     /// Ends the run with `message` unless `holds` is true. Use it for a condition that is not a rule.
+    #[track_caller]
     pub fn check(&self, holds: bool, message: impl FnOnce() -> String) {
-        self.require(holds, Code::ExpectationMissed, message);
+        if !holds {
+            self.end(unmet_expectation(message()));
+        }
     }
 
     /// Sets the finding's server group to the one that this handle belongs to, unless the finding names a group
@@ -99,10 +103,11 @@ impl Testbed {
 
     /// Asserts a rule: unless `holds` is true, it ends the run as a violation of the rule with the id `rule`.
     /// `message` says what is wrong.
+    #[track_caller]
     pub fn expect(&self, holds: bool, rule: &'static str, message: impl FnOnce() -> String) {
         if !holds {
             let rule = RuleId::find(rule).unwrap_or_else(|| panic!("{rule} is not a known rule id"));
-            let mut finding = Finding::quoting(Code::ExpectationMissed, message());
+            let mut finding = unmet_expectation(message());
             finding.set_rule(Some(rule));
             self.end(finding);
         }
@@ -115,4 +120,10 @@ impl Testbed {
             self.end(Finding::quoting(code, message()));
         }
     }
+}
+
+/// Returns the finding for a failed assertion. It marks the assertion's line, unless the course provides that test.
+#[track_caller]
+fn unmet_expectation(message: String) -> Finding {
+    Finding::quoting(Code::ExpectationMissed, message).place(Some(Location::caller()))
 }
