@@ -46,23 +46,34 @@ fn dismiss(shell: &mut Option<Child>) {
 impl CrashReporter {
     #[cfg(unix)]
     pub(super) fn start() -> Self {
+        use std::io::Read;
         use std::process::{Command, Stdio};
 
         use crate::debug::latest_failure;
 
         // Each run sends two lines: its `cargo test` command, and then its arguments for `cargo lab`.
-        // The shell survives Ctrl-C. It records the run as the most recent failure only if no such signal came.
+        // The shell survives Ctrl-C. After such a signal, the run has not failed, but it is named in case it hangs.
         // Parallel tests each have a shell, and none knows which run was at fault, so each appends its own line.
-        const SCRIPT: &str = r#"process=$1 file=$2 run=
-            trap 'file= signaled=yes' HUP INT QUIT TERM
+        const SCRIPT: &str = r#"process=$1 file=$2 run= interrupted=
+            trap 'interrupted=yes signaled=yes' HUP INT QUIT TERM
+            echo ready
             while signaled=; { read -r line && again=$run && run=$line; } || [ -n "$signaled" ]; do :; done
             [ -n "$run" ] || exit
+            if [ -n "$interrupted" ]; then
+                printf '\ninterrupted; this run was still in progress: %s\n' "$again" >&2
+                exit
+            fi
             [ -z "$file" ] || printf '\n%s\t%s' "$process" "$run" >>"$file"
             printf '\nthe process ended during this run: %s\nfor a report: cargo lab run %s\n' "$again" "$run" >&2"#;
         let mut shell = Command::new("/bin/sh");
         shell.args(["-c", SCRIPT, "sh", latest_failure::process_tag()]).args(latest_failure::prepared_file());
-        shell.stdin(Stdio::piped()).stdout(Stdio::null());
-        let shell = Arc::new(Mutex::new(shell.spawn().ok()));
+        shell.stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut shell = shell.spawn().ok();
+        // Until the shell has set its trap, a signal would end it silently.
+        if let Some(mut ready) = shell.as_mut().and_then(|shell| shell.stdout.take()) {
+            let _ = ready.read_exact(&mut [0]);
+        }
+        let shell = Arc::new(Mutex::new(shell));
         SHELLS.lock().push(Arc::downgrade(&shell));
         Self(shell)
     }
