@@ -8,6 +8,8 @@
 //! Boundary: this module stores log lines. The caller decides whether and how to display them.
 
 use std::fmt;
+use std::panic::Location;
+use std::sync::OnceLock;
 use std::sync::atomic::Ordering;
 use std::time::UNIX_EPOCH;
 
@@ -24,6 +26,9 @@ pub const NOTES_KEPT: usize = 1000;
 
 /// The maximum length of a note's text or topic, in bytes. Longer strings are truncated.
 const TEXT_BYTES_MAX: usize = 500;
+
+/// The function from [`hide_from`].
+static IS_HIDDEN: OnceLock<fn(&str) -> bool> = OnceLock::new();
 
 /// Logs a line under a topic, with the time, node and thread: `note!("vote", "granted to {candidate}")`.
 ///
@@ -47,12 +52,14 @@ macro_rules! note {
 }
 
 /// Logs a line under a topic. The [`note!`](crate::note!) macro is a shorthand for this function.
+#[track_caller]
 pub fn write(topic: &str, text: fmt::Arguments<'_>) {
     write_as(record::Class::Normal, topic, text);
 }
 
 /// Like [`write()`], but records the note with the given `class`, which determines how soon it is dropped from a full
 /// event log.
+#[track_caller]
 pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
     let text = truncated(text.to_string());
     if dispatch::in_simulation(Core::is_dying) == Some(true) {
@@ -68,9 +75,12 @@ pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
         topic: truncated(topic.to_owned()),
         text,
     };
+    let file = Location::caller().file();
+    let is_hidden = IS_HIDDEN.get().is_some_and(|is_hidden| is_hidden(file));
     record::emit_as(class, "note", || {
         let mut fields = vec![("topic", note.topic.clone().into()), ("text", note.text.clone().into())];
         fields.extend(host.map(|host| ("server", host.into())));
+        fields.extend(is_hidden.then(|| ("hidden", true.into())));
         fields
     });
 
@@ -84,6 +94,7 @@ pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
                 eprintln!("{note}");
             }
         }
+        _ if is_hidden => {}
         Mode::Simulated | Mode::Real => dispatch::on_world(|world| {
             if world.prints_notes.load(Ordering::Relaxed) {
                 println!("{note}");
@@ -101,6 +112,13 @@ pub fn write_as(class: record::Class, topic: &str, text: fmt::Arguments<'_>) {
 #[doc(hidden)]
 pub fn print_as_written() {
     dispatch::on_world(|world| world.prints_notes.store(true, Ordering::Relaxed));
+}
+
+/// Registers a function that recognizes source files whose notes appear only in a run's record. Only the first call in a
+/// process has an effect.
+#[doc(hidden)]
+pub fn hide_from(is_hidden: fn(&str) -> bool) {
+    IS_HIDDEN.get_or_init(|| is_hidden);
 }
 
 fn truncated(mut text: String) -> String {

@@ -25,7 +25,7 @@
 //! | `crash`, `restart`, `pause`, `resume` | `target`, if it is not the thread's own node | |
 //! | `cut`, `heal` | `from`, `to` | a link was cut or healed, and not changed otherwise |
 //! | `link` | `from`, `to`, and all fields of [`Link`](crate::links::Link); delays in `_us`, as `[from, to]` | any other link change |
-//! | `note` | `topic`, `text`; `server`, in a direct call into that node | see [`note!`](crate::note!) and [`record_printed`](crate::note::record_printed) |
+//! | `note` | `topic`, `text`; `server`, in a direct call into that node; `hidden`, if provided code wrote it | see [`note!`](crate::note!) and [`record_printed`](crate::note::record_printed) |
 //! | `fail` | `failure`, `message`, `place`, `node_name`; `threads`; `cycle` | the run has failed |
 //!
 //! **Locks and threads.** Each lock keeps the same number throughout a run. The `threads` field lists up to 100

@@ -144,6 +144,7 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
     let (theirs, their_decider, their_log) = (artifacts.clone(), decider.clone(), log.clone());
     logger::install();
     labsim::set_provided_code(course_config::layout::is_given);
+    super::provided_code::hide_notes();
     let printed = printed_lines::source();
     let body = move || {
         printed.into_iter().for_each(labsim::note::record_printed);

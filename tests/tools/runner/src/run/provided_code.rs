@@ -1,15 +1,18 @@
-//! Identifies the source files that the course provides for the part under test, so that reports do not blame them.
+//! Identifies the source files that the course provides for the part under test, so that reports do not blame them or
+//! present their notes as the student's output.
 //!
 //! This covers more files than [`layout::is_given`], which gives the same answer for every part and also determines
 //! where threads may be stalled. For example, `replica` is part of the solution to lab 3, but is provided in lab 4.
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::LazyLock;
 
 use course_config::layout;
+use grading::suites::{self, Registry};
 use labsim::record::{Record, Value};
 
-use super::{Run, sources};
+use super::{Run, sources, variable};
 
 /// The names of the folders in which a lab keeps the crates that it provides.
 const PROVIDED_CRATES: [&str; 2] = ["interface", "config"];
@@ -30,6 +33,19 @@ pub(super) fn annotate(record: &mut Record, run: &Run) {
     let provided = files.into_iter().filter(|file| is_provided(file, run.job.case.test.part.name));
     let provided = Value::List(provided.map(|file| file.to_owned().into()).collect());
     record.events[end].fields.push(("provided", provided));
+}
+
+/// Keeps the notes of crates that came with their solution out of the output, unless `LAB_VERBOSE` is set.
+pub(super) fn hide_notes() {
+    static FOLDERS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+        let starter = &suites::course().starter;
+        let assigned = Vec::from_iter(Registry::labs().parts.iter().filter_map(|part| crate_of(part.name)));
+        let solved = starter.given_solved.iter().filter(|folder| !assigned.contains(&folder.as_str()));
+        solved.map(|folder| format!("{folder}/src")).collect()
+    });
+    if !FOLDERS.is_empty() && variable("LAB_VERBOSE").is_none_or(|value| value == "0") {
+        labsim::note::hide_from(|file| FOLDERS.iter().any(|folder| Path::new(file).starts_with(folder)));
+    }
 }
 
 fn collect_places<'a>(name: &str, value: &'a Value, places: &mut BTreeSet<&'a str>) {
@@ -59,5 +75,5 @@ fn is_provided(file: &str, part: &str) -> bool {
 }
 
 fn crate_of(part: &str) -> Option<&'static str> {
-    grading::suites::course().parts.iter().find(|known| known.name == part).map(|known| &*known.package)
+    suites::course().parts.iter().find(|known| known.name == part).map(|known| &*known.package)
 }

@@ -32,7 +32,7 @@ impl Transcript {
 }
 
 fn note_of(record: &Record, event: &Event) -> Option<Note> {
-    if event.kind != "note" {
+    if event.kind != "note" || event.fields.iter().any(|(name, _)| *name == "hidden") {
         return None;
     }
     Some(Note {
