@@ -1,9 +1,21 @@
-//! The binary that a plain `cargo run` starts. Without arguments, it explains how to get started. With arguments, it
-//! behaves like the `lab` command.
+//! The API documentation for the labs.
 //!
-//! This package is a default workspace member and depends on all the student crates, so a plain `cargo check`,
-//! `cargo build` or `cargo clippy` compiles those crates. If they were default members themselves, `cargo test 2a`
-//! would also build and launch their unit tests.
+//! # Your crates
+//!
+#![doc = include_str!("crate_links.txt")]
+//!
+//! To include a crate's private items, run `cargo doc --open --document-private-items -p NAME`.
+//!
+//! # What they use
+//!
+//! - [`labsim`](../labsim/index.html): threads, locks, channels, the clock and the disk.
+//! - [`labrpc`](../labrpc/index.html): RPCs.
+//! - [`raft`](../raft/index.html): `Raft` and `ApplyMsg`, on which the replicated services are built.
+//! - [`tests`](../tests/index.html): the API for writing your own tests.
+
+// This package is a default workspace member and depends on all the student crates, so a plain `cargo check`, `build`,
+// `clippy` or `doc` includes those crates. If they were default members themselves, `cargo test 2a` would also build and
+// launch their unit tests.
 
 use std::process::ExitCode;
 
@@ -15,6 +27,7 @@ Your code compiles. It is a library, so you run it through the lab tests:
   cargo lab --help    lists all commands
 ";
 
+/// Implements a plain `cargo run`, which explains how to get started. With arguments, it behaves like `cargo lab`.
 fn main() -> ExitCode {
     if std::env::args_os().len() > 1 {
         return tests::cli::main();

@@ -83,7 +83,7 @@ fn test_line(name: &str, part: &Part) -> String {
 }
 
 /// Generates `labs.rs`, with a `#[test]` for each test and each step of the `parts`, `parts.rs`, which lists these parts,
-/// and `linked_labs.rs`, which links the `labs`.
+/// `linked_labs.rs`, which links the `labs`, and the list of the parts' crates for `cargo doc`.
 pub(crate) fn rust_files(course: &Course, parts: &[&Part], labs: &[&Lab]) -> Files {
     let mut tests = String::new();
     for part in parts {
@@ -98,10 +98,17 @@ pub(crate) fn rust_files(course: &Course, parts: &[&Part], labs: &[&Lab]) -> Fil
     let crates = BTreeSet::from_iter(labs.iter().map(|lab| lab.linked.replace('-', "_")));
     let uses: String = crates.iter().map(|name| format!("#[rustfmt::skip]\nuse {name} as _;\n")).collect();
     Files::from([
+        ("tests/labs/start/src/crate_links.txt".into(), crate_links(parts).into_bytes()),
         ("tests/labs/tests/labs.rs".into(), format!("{NOTICE}{LABS_HEAD}{tests}").into_bytes()),
         ("tests/src/parts.rs".into(), format!("{NOTICE}\n{PARTS_HEAD}{entries}];\n").into_bytes()),
         ("tests/src/linked_labs.rs".into(), format!("{NOTICE}\n{LINKED_HEAD}{uses}").into_bytes()),
     ])
+}
+
+/// Returns a Markdown list that links to the documentation of the parts' crates.
+fn crate_links(parts: &[&Part]) -> String {
+    let crates = BTreeSet::from_iter(parts.iter().map(|part| part.package_name().replace('-', "_")));
+    crates.iter().map(|name| format!("- [`{name}`](../{name}/index.html)\n")).collect()
 }
 
 /// Returns the generated files and the copies that are missing or out of date in the repository at `root`, each with the

@@ -166,8 +166,16 @@ fn a_course_package_has_only_what_its_starter_has() {
         let given = BTreeSet::from_iter(expected.files().values());
         let others = carried.files.iter().filter(|(_, bytes)| !given.contains(bytes)).map(|(path, _)| path);
         // The generator fits these files to the parts.
-        let fitted =
-            ["Cargo.toml", "Cargo.lock", "README.md", "labs.rs", "linked_labs.rs", "parts.rs", "course-parts.txt"];
+        let fitted = [
+            "Cargo.toml",
+            "Cargo.lock",
+            "README.md",
+            "labs.rs",
+            "linked_labs.rs",
+            "parts.rs",
+            "course-parts.txt",
+            "crate_links.txt",
+        ];
         let others = others.filter(|path| {
             !fitted.iter().chain(&[starter::INDEX, ".cargo/config.toml"]).any(|name| path.ends_with(name))
         });
