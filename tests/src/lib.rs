@@ -73,6 +73,7 @@ pub mod suites {
     //! The course's lab parts, such as 2A, and their tests.
     pub use crate::compat::suites::*;
     pub use crate::parts::PARTS;
+    pub use grading::lab_test;
     pub use grading::suites::{
         HandoutStep, LabTest, PART_1A, PART_1B, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Part,
         Registry, Service, Setup, all, find, handout_steps,

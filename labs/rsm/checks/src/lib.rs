@@ -1,5 +1,7 @@
 //! The tests for the replicated state machine (RSM) and the versioned store that runs on it (VKV).
 //!
+//! Your own tests can use [`RsmCluster`] and [`VkvCluster`]; see `tests/README.md` for an example.
+//!
 //! Each run uses one Raft group, with all Raft watchers enabled. Each module depends only on those above it
 //! in this table.
 //!
@@ -22,6 +24,11 @@ mod store;
 
 use grading::register_lab;
 use grading::suites::RunLimits;
+pub use linear::versioned::Answer;
+
+pub use self::machine::cluster::Cluster as RsmCluster;
+pub use self::store::client::{Client, RecordedClerk};
+pub use self::store::cluster::Cluster as VkvCluster;
 
 register_lab! {
     tests: [machine::graded::TESTS, store::graded::TESTS],

@@ -33,9 +33,10 @@ const SUBMIT_UNLOCKS: u64 = 4;
 /// The time in which a new thread reaches its first unlocks, even if it starts late.
 const THREAD_START_MAX: Duration = Duration::from_millis(15);
 
-/// The servers of one run. Clones refer to the same servers.
+/// The servers of one run. Every applied command and every result of `submit` is checked. Clones refer to the same
+/// servers.
 #[derive(Clone)]
-pub(super) struct Cluster {
+pub struct Cluster {
     group: RaftGroup,
     pub(super) ledger: Arc<Mutex<Ledger>>,
     state: Arc<Mutex<State>>,
@@ -88,7 +89,8 @@ impl Deref for Cluster {
 }
 
 impl Cluster {
-    pub(super) fn start(testbed: &Testbed, servers: usize, max_raft_state: Option<usize>) -> Self {
+    /// Starts the servers, each with a counter as its machine. `max_raft_state` is passed to `Rsm::new`.
+    pub fn start(testbed: &Testbed, servers: usize, max_raft_state: Option<usize>) -> Self {
         let ledger = Arc::<Mutex<Ledger>>::default();
         let state = Arc::<Mutex<State>>::default();
         let setup = Setup::reliable(servers).key_value(max_raft_state).flexible(3);
@@ -118,7 +120,7 @@ impl Cluster {
     }
 
     /// Submits `count` different commands to `server` concurrently, without waiting for the calls.
-    pub(super) fn start_calls(&self, server: usize, count: u64) {
+    pub fn start_calls(&self, server: usize, count: u64) {
         (0..count).for_each(|_| _ = self.start_call(server, self.new_label()));
     }
 
@@ -181,7 +183,7 @@ impl Cluster {
     }
 
     /// Submits new commands to the connected servers' leader until one call returns a result.
-    pub(super) fn commit(&self) {
+    pub fn commit(&self) {
         self.commit_labeled(|| self.new_label());
     }
 
@@ -243,7 +245,7 @@ impl Cluster {
     }
 
     /// Waits until the machines of all connected servers have applied every command that any machine has applied.
-    pub(super) fn catch_up(&self) {
+    pub fn catch_up(&self) {
         let begun = labsim::elapsed();
         let lagging = || {
             let ledger = self.ledger.lock();
@@ -271,7 +273,7 @@ impl Cluster {
 
     /// Commits one more command, then checks that all calls return and all machines agree. Repair all
     /// faults before calling this.
-    pub(super) fn settle(&self) {
+    pub fn settle(&self) {
         self.commit();
         self.finish_calls("the network had healed and a later command was committed");
         self.catch_up();

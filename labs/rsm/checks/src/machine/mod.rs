@@ -7,7 +7,7 @@
 //! | `cluster.rs` | the servers of a run, and the calls to `submit` |
 //! | `graded.rs`, `steps.rs` | the tests |
 
-mod cluster;
+pub(crate) mod cluster;
 mod counter;
 pub(crate) mod graded;
 mod ledger;

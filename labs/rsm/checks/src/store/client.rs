@@ -17,13 +17,13 @@ const CALL_GAP: Duration = Duration::from_micros(10);
 
 /// The node of one client, which runs one task at a time.
 #[derive(Clone)]
-pub(super) struct Client {
+pub struct Client {
     cluster: Cluster,
     calls: testbed::Client<Call, Answer>,
 }
 
 /// A student's clerk whose calls are recorded.
-pub(super) struct RecordedClerk {
+pub struct RecordedClerk {
     pub(super) cluster: Cluster,
     pub(super) calls: testbed::Client<Call, Answer>,
     clerk: Clerk,
@@ -31,7 +31,7 @@ pub(super) struct RecordedClerk {
 
 impl Cluster {
     /// Adds a client that can reach all servers.
-    pub(super) fn client(&self) -> Client {
+    pub fn client(&self) -> Client {
         Client { cluster: self.clone(), calls: self.clients.add() }
     }
 }
@@ -42,7 +42,7 @@ impl Client {
     }
 
     /// Lets the client reach only `servers`, until `connect_clients` is called.
-    pub(super) fn reach(&self, servers: &[usize]) -> &Self {
+    pub fn reach(&self, servers: &[usize]) -> &Self {
         let client = self.node();
         for server in 0..self.cluster.count() {
             let node = self.cluster.node(server);
@@ -54,7 +54,7 @@ impl Client {
     }
 
     /// Starts `task` with a new clerk. The clerk's list of servers begins with `first`.
-    pub(super) fn start<T: Send + 'static>(
+    pub fn start<T: Send + 'static>(
         &self,
         first: usize,
         task: impl FnOnce(&mut RecordedClerk) -> T + Send + 'static,
@@ -69,7 +69,7 @@ impl Client {
     }
 
     /// Runs `task` as [`start`](Self::start) does, waits for its result, and checks the history.
-    pub(super) fn run<T: Send + 'static>(
+    pub fn run<T: Send + 'static>(
         &self,
         first: usize,
         task: impl FnOnce(&mut RecordedClerk) -> T + Send + 'static,
@@ -81,11 +81,13 @@ impl Client {
 }
 
 impl RecordedClerk {
-    pub(super) fn get(&mut self, key: &str) -> Answer {
+    /// Reads the value and the version of `key`.
+    pub fn get(&mut self, key: &str) -> Answer {
         self.call(&Call::Get { key: key.to_owned() })
     }
 
-    pub(super) fn put(&mut self, key: &str, value: &str, version: u64) -> Answer {
+    /// Writes `value` if `key` is at `version`.
+    pub fn put(&mut self, key: &str, value: &str, version: u64) -> Answer {
         self.call(&Call::Put { key: key.to_owned(), value: value.to_owned(), version })
     }
 

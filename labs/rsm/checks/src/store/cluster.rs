@@ -17,7 +17,7 @@ use crate::servers::{call_timeout, start_raft};
 
 /// The servers and clients of one run. Clones refer to the same run.
 #[derive(Clone)]
-pub(super) struct Cluster {
+pub struct Cluster {
     group: RaftGroup,
     pub(super) clients: Clients<Call, Answer>,
     pub(super) traffic: Arc<Mutex<Traffic>>,
@@ -37,7 +37,7 @@ impl Deref for Cluster {
 
 impl Cluster {
     /// Starts the servers. Shrinking may reduce their number to three.
-    pub(super) fn start(testbed: &Testbed, servers: usize, max_raft_state: Option<usize>) -> Self {
+    pub fn start(testbed: &Testbed, servers: usize, max_raft_state: Option<usize>) -> Self {
         let setup = Setup::reliable(servers).key_value(max_raft_state).flexible(3);
         let methods = Arc::<OnceLock<Vec<&str>>>::default();
         let provided = Arc::clone(&methods);
@@ -73,7 +73,7 @@ impl Cluster {
 
     /// Waits for the result of a client's task. The client must be able to reach a connected majority, and must not be
     /// able to reach a partitioned leader, at which its call may wait indefinitely.
-    pub(super) fn finish<T>(&self, task: ClientHandle<T>) -> T {
+    pub fn finish<T>(&self, task: ClientHandle<T>) -> T {
         let begun = labsim::elapsed();
         let client = self.client_number(task.node()).expect("the task runs on a client") as u64;
         self.wait_for(task, || {
@@ -91,7 +91,7 @@ impl Cluster {
     }
 
     /// Ends the run unless the calls so far are linearizable.
-    pub(super) fn judge_history(&self) {
+    pub fn judge_history(&self) {
         let calls = self.clients.history();
         let finding = violation(&calls, &self.retried_calls.lock());
         let count = calls.len();

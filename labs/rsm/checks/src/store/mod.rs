@@ -9,8 +9,8 @@
 //! | `workload.rs` | clients that race to update keys, for the scripted tests and the adversary |
 //! | `graded.rs`, `steps.rs` | the tests |
 
-mod client;
-mod cluster;
+pub(crate) mod client;
+pub(crate) mod cluster;
 pub(crate) mod graded;
 pub(crate) mod steps;
 mod traffic;
