@@ -79,6 +79,8 @@ fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
     for (name, item) in other {
         let (key, _) = other.get_key_value(name).expect("it was listed just now");
         match (to.get_mut(name), item) {
+            // An entry with default features is the user's own, and their code may need `#[instrument]`.
+            (Some(to), _) if name == "tracing" && item.get("default-features").is_none() => *to = item.clone(),
             (Some(to), _) if item.get("features").is_some_and(Item::is_array) => add_features(to, item),
             (None, _) => _ = to.insert_formatted(key, item.clone()),
             (Some(Item::Table(to)), Item::Table(other)) => add(to, other, has),
@@ -118,6 +120,13 @@ fn add_members(to: &mut Array, other: &Array, has: &dyn Fn(&Path) -> bool) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_users_entry_for_tracing_keeps_its_default_features() {
+        let newer = "[dependencies]\ntracing = { version = '0.1', default-features = false }\n";
+        let own = "[dependencies]\ntracing = '0.1'\n";
+        assert_eq!(merged(newer, own, &|_| false, &|_| true).as_deref(), Ok(own));
+    }
 
     #[test]
     fn features_and_the_order_of_lines_stay() {

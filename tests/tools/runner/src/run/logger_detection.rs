@@ -6,7 +6,7 @@
 //! not install its logger if there is any doubt.
 //!
 //! Only a package that depends on `log` can install a logger. The student's own crates are searched for a call that
-//! does so. Any other dependency that uses `log` is assumed to install one.
+//! does so. Any other dependency that uses `log` is assumed to install one, except for `tracing`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
@@ -21,6 +21,9 @@ use super::sources;
 
 /// The functions of `log` that install a logger. The first name also finds `set_logger_racy`.
 const INSTALLERS: [&str; 2] = ["set_logger", "set_boxed_logger"];
+
+/// This crate only turns its events into records. The grader adds it to every submission.
+const TRACING: &str = "tracing";
 
 /// The first handout which says that the arguments of a record are evaluated in every run.
 const HANDOUT_WITH_LOGGER: i64 = 3;
@@ -51,23 +54,41 @@ pub(super) fn logging() -> Logging {
         let handout = Metadata::read(&root).ok().and_then(|metadata| metadata.handout);
         handout >= Some(HANDOUT_WITH_LOGGER) || super::variable("RUST_LOG").is_some()
     };
-    scan_cache::cached(&root, &format!("logger-{}", running.display()), &version, |inputs| logging_in(inputs, &folders))
-        .filter(|logging| *logging != Logging::WithoutLogger || expects_logger())
-        .unwrap_or(Logging::Unused)
+    scan_cache::cached(&root, &format!("logger-{}", running.display()), &version, |inputs| {
+        logging_in(inputs, &folders, running)
+    })
+    .filter(|logging| *logging != Logging::WithoutLogger || expects_logger())
+    .unwrap_or(Logging::Unused)
 }
 
 /// Determines how the packages in `folders` and their dependencies use `log`.
-fn logging_in(inputs: &Inputs, folders: &BTreeSet<&Path>) -> Option<Logging> {
+fn logging_in(inputs: &Inputs, folders: &BTreeSet<&Path>, running: &Path) -> Option<Logging> {
     let own = BTreeMap::from_iter(folders.iter().filter_map(|folder| Some((package_in(inputs, folder)?, folder))));
-    let users = users_of_log(&inputs.read("Cargo.lock")?.parse().ok()?, own.keys().cloned().collect())?;
+    let mut lock: DocumentMut = inputs.read("Cargo.lock")?.parse().ok()?;
+    for (package, folder) in own.iter().filter(|(_, folder)| ***folder != running) {
+        remove_dev_dependencies(&mut lock, package, &inputs.read(folder.join("Cargo.toml"))?.parse().ok()?);
+    }
+    let users = users_of_log(&lock, own.keys().cloned().collect())?;
     let logger = users.iter().find_map(|package| match own.get(package) {
         Some(folder) => {
             let file = ["src", "tests"].iter().find_map(|sources| installer_in(inputs, &folder.join(sources)))?;
             Some(file.display().to_string())
         }
-        None => Some(package.clone()),
+        None => (package != TRACING).then(|| package.clone()),
     });
     Some(logger.map_or(if users.is_empty() { Logging::Unused } else { Logging::WithoutLogger }, Logging::OwnLogger))
+}
+
+/// Removes the dependencies that only the tests of `package` use. They are not in this program, or in the grader's.
+fn remove_dev_dependencies(lock: &mut DocumentMut, package: &str, manifest: &DocumentMut) -> Option<()> {
+    let mut locked = lock.get_mut("package")?.as_array_of_tables_mut()?.iter_mut();
+    let locked = locked.find(|locked| locked.get("name").and_then(Item::as_str) == Some(package))?;
+    locked.get_mut("dependencies")?.as_array_mut()?.retain(|entry| {
+        let name = entry.as_str().and_then(|entry| entry.split(' ').next()).unwrap_or_default();
+        let is_in = |table| manifest.get(table).is_some_and(|table| table.get(name).is_some());
+        is_in("dependencies") || !is_in("dev-dependencies")
+    });
+    Some(())
 }
 
 /// Returns the name of the package in `folder`.

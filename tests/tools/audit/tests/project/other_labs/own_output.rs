@@ -12,6 +12,7 @@ pub(super) fn workspace(others: &str, source: &str) -> Cli {
     cli.write("raft/src/election/mod.rs", source);
     let packages = format!(
         "[[package]]\nname = 'raft'\ndependencies = ['log', {others}]\n\
+         [[package]]\nname = 'tracing'\ndependencies = ['log']\n\
          [[package]]\nname = 'pretty_env_logger'\ndependencies = ['env_logger 0.10.2']\n\
          [[package]]\nname = 'env_logger'\ndependencies = ['log 0.4.29']\n"
     );
@@ -53,6 +54,18 @@ fn the_records_of_an_earlier_handout_stay_off_until_rust_log_asks_for_them() {
     cli.write("Cargo.toml", "workspace.metadata.raftlab.handout = 2");
     let count = |filter: &str| notes(&cli.with("RUST_LOG", filter).run("replay logs_1a --seed 0").stdout).len();
     assert_eq!((count(""), count("debug")), (0, 3));
+}
+
+#[test]
+fn a_dependency_on_tracing_keeps_the_capture_on() {
+    assert_eq!(notes(&workspace("'tracing'", "").run("replay logs_1a --seed 0").stdout).len(), 3);
+}
+
+#[test]
+fn a_logger_for_the_students_unit_tests_keeps_the_capture_on() {
+    let cli = workspace("'env_logger'", "");
+    cli.write("raft/Cargo.toml", "package.name = 'raft'\ndev-dependencies.env_logger = '0.10'");
+    assert_eq!(notes(&cli.run("replay logs_1a --seed 0").stdout).len(), 3);
 }
 
 #[test]
