@@ -1,7 +1,5 @@
-//! Runs the lab tests that a command such as `cargo test 2A` would otherwise miss (see `../bridge/src/lib.rs`). Each
+//! Runs the tests that a command such as `cargo test 2A` would otherwise miss (see `../bridge/src/lib.rs`). Each
 //! student crate also declares this file as a test target.
-//!
-//! Cargo runs test binaries in alphabetical order and stops when one fails, so this file needs a name that sorts early.
 
 fn main() -> std::process::ExitCode {
     labs_bridge::forward(env!("CARGO_PKG_NAME"))

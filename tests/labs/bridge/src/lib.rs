@@ -1,17 +1,19 @@
-//! Runs the lab tests that a command such as `cargo test 2A` would otherwise miss.
+//! Runs the tests that a command such as `cargo test 2A` would otherwise miss.
 //!
 //! The lab tests are the `#[test]` functions in `tests/labs/tests/labs.rs`. Cargo finds them only when it tests the
 //! `labs` package, and only if the filter is lowercase. Without this library, `cargo test 2A`, or `cargo test 2a` in
 //! the `raft` folder, would run no tests and print `ok`.
 //!
-//! To prevent this, `labs` and every student crate include a test binary named `bridge`, which calls this library. The
+//! To prevent this, `labs` and every student crate include the test program `bridge.rs`, which calls this library. The
 //! library parses the filters, and invokes cargo to run any requested lab tests that no other test binary will run.
 //!
 //! The tests for an optional or bonus part are marked `#[ignore]` until that part is implemented. If a filter matches
 //! only ignored tests, this library runs them anyway, so that testing an unimplemented part fails instead of silently
 //! running nothing.
 //!
-//! Boundary: this crate only interprets arguments and invokes cargo once. It neither links nor runs the tests itself.
+//! The student's own tests are in packages that a plain `cargo test` does not select, so this library runs them too.
+//!
+//! Boundary: this crate only interprets arguments and invokes cargo. It neither links nor runs the tests itself.
 
 mod compat;
 mod left_out;
@@ -20,9 +22,11 @@ mod test_selection;
 use std::path::Path;
 use std::process::ExitCode;
 
+use course_config::own_tests::TestTarget;
 use course_config::{Course, Metadata, TestList, workspace_around};
 use plumbing::build_output::profile_folder;
 use plumbing::cargo;
+use plumbing::test_arguments::TestArguments;
 
 use self::left_out::LeftOut;
 use self::test_selection::{LABS, LabTest, Request, Wanted};
@@ -30,7 +34,7 @@ use self::test_selection::{LABS, LabTest, Request, Wanted};
 /// The exit code of a test program whose tests fail.
 const FAILED: u8 = 101;
 
-/// Starts cargo to run the lab tests that this `cargo test` command asks for and would otherwise miss. `package` is the
+/// Starts cargo to run the tests that this `cargo test` command asks for and would otherwise miss. `package` is the
 /// calling package; tests that another package runs are left to it.
 pub fn forward(package: &str) -> ExitCode {
     try_forward(package).unwrap_or_else(|message| {
@@ -45,18 +49,21 @@ fn try_forward(package: &str) -> Result<ExitCode, String> {
     if !selected.contains(&package) {
         selected.push(package);
     }
-    let request = Request::parse(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
     let root = workspace_around(&std::env::current_dir().unwrap_or_default()).unwrap_or_default();
     let course = checked_course(&root)?;
     let list = TestList::read(&root).unwrap_or_default();
     let tests = lab_tests(&root, &course, &list);
-    let code = request.forwarded(package, &selected, &course, &tests)?.map_or(Ok(ExitCode::SUCCESS), run_labs)?;
-    if code == ExitCode::SUCCESS && package == LABS && request.is_listed_as_ignored(&tests) {
-        eprintln!(
-            "note: the results above are valid. Cargo also lists these tests as ignored because the part is unfinished\n"
-        );
+    let request = Request::new(TestArguments::of_this_program(), TestTarget::all(&root, &course));
+
+    let mut codes = Vec::new();
+    if let Some(words) = request.forwarded(package, &selected, &course, &tests)? {
+        codes.push(cargo_test(&["--package=labs".to_owned(), "--test=labs".to_owned()], &words)?);
     }
-    Ok(code)
+    // Each program has its own command, so that one that fails or does not compile hides no other results.
+    for program in request.own_programs(package, &selected, &tests) {
+        codes.push(cargo_test(&program.selection, &request.own_arguments())?);
+    }
+    Ok(codes.into_iter().find(|code| *code != ExitCode::SUCCESS).unwrap_or(ExitCode::SUCCESS))
 }
 
 /// Reads the course configuration and validates the manifest's `parts`. If that list is invalid, there may be no lab
@@ -92,10 +99,11 @@ fn lab_tests<'a>(root: &Path, course: &'a Course, list: &'a TestList) -> Vec<Lab
     tests
 }
 
-fn run_labs(arguments: Vec<String>) -> Result<ExitCode, String> {
+/// Runs the test program that `selection` names.
+fn cargo_test(selection: &[String], arguments: &[String]) -> Result<ExitCode, String> {
     let mut cargo = cargo::command();
-    cargo.args(["test", "--package", "labs", "--test", "labs"]);
-    // The lab tests use the same target folder and profile as this program.
+    cargo.arg("test").args(selection);
+    // The tests use the same target folder and profile as this program.
     let program = std::env::current_exe().unwrap_or_default();
     if let Some(folder) = profile_folder(&program)
         && let (Some(target), Some(profile)) = (folder.parent(), folder.file_name())

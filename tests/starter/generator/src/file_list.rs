@@ -4,14 +4,19 @@
 //! The first line contains the format version. Every other line starts with a file path, which may be followed by
 //! tab-separated fields:
 //!
-//! - For a manifest such as `labsim/Cargo.toml`, the fields are its keys, such as `dependencies.serde`.
+//! - For a manifest such as `labsim/Cargo.toml`, the fields are its keys, such as `dependencies.serde`. The root
+//!   manifest also has a field with the features of `tracing`.
 //! - For a file that [students may edit](is_editable), the only field is its digest.
-//! - Rust files also have a digest, which `lab submit` uses to detect edits that the grader would not see.
+//! - Rust files also have a digest, which `lab submit` uses to detect edits that the grader would not see. In the
+//!   student's crates, the names of their tests follow, so that `cargo test` can tell which tests were added.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Component, Path, PathBuf};
+
+use course_config::own_tests::test_names;
+use course_config::{Part, tracing_features};
 
 use crate::sources::with_slashes;
 use crate::{Files, manifest_merge, manifest_trimming};
@@ -39,13 +44,16 @@ pub(crate) struct FileList(pub(crate) BTreeMap<PathBuf, BTreeSet<String>>);
 
 impl FileList {
     /// Formats the list of the `files` that are given to a student, with the TOML keys of each `Cargo.toml`.
-    pub(crate) fn text_of(files: &Files) -> Result<String, String> {
+    pub(crate) fn text_of(files: &Files, parts: &[&Part]) -> Result<String, String> {
         let mut text = format!("{HEADER}\n");
         for (path, bytes) in files {
             let keys = if path.ends_with("Cargo.toml") {
-                manifest_merge::keys(manifest_trimming::read(files, path)?.as_table())
+                let manifest = manifest_trimming::read(files, path)?;
+                manifest_merge::keys(&manifest).into_iter().chain(tracing_features(manifest.as_item())).collect()
             } else if is_editable(path) || path.extension().is_some_and(|extension| extension == "rs") {
-                vec![digest(bytes)]
+                let is_students = parts.iter().any(|part| path.starts_with(&part.package));
+                let tests = str::from_utf8(bytes).ok().filter(|_| is_students).into_iter().flat_map(test_names);
+                [digest(bytes)].into_iter().chain(tests.map(str::to_owned)).collect()
             } else {
                 vec![]
             };

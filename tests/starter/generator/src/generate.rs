@@ -13,7 +13,9 @@ use crate::markdown_docs::Subject;
 use crate::prerequisites::solved_crates;
 use crate::sources::{Files, Sources, TEMPLATES, is_program};
 use crate::test_list_codegen::rust_files;
-use crate::{SolutionPiece, absent_labs, manifest_trimming, markdown_docs, optional_crates, page_index};
+use crate::{
+    SolutionPiece, absent_labs, manifest_trimming, markdown_docs, optional_crates, page_index, student_manifests,
+};
 
 /// The files of a student's workspace, held in memory before they are written to disk.
 #[derive(Clone, Debug)]
@@ -92,8 +94,9 @@ impl Starter {
         page_index::fit_index(&mut starter.files);
         markdown_docs::remove_links(&mut starter.files, &Vec::from_iter(&starter.absent_folders));
         manifest_trimming::for_students(&mut starter.files, &parts)?;
+        student_manifests::adapt(&mut starter.files, &course, &parts)?;
         manifest_trimming::add_guide_alias(&mut starter.files)?;
-        let list = FileList::text_of(&starter.files)?;
+        let list = FileList::text_of(&starter.files, &parts)?;
         starter.files.insert(FILE_LIST.into(), list.into_bytes());
         Ok(starter)
     }

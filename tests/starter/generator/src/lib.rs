@@ -25,6 +25,7 @@ mod page_index;
 mod path_dependencies;
 mod prerequisites;
 mod sources;
+mod student_manifests;
 mod test_list_codegen;
 mod update;
 mod write;

@@ -19,6 +19,8 @@ pub mod handout;
 mod lab;
 pub mod layout;
 mod name_hints;
+#[doc(hidden)]
+pub mod own_tests;
 mod part;
 pub mod progress;
 mod shard;
@@ -30,6 +32,8 @@ mod workspace;
 #[allow(deprecated)]
 pub use self::compat::{HandInRules, present_path};
 pub use self::course::{COURSE_FILE, Course, Seeds, StarterFiles, SubmissionRules, Weights};
+#[doc(hidden)]
+pub use self::dependencies::tracing_features;
 pub use self::lab::{Alias, CopiedFiles, Lab, OtherSolution};
 pub use self::part::Part;
 pub use self::shard::Shard;

@@ -20,3 +20,5 @@ pub mod commands;
 pub mod process_status;
 pub mod run_json;
 pub mod signals;
+#[doc(hidden)]
+pub mod test_arguments;

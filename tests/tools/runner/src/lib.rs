@@ -8,8 +8,8 @@
 //! | [`run`] | Runs one test with a given seed, or many tests in a pool of worker processes |
 //! | [`report`] | Formats results as text, JSON and HTML |
 //! | [`worker`] | Handles the requests that a pool sends to a worker process |
-//! | [`cargo_test`] | Runs a lab test as a `#[test]` |
 //! | [`cli`] | Implements the `lab` command |
+//! | [`cargo_test`] | Runs a lab test as a `#[test]` |
 //! | `compat` | Preserves the API of earlier releases by wrapping the modules above |
 //!
 //! `cargo test 2a` and `cargo lab run 2a` run the same tests from the same registry. `cargo test` runs a few seeds

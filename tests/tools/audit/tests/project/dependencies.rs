@@ -13,7 +13,7 @@ use super::root;
 const MODULES: &[(&str, &[&str])] = &[
     ("tests/framework/grading/src", &["harness", "adversary", "suites"]),
     ("tests/framework/watchers/src", &["model", "events", "watch"]),
-    ("tests/tools/runner/src", &["run", "report", "cargo_test", "cli"]),
+    ("tests/tools/runner/src", &["run", "report", "cli", "cargo_test"]),
 ];
 
 /// The layers of labsim from the bottom up, with their modules. Each module may use only those before it.

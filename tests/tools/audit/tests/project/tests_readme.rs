@@ -39,10 +39,11 @@ fn the_code_of_the_page_is_compiled_and_run() {
         assert!(source.contains(&format!("{block}\n")), "{file} has no such lines:\n{block}");
     }
     let rust = page.matches("```rust\n").count();
-    assert_eq!((shown.len(), rust), (3, 3), "a block of code has no mark, or a mark was lost");
-    let (file, block) = shown[0];
-    let source = text(Path::new("tools/audit/tests/project").join(file));
-    assert_eq!(format!("{block}\n"), source, "it is saved as it stands");
+    assert_eq!((shown.len(), rust), (4, 4), "a block of code has no mark, or a mark was lost");
+    for (file, block) in &shown[..3] {
+        let source = text(Path::new("tools/audit/tests/project").join(file));
+        assert_eq!(format!("{block}\n"), source, "the example must be a complete file");
+    }
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Prints a note recommending `cargo lab watch` at the end of a failed, unfiltered `cargo test`.
+//! Prints a note at the end of a failed `cargo test`. It recommends `cargo lab watch` if the command has no filter, and
+//! says how to run the student's own tests, which cargo now skips.
 //!
 //! Rust's test harness prints its list of failures last and then exits without calling back into this crate. To get the
 //! note below that list, a child shell waits on a pipe that closes when this process exits, and then prints the note.
@@ -7,59 +8,48 @@
 use std::process::Child;
 use std::sync::OnceLock;
 
+use plumbing::test_arguments::TestArguments;
+
 use crate::report;
+use crate::run::own_test;
 
-const NOTE: &str = "help: run `cargo lab watch` to see one failure at a time, with its task and hints\n";
+const WATCH: &str = "help: run `cargo lab watch` to see one failure at a time, with its task and hints\n";
+const OWN_TESTS: &str = "note: after a lab test fails, cargo skips your own tests unless you add --no-fail-fast\n";
 
-/// Has the note printed when this process ends, unless the command line names the test `failed` or its part.
-pub(super) fn arrange(failed: &str) {
+/// Arranges for the note to be printed when this process ends.
+pub(super) fn arrange() {
     static SHELL: OnceLock<Option<Child>> = OnceLock::new();
-    if is_named(failed, std::env::args().skip(1)) {
-        return;
-    }
     SHELL.get_or_init(|| {
-        let shell = waiting_shell();
+        let note = note();
+        if note.is_empty() {
+            return None;
+        }
+        let shell = waiting_shell(&note);
         if shell.is_none() {
-            report::to_stderr(NOTE);
+            report::to_stderr(&note);
         }
         shell
     });
 }
 
-/// True if a filter among the `arguments` of the test program finds the test.
-fn is_named(test: &str, mut arguments: impl Iterator<Item = String>) -> bool {
-    while let Some(word) = arguments.next() {
-        if word == "--test-threads" {
-            arguments.next(); // The number may be in the name of a test.
-        } else if test.contains(&word) {
-            return true;
-        }
-    }
-    false
+fn note() -> String {
+    let filters = TestArguments::of_this_program().filters;
+    let skips_own_tests = own_test::targets().iter().any(|target| {
+        target.has_added_test && (filters.is_empty() || filters.iter().any(|filter| target.may_match(filter)))
+    });
+    filters.is_empty().then_some(WATCH).into_iter().chain(skips_own_tests.then_some(OWN_TESTS)).collect()
 }
 
 #[cfg(unix)]
-fn waiting_shell() -> Option<Child> {
+fn waiting_shell(note: &str) -> Option<Child> {
     use std::process::{Command, Stdio};
 
     let mut shell = Command::new("/bin/sh");
-    shell.args(["-c", r#"read -r line; printf %s "$0" >&2"#, NOTE]);
+    shell.args(["-c", r#"read -r line; printf %s "$0" >&2"#, note]);
     shell.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().ok()
 }
 
 #[cfg(not(unix))]
-fn waiting_shell() -> Option<Child> {
+fn waiting_shell(_note: &str) -> Option<Child> {
     None
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_filter_names_a_test() {
-        let names = |words: &str| is_named("reelection_2a", words.split_whitespace().map(str::to_owned));
-        assert!(names("2a") && names("--exact reelection_2a") && names("--test-threads 1 2"));
-        assert!(!names("") && !names("--skip _3a --quiet") && !names("--test-threads 2"));
-    }
 }

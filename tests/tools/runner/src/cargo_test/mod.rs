@@ -22,6 +22,7 @@ use plumbing::process_status::ProcessStatus;
 use self::crash_reporter::CrashReporter;
 use crate::debug::latest_failure;
 use crate::report::{self, FullReports, Style};
+use crate::run::own_test::{FIND, OwnTest};
 use crate::run::pool::AS_WORKER;
 use crate::run::pool::protocol::Task;
 use crate::run::sources::{self, Difference};
@@ -55,7 +56,7 @@ pub fn cargo_test(name: &str) {
         (Some(test), _) => {
             static WARNED: Once = Once::new();
             WARNED.call_once(warn_of_unlisted_tests);
-            cargo_test_of(test);
+            run_test(test);
         }
         (None, Some(part)) => {
             suites::check_course().unwrap_or_else(|error| panic!("{error}"));
@@ -84,8 +85,29 @@ fn warn_of_unlisted_tests() {
 
 /// Runs a test of your own as a `#[test]`, with the same `LAB_` environment variables and reports as [`cargo_test`].
 pub fn cargo_test_of(test: &'static LabTest) {
+    // `cargo lab` may have started this program, for this test or for another one.
+    match (variable(FIND), OwnTest::current()) {
+        (None, None) => run_test(test),
+        (Some(name), _) if name == test.name => {
+            report::to_stderr(&format!("\n{FIND} {}\n", test_function().unwrap_or(name)));
+            labsim::exit(0);
+        }
+        (_, Some(own)) if own.name == test.name => crate::cli::main_in_own_test(test),
+        _ => {}
+    }
+}
+
+/// Returns the name of the current `#[test]`, after which Rust's test harness names the thread.
+fn test_function() -> Option<String> {
+    std::thread::current().name().filter(|name| *name != "main").map(str::to_owned)
+}
+
+fn run_test(test: &'static LabTest) {
     let registry = Registry { parts: &[], tests: vec![test] };
-    if std::env::var_os(AS_WORKER).is_some() {
+    if let Some(name) = variable(AS_WORKER) {
+        if name != test.name {
+            return; // One `#[test]` may run several lab tests.
+        }
         worker::serve(&registry);
         labsim::exit(0);
     }
@@ -105,8 +127,8 @@ pub fn cargo_test_of(test: &'static LabTest) {
     let mut crash_reporter = CrashReporter::start();
     let failed = first_failure(test, &registry, &mut crash_reporter).unwrap_or_else(|error| panic!("{error}"));
     if let Some(failed) = failed {
-        if suites::find(test.name).is_some() {
-            closing_note::arrange(test.name);
+        if suites::find(test.name).is_some_and(|registered| std::ptr::eq(registered, test)) {
+            closing_note::arrange();
         }
         fail(failed, crash_reporter);
     }
@@ -185,15 +207,11 @@ fn replay(job: Job, saved: Saved, budget: VariationBudget) -> Report {
 
 /// Returns a pool whose worker is this very `#[test]` in another process. The output of its runs is not shown, they
 /// stop at no breakpoint, and a run that dies harms no other test.
-///
-/// The test runner names each thread after its test. Returns `None` if that name is not the name of the lab test,
-/// because such a `#[test]` may run several lab tests, and the worker would serve only the first.
 fn worker_pool(job: Job) -> Option<Pool> {
-    let thread = std::thread::current();
-    let name = thread.name().filter(|name| name.ends_with(job.case.test.name))?;
+    let function = test_function()?;
     // This process has no limit on output, so a run that has ended here must also be able to end there.
     let limits = Limits { output_kib: WORKER_OUTPUT_KIB, ..Limits::default() };
-    Some(Pool::of_test(&Setting { limits, ..Setting::of(1) }, name))
+    Some(Pool::of_test(&Setting { limits, ..Setting::of(1) }, &function, job.case.test.name))
 }
 
 /// Returns the seeds in `LAB_SEED` or `LAB_SEEDS`, or the default seeds.

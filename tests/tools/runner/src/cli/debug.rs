@@ -11,7 +11,7 @@ use crate::debug::launch::{self, Debugger};
 use crate::debug::stops::{At, Stops, Timeline};
 use crate::debug::{check_system, latest_failure, moments};
 use crate::report::{self, Style};
-use crate::run::{Report, strictness};
+use crate::run::{Report, own_test, strictness};
 
 /// Open a run in gdb or lldb, at the line that its report marks.
 ///
@@ -78,7 +78,8 @@ impl Debug {
 
     /// Returns the arguments that select the same run in the debugged program.
     fn arguments(&self, run: &SelectedRun) -> Vec<String> {
-        let mut arguments = vec!["debug".to_owned(), self.run.what.clone()];
+        let mut arguments = own_test::prefix();
+        arguments.extend(["debug".to_owned(), self.run.what.clone()]);
         arguments.extend(self.run.seed.map(|seed| format!("--seed={seed}")));
         arguments.extend(self.run.only.map(|only| format!("--only={only}")));
         arguments.extend(strictness::flag(run.job.strictness).split_whitespace().map(str::to_owned));

@@ -13,6 +13,7 @@ mod list;
 mod merge_results;
 mod mit_name_hints;
 mod obstacle;
+mod own_test_commands;
 mod part_searches;
 mod progress;
 mod replay;
@@ -29,6 +30,7 @@ mod sweep;
 mod sweep_record;
 mod test_selector;
 
+use std::ffi::OsString;
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -38,10 +40,11 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 pub use self::course_commands::COURSE_VERBS;
 use crate::report::{self, Style};
-use crate::run::{VERB, sources};
+use crate::run::own_test::{self, OwnTest};
+use crate::run::{VERB, sources, submission};
 use crate::worker;
 use grading::check::Kind;
-use grading::suites::{Registry, check_course, workspace_around};
+use grading::suites::{LabTest, Registry, check_course, workspace_around};
 
 /// The exit code for an invalid command line or unreadable input.
 const USAGE: u8 = 2;
@@ -82,16 +85,37 @@ pub fn main() -> ExitCode {
     main_with(&Registry::labs())
 }
 
+/// Executes the command that `lab` has passed to the program of `test`, one of the student's own tests.
+pub(crate) fn main_in_own_test(test: &'static LabTest) -> ! {
+    own_test_commands::swap_output_streams();
+    let mut registry = Registry::labs();
+    registry.tests.push(test);
+    if registry.parts.iter().all(|part| part.name != test.part.name) {
+        registry.parts = [registry.parts, &[test.part]].concat().leak();
+    }
+    let code = main_with(&registry);
+    // An `ExitCode` does not reveal its number.
+    let number = (0..=u8::MAX).find(|number| ExitCode::from(*number) == code);
+    labsim::exit(number.unwrap_or(USAGE).into())
+}
+
+/// Returns the words that follow `cargo lab` in the user's command.
+fn command_line() -> impl Iterator<Item = OsString> {
+    std::env::args_os().skip(1 + own_test::prefix().len())
+}
+
 /// Parses and executes the `cargo lab` command line, with the tests in `registry`. Worker processes are started from
 /// the same program, which must call this function with the same registry.
 pub fn main_with(registry: &Registry) -> ExitCode {
     let root = workspace().ok();
-    if let Some(done) = root.as_deref().and_then(course_commands::forward) {
+    let forwarding_root = root.as_deref().filter(|_| OwnTest::current().is_none());
+    if let Some(done) = forwarding_root.and_then(course_commands::forward) {
         return finish(done);
     }
-    let matches = course_commands::extended(Arguments::command(), root.as_deref()).try_get_matches();
-    let arguments = match matches.and_then(|matches| Arguments::from_arg_matches(&matches)) {
-        Ok(arguments) => arguments,
+    let parser = course_commands::extended(Arguments::command(), root.as_deref());
+    let matches = parser.try_get_matches_from(std::env::args_os().take(1).chain(command_line()));
+    let (arguments, matches) = match matches.and_then(|matches| Ok((Arguments::from_arg_matches(&matches)?, matches))) {
+        Ok(parsed) => parsed,
         // Clap suggests the nearest valid flag or verb, prints help on request, and has the exit
         // code for both.
         Err(error) => {
@@ -101,6 +125,12 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     };
     let runs_code =
         matches!(arguments.verb, Verb::Run(_) | Verb::Replay(_) | Verb::Why(_) | Verb::Shrink(_) | Verb::Diff(_));
+    if (runs_code || matches!(arguments.verb, Verb::Debug(_)))
+        && let Some(root) = forwarding_root.filter(|_| !submission::is_graded())
+        && let Some(done) = own_test_commands::forward(root, &matches, registry).transpose()
+    {
+        return finish(done);
+    }
     let done = match arguments.verb {
         Verb::Watch(watch) => watch.execute(),
         Verb::Next(next) => next.execute(),
@@ -154,7 +184,7 @@ pub fn with_own_code() -> Result<(), String> {
         eprintln!("note: {} changed during the build, so this run may use the old code", difference.files());
         return Ok(());
     }
-    let arguments: Vec<_> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
+    let arguments: Vec<_> = command_line().map(|word| word.to_string_lossy().into_owned()).collect();
     Err(difference.refusal(&arguments))
 }
 

@@ -262,7 +262,7 @@ impl RunCommand {
 
     /// Plans the runs that an interrupted `lab run` has not executed yet, for `--resume`.
     fn rest(&self, word: &str, registry: &Registry) -> Result<Sweep, String> {
-        let path = find_record(word, registry, SweepFile::is_complete)?;
+        let path = earlier_sweep(word, false, registry)?;
         let mut record = RecordWriter::open(&path)?;
         let mut results = SweepResults::default();
         let file = sweep_record::read(&path, registry, &mut results)?;
@@ -311,7 +311,7 @@ impl RunCommand {
 /// Returns the plan for `--failed`: the runs that failed in the earlier `lab run` that `word` names. If that command
 /// was itself an interrupted `--failed`, the runs that it had not repeated yet are included.
 fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPlan, String> {
-    let path = find_record(word, registry, |_, results| results.failed.is_empty())?;
+    let path = earlier_sweep(word, true, registry)?;
     let mut results = SweepResults::default();
     let file = sweep_record::read(&path, registry, &mut results)?;
     let (mut mode, mut runs) = (Mode::Simulated, results.failed);
@@ -363,17 +363,14 @@ fn begin(mut plan: SweepPlan, registry: &Registry) -> Sweep {
 }
 
 /// Returns the path of the results file that `--resume` or `--failed` refers to. `word` is its number or path, or empty
-/// for the latest. The search for the latest skips a file with a single run if `is_over` says that nothing in it is
-/// left to do.
-fn find_record(
-    word: &str,
-    registry: &Registry,
-    is_over: fn(&SweepFile, &SweepResults) -> bool,
-) -> Result<PathBuf, String> {
+/// for the latest. The search for the latest skips a file with a single run if nothing in it is left to do.
+pub(super) fn earlier_sweep(word: &str, repeats_failures: bool, registry: &Registry) -> Result<PathBuf, String> {
     let store = SweepStore::here()?;
     if !word.is_empty() {
         return store.find(word);
     }
     let nothing = || "no earlier sweep was found; run without this flag to start one".to_owned();
+    let is_over: fn(&SweepFile, &SweepResults) -> bool =
+        if repeats_failures { |_, results| results.failed.is_empty() } else { SweepFile::is_complete };
     store.last(registry, is_over).ok_or_else(nothing)
 }

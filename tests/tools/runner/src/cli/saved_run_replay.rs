@@ -10,7 +10,7 @@ use super::strict_flag::StrictFlag;
 use super::{USAGE, print};
 use crate::debug::latest_failure;
 use crate::report::{self, RunSummary, Style};
-use crate::run::{Job, Pool, Report, Saved, Setting, TestCase, VariationBudget, interrupted};
+use crate::run::{Job, Pool, Report, Saved, Setting, TestCase, VariationBudget, interrupted, own_test};
 use crate::worker;
 use grading::check::Kind;
 use grading::suites::Registry;
@@ -154,6 +154,7 @@ pub(super) fn run_saved(
     for saved in files.into_iter().take_while(|_| interrupted().is_none()) {
         match saved.map(|saved| (saved.find_job(registry, strictness), saved)) {
             Err(error) => results.failures.push((USAGE, format!("error: {error}"))),
+            Ok((Err(_), saved)) if own_test::may_exist(&saved.file.test) => {}
             Ok((Err(unknown), _)) => eprintln!("note: {unknown}"),
             Ok((Ok(job), saved)) if cases.iter().any(|case| saved.belongs_to(*case) || is_of_part(job, case)) => {
                 results.run(job, &saved, setting, budget, &say);

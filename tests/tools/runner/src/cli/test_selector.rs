@@ -2,6 +2,7 @@
 //! name, a group of handout steps such as `steps` or `steps_2a`, or a scenario file.
 
 use super::{mit_name_hints, workspace};
+use crate::run::own_test::{self, OwnTest};
 use crate::run::{ScenarioFile, TestCase};
 use course_config::Course;
 use grading::suites::{LabTest, Registry};
@@ -86,6 +87,9 @@ pub(super) fn suggestion<'a>(word: &str, names: impl Iterator<Item = (String, &'
 }
 
 fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
+    if OwnTest::current().is_some() && own_test::may_exist(word) {
+        return format!("a command can run only one of your own tests; run `{word}` separately, or use `cargo test`");
+    }
     let parts: Vec<&str> = registry.parts.iter().map(|part| part.name).collect();
     let course = workspace().and_then(|root| Course::read(&root)).unwrap_or_default();
     if let Some(hint) = mit_name_hints::hint(lower, &parts, &course) {

@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 use std::{env, fs, io};
 
 use clap::ValueEnum;
-use plumbing::build_output::Artifact;
 use plumbing::cargo::{self, Program};
 use serde_json::{Value, json};
 
 use super::stops::Stops;
+use crate::run::own_test::OwnTest;
 use crate::run::paths::lab_folder;
 
 const SCRIPTS: [(&str, &str); 4] = [
@@ -80,8 +80,12 @@ fn program_in(folder: &Path) -> PathBuf {
 
 /// Writes the program, the scripts and the plan of a session, and returns their folder. `arguments` select the run.
 pub(crate) fn prepare(root: &Path, arguments: &[String], stops: &Stops) -> Result<PathBuf, String> {
-    let crates = student_crates(root)?;
-    let program = build(root, crates.keys())?;
+    let mut crates = student_crates(root)?;
+    let own_test = OwnTest::current().map(|test| &test.selection);
+    if own_test.is_some() {
+        crates.insert(Program::LAB.package.to_owned(), root.join("tests/tests"));
+    }
+    let program = build(root, own_test, &Vec::from_iter(crates.keys()))?;
     let folder = root.join(lab_folder()).join("debug");
     let write = || -> io::Result<()> {
         fs::create_dir_all(&folder)?;
@@ -117,24 +121,32 @@ fn student_crates(root: &Path) -> Result<BTreeMap<String, PathBuf>, String> {
     Ok(crates)
 }
 
-/// Builds `lab` with these crates unoptimized. Cargo keeps the usual build of each crate beside this one.
-fn build<'a>(root: &Path, crates: impl Iterator<Item = &'a String>) -> Result<PathBuf, String> {
-    let mut command = Program::LAB.build(root);
+/// Builds `lab`, or the test program that `own_test` selects, and returns its path. Cargo keeps the usual build of each
+/// `unoptimized` crate beside this one.
+pub(crate) fn build(root: &Path, own_test: Option<&[String; 2]>, unoptimized: &[&String]) -> Result<PathBuf, String> {
+    let mut command = cargo::command();
+    match own_test {
+        Some(selection) => command.args(["test", "--no-run"]).args(selection),
+        None => command.arg("build").args(Program::LAB.selection()),
+    };
     command.current_dir(root).arg("--message-format=json-render-diagnostics");
-    for name in crates {
+    for name in unoptimized {
         command.args(
             ["opt-level=0", "debug=true"].map(|setting| format!("--config=profile.dev.package.{name}.{setting}")),
         );
     }
     let messages = output_of(&mut command)?;
-    let program = messages.lines().find_map(|line| serde_json::from_str::<Artifact>(line).ok()?.executable);
+    // Together with an integration test, cargo builds the binaries of its package.
+    let artifacts = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let mut wanted = artifacts.filter(|artifact| artifact["profile"]["test"] == own_test.is_some());
+    let program = wanted.find_map(|artifact| artifact["executable"].as_str().map(PathBuf::from));
     program.ok_or_else(|| "cargo produced no executable".to_owned())
 }
 
 fn output_of(command: &mut Command) -> Result<String, String> {
     let output = command.stderr(Stdio::inherit()).output().map_err(cargo::unstarted)?;
     if !output.status.success() {
-        return Err("the debug build failed; fix the errors above".to_owned());
+        return Err("the build failed; fix the errors above".to_owned());
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }

@@ -11,7 +11,7 @@ use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suit
 use super::own_output::Excerpts;
 use super::possible_causes::{blocks_test, explanation, further_causes, other_warnings};
 use super::{extra_notes, handout_step, run_facts, scenario, shrink};
-use crate::run::Report;
+use crate::run::{Report, own_test};
 use crate::units::timestamp;
 
 /// The height of the screen. Details are shown while the whole output has at most this number of lines.
@@ -174,6 +174,9 @@ fn render(
     notes.extend(extra_notes::commands(report, style));
     notes.push(Note::verbatim("debug", run_facts::debug_command(report)));
     notes.push(Note::verbatim("page", run_facts::page(report)));
+    if style.is_cargo_test && !own_test::is_known_to_lab(report.run.job.case.test) {
+        notes.retain(|note| !["debug", "shrink further"].contains(&note.name));
+    }
     // The run of a warning is reported whole, and the command would otherwise show a smaller run.
     let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
     notes.push(Note::verbatim("again", [run_facts::command(report, style) + whole]));

@@ -1,6 +1,6 @@
 //! Formats the `cargo test` commands that reproduce a run of the current `#[test]`.
 
-use crate::run::{Job, strictness, variable};
+use crate::run::{Job, own_test, strictness, variable};
 
 /// The package of the lab tests. A plain `cargo test` finds its tests from any folder that students work in.
 const LABS: &str = "labs";
@@ -36,13 +36,24 @@ pub(crate) fn test_command(job: Job, runs: Runs<'_>, is_uncaptured: bool) -> Str
     // The filter selects the records that are shown. With a logger of the program's own, it can even change the run.
     variables.extend(variable("RUST_LOG").map(|filter| ("RUST_LOG", filter)));
 
-    let package = variable("CARGO_PKG_NAME").filter(|name| name != LABS);
-    let package = package.map_or(String::new(), |name| format!("-p {name} "));
     // The test runner names each thread after its test.
     let thread = std::thread::current();
     let name = thread.name().filter(|name| *name != "main").unwrap_or(job.case.test.name);
+    let package = variable("CARGO_PKG_NAME").filter(|package| package != LABS);
+    let package = package.map_or(String::new(), |package| selection(&package, name) + " ");
     let flag = if is_uncaptured { " --nocapture" } else { "" };
     labsim::test_command::cargo_test(&variables, &format!("{package}{name} -- --exact{flag}"))
+}
+
+/// Returns cargo's flags for the `#[test]` called `name`. They name its program if that is known, because the package's
+/// other programs may not compile.
+fn selection(package: &str, name: &str) -> String {
+    let flag = format!("--package={package}");
+    let of_package = own_test::targets().iter().filter(|target| target.selection.contains(&flag));
+    match Vec::from_iter(of_package.filter(|target| target.may_match(name)))[..] {
+        [target] => format!("-p {package} {}", target.selection[1]),
+        _ => format!("-p {package}"),
+    }
 }
 
 /// Returns false if `LAB_SHRINK=0` is set.

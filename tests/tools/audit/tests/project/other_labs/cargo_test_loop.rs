@@ -3,6 +3,10 @@
 
 #![cfg(unix)]
 
+use std::io::{BufRead, BufReader};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+
 use course::cli_testing::{Cli, Finished};
 
 use super::output_examples::TESTS;
@@ -92,6 +96,28 @@ fn the_commands_of_a_report_repeat_its_run() {
         .prints(&["-- output of the reported run", "0.001 S0 seed 1 prints fault 0\n"])
         .warns(&["LAB_SEEDS is ignored"]);
     shell.run(command(&failed, "after a fix")).exits(101).prints(&["seed 0 prints"]);
+}
+
+#[test]
+fn a_report_has_no_lab_command_if_lab_cannot_find_the_test() {
+    let failed = Shell::new().test("LAB_VERBOSE=1", "").exits(101).prints(&["= again: "]);
+    assert!(!failed.stdout.contains("cargo lab"), "{failed}");
+}
+
+#[test]
+fn ctrl_c_is_reported_as_an_interruption() {
+    const NAME: &str = "stale_read_example::stale_read_3a";
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args([NAME, "--exact", "--nocapture"]).env("LAB_SEEDS", "1000000").env_remove("LAB_SEED");
+    let mut test = command.stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0).spawn().unwrap();
+    let mut lines = BufReader::new(test.stdout.take().unwrap()).lines();
+    lines.find(|line| line.as_ref().unwrap().contains("-- run stale_read_3a")).unwrap().unwrap();
+
+    // A terminal signals the whole process group. SIGINT is ignored in a background job, so SIGTERM stands in for it.
+    Command::new("sh").args(["-c", &format!("kill -TERM -{}", test.id())]).status().unwrap();
+    let ended = Finished::new(NAME, test.wait_with_output().unwrap());
+    assert!(!ended.stderr.contains("for a report"), "{ended}");
+    ended.warns(&["interrupted; this run was still in progress: LAB_SEED="]);
 }
 
 #[test]

@@ -101,9 +101,10 @@ impl Pool {
         Self::of_kind(setting, WorkerKind::Command)
     }
 
-    /// Creates a pool whose workers are processes of this test program, each running the `#[test]` called `name`.
-    pub(crate) fn of_test(setting: &Setting, name: &str) -> Self {
-        Self::of_kind(setting, WorkerKind::Test(name.to_owned()))
+    /// Creates a pool whose workers are processes of this test program, in which the `#[test]` called `function` runs the
+    /// lab test called `name`.
+    pub(crate) fn of_test(setting: &Setting, function: &str, name: &'static str) -> Self {
+        Self::of_kind(setting, WorkerKind::Test { function: function.to_owned(), name })
     }
 
     /// Creates a pool whose workers are threads of this process. No limits apply, and a run that dies ends the process.

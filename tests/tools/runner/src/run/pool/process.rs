@@ -19,12 +19,12 @@ use super::protocol::{Decoded, Decoder, Task, WorkerReply, WorkerRequest, draw_t
 use super::stopwatch::{Stopwatch, TimeLeft};
 use super::worker_slot::{Launcher, WorkerKind};
 use super::{POLL_INTERVAL, Setting, WorkerEvent, limits};
-use crate::run::{Job, Mode, Outcome, Output, ProcessState, Report, Run};
+use crate::run::{Job, Mode, Outcome, Output, ProcessState, Report, Run, own_test};
 
 /// The hidden subcommand of `lab` that turns the process into a worker.
 pub const VERB: &str = "worker";
 
-/// The environment variable that tells a `#[test]` to act as a worker process.
+/// The environment variable that tells a `#[test]` to act as a worker process for the lab test that it names.
 pub(crate) const AS_WORKER: &str = "LAB_WORKER";
 
 /// How much is read from a pipe at once: the capacity of a pipe on Linux.
@@ -99,10 +99,10 @@ impl Process {
         let (pipe, write_end) = std::io::pipe()?;
         let mut command = command_for(setting.program.as_deref())?;
         match &launcher.kind {
-            WorkerKind::Test(name) => {
-                command.args([name, "--exact", "--nocapture", "--include-ignored"]).env(AS_WORKER, "1")
+            WorkerKind::Test { function, name } => {
+                command.args([function, "--exact", "--nocapture", "--include-ignored"]).env(AS_WORKER, name)
             }
-            _ => command.arg(VERB),
+            _ => command.args(own_test::prefix()).arg(VERB),
         };
         command.stdin(Stdio::piped()).stdout(write_end.try_clone()?).stderr(write_end);
         let mut child = command.spawn()?;

@@ -21,8 +21,8 @@ const FALSE_START_PAUSE: Duration = Duration::from_millis(200);
 pub(super) enum WorkerKind {
     /// A process of the `lab` command.
     Command,
-    /// A process of a test program, which runs the `#[test]` of this name.
-    Test(String),
+    /// A process of a test program, in which the `#[test]` called `function` runs the lab test called `name`.
+    Test { function: String, name: &'static str },
     /// Each worker is a thread of this process, which runs a job by calling the given function.
     InProcess(Executor),
 }
