@@ -17,6 +17,7 @@ macro_rules! delegate {
     ($owner:ident: $(fn $name:ident($($argument:ident: $type:ty),*) $(-> $result:ty)?;)*) => {
         impl RaftGroup {$(
             #[doc = concat!("Calls [`", stringify!($owner), "::", stringify!($name), "`] for this group.")]
+            #[track_caller]
             pub fn $name(&self, $($argument: $type),*) $(-> $result)? {
                 $owner::$name(&self.group, $($argument),*)
             }
