@@ -19,7 +19,7 @@ mod compat;
 mod left_out;
 mod test_selection;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use course_config::own_tests::TestTarget;
@@ -49,7 +49,7 @@ fn try_forward(package: &str) -> Result<ExitCode, String> {
     if !selected.contains(&package) {
         selected.push(package);
     }
-    let root = workspace_around(&std::env::current_dir().unwrap_or_default()).unwrap_or_default();
+    let root = workspace_root();
     let course = checked_course(&root)?;
     let list = TestList::read(&root).unwrap_or_default();
     let tests = lab_tests(&root, &course, &list);
@@ -64,6 +64,10 @@ fn try_forward(package: &str) -> Result<ExitCode, String> {
         codes.push(cargo_test(&program.selection, &request.own_arguments())?);
     }
     Ok(codes.into_iter().find(|code| *code != ExitCode::SUCCESS).unwrap_or(ExitCode::SUCCESS))
+}
+
+fn workspace_root() -> PathBuf {
+    workspace_around(&std::env::current_dir().unwrap_or_default()).unwrap_or_default()
 }
 
 /// Reads the course configuration and validates the manifest's `parts`. If that list is invalid, there may be no lab

@@ -6,6 +6,8 @@ use course_config::Course;
 use course_config::own_tests::TestTarget;
 use plumbing::test_arguments::TestArguments;
 
+use super::workspace_root;
+
 /// The package that has the lab tests.
 pub(crate) const LABS: &str = "labs";
 
@@ -154,7 +156,7 @@ impl Request {
             return Err(format!("no test's name contains `{filter}`; to run that file, use `cargo test {selection}`"));
         }
         let parts = Vec::from_iter(BTreeSet::from_iter(tests.iter().map(|test| test.part)));
-        let hint = course.name_hint(filter, &parts, "cargo test");
+        let hint = course.name_hint(&workspace_root(), filter, &parts, "cargo test");
 
         // In another package, a longer filter may be meant for one of the framework's tests.
         let is_for_labs = if selected == [LABS] {

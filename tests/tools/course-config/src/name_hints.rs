@@ -4,15 +4,21 @@
 //! installed `lab` would reject a manifest with a new key.
 
 use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
 
 use crate::{Alias, Course};
+
+/// The file in a workspace that maps MIT's test names to their counterparts.
+const MIT_TESTS: &str = "tests/suites/mit-tests.txt";
 
 impl Course {
     /// Explains what `name` refers to, and how to run it or add it to the workspace. Returns `None` for an unknown
     /// name. Case is ignored.
     ///
-    /// `parts` are the parts of the workspace. `command` is the command that runs tests, such as `cargo test`.
-    pub fn name_hint(&self, name: &str, parts: &[&str], command: &str) -> Option<String> {
+    /// `parts` are the parts of the workspace at `root`. `command` is the command that runs tests, such as `cargo test`.
+    #[doc(hidden)]
+    pub fn name_hint(&self, root: &Path, name: &str, parts: &[&str], command: &str) -> Option<String> {
         let name = name.to_lowercase();
         let mut lines = Vec::new();
         let own_part = self.parts.iter().find(|part| part.name == name || part.tests.contains_key(&name));
@@ -20,8 +26,9 @@ impl Course {
             lines.push(self.how_to_add(&part.name, parts));
         }
 
+        let mit_tests = fs::read_to_string(root.join(MIT_TESTS)).unwrap_or_default();
         // MIT has used some names for different labs in different years.
-        for (meaning, counterpart) in self.meanings_at_mit(&name) {
+        for (meaning, counterpart) in self.meanings_at_mit(&name, &mit_tests) {
             // The name of a test ends with the name of its part.
             let part = counterpart.rsplit('_').next().unwrap_or_default();
             if parts.contains(&part) {
@@ -35,14 +42,14 @@ impl Course {
     }
 
     /// Returns a sentence for each meaning of the lowercase `name`, together with the corresponding part or test.
-    fn meanings_at_mit(&self, name: &str) -> Vec<(String, &str)> {
+    fn meanings_at_mit<'a>(&'a self, name: &str, mit_tests: &'a str) -> Vec<(String, &'a str)> {
         let mut meanings = Vec::new();
         for lab in &self.labs {
             for Alias { is, part, .. } in lab.aliases.iter().filter(|alias| alias.name == name) {
                 meanings.push((format!("At MIT, {name} is {is}; in Raftlab, that is part {part}"), part.as_str()));
             }
         }
-        for (alias, test) in include_str!("mit_tests.txt").lines().filter_map(|line| line.split_once(" = ")) {
+        for (alias, test) in mit_tests.lines().filter_map(|line| line.split_once(" = ")) {
             // `go test -run` does not require the prefix.
             if alias.to_lowercase().trim_start_matches("test") == name.trim_start_matches("test") {
                 meanings.push((format!("MIT's {alias} corresponds to {test}"), test));

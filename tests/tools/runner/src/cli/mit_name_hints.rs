@@ -4,7 +4,7 @@ use course_config::Course;
 
 /// Explains a `name` that selects no test in a workspace with these `parts`.
 pub(super) fn hint(name: &str, parts: &[&str], course: &Course) -> Option<String> {
-    course.name_hint(name, parts, "cargo lab run")
+    course.name_hint(&super::workspace().unwrap_or_default(), name, parts, "cargo lab run")
 }
 
 #[cfg(test)]
@@ -48,7 +48,7 @@ mod tests {
 
     #[test]
     fn every_counterpart_exists() {
-        let table = include_str!("../../../course-config/src/mit_tests.txt");
+        let table = include_str!("../../../../suites/mit-tests.txt");
         for line in table.lines().filter(|line| line.starts_with("Test")) {
             let (_, test) = line.split_once(" = ").unwrap();
             assert!(course().parts.iter().any(|part| part.tests.contains_key(test)), "{line}");
