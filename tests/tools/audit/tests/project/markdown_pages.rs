@@ -19,7 +19,7 @@ use super::starter::{ALL_PARTS, starter};
 /// The placeholder words that may stand for an argument in a command on a Markdown page.
 const PLACEHOLDERS: [&str; 8] = ["TEST", "NAME", "S", "FILE", "FILE..", "DIR", "PART", "N"];
 /// Names of tests and examples that a page tells the reader to write, so they need not exist.
-const TO_BE_WRITTEN: [&str; 3] = ["mine", "muted_leader", "demo"];
+const TO_BE_WRITTEN: [&str; 4] = ["mine", "muted_leader", "muted_leader_2b", "demo"];
 
 /// Returns the path and text of each Markdown page in `files`.
 fn pages_in(files: &Files) -> BTreeMap<PathBuf, String> {

@@ -33,7 +33,10 @@ const ELSEWHERE: &[&str] = &[
     "tests/bugs",
     "tests/habits",
     "tests/handed-out.txt",
+    "tests/tests",
+    "tests/tests/lost_calls.rs",
     "tests/tests/muted_leader.rs",
+    "tests/tests/stale_read.rs",
     "what-if.scenario",
 ];
 

@@ -61,7 +61,7 @@ fn an_added_test_is_found_in_every_kind_of_target() {
         "--package=tests --test=renamed",
     ];
     assert_eq!(Vec::from_iter(targets.iter().map(|target| target.selection.join(" "))), expected);
-    assert!(targets.iter().all(|target| target.may_match("mine") && !target.may_match("2a")));
+    assert!(targets.iter().all(|target| target.may_match("mine") && !target.may_match("reelection")));
     assert!(targets[2].may_match("cases::mi"));
 }
 

@@ -68,7 +68,7 @@ const QUOTING_CHANGED_CODE: [&str; 2] = ["151-prompt-reply-of-an-earlier-term", 
 #[test]
 fn released_bugs_and_habits_still_apply() {
     let release = std::env::var_os("RAFTLAB_RELEASE").map_or_else(|| root().to_owned(), PathBuf::from);
-    let mut sources = ::starter::collect(root(), ["raft", "kvraft", "labs", "tests/suites"]).unwrap();
+    let mut sources = ::starter::collect(root(), ["raft", "kvraft", "labs", "tests/src", "tests/suites"]).unwrap();
     let mut errors = Vec::new();
 
     let bugs = [catalog::load(&release), catalog::load_hard(&release), catalog::load_alternative(&release)];
