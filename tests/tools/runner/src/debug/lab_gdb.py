@@ -108,10 +108,12 @@ class GdbSession(Session):
         return execute("frame")
 
     def variable(self, name: str) -> GdbValue | None:
-        try:
-            return GdbValue(gdb.selected_frame().read_var(name))
-        except ValueError:
+        frame = gdb.selected_frame()
+        symbol, _ = gdb.lookup_symbol(name)
+        # The C library defines global symbols with common names, such as `index` and `state`.
+        if symbol is None or symbol.symtab is None or ".rs" not in symbol.symtab.filename:
             return None
+        return GdbValue(frame.read_var(symbol))
 
     def threads(self) -> str:
         if not gdb.selected_inferior().pid:

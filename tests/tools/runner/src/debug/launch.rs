@@ -80,12 +80,14 @@ fn program_in(folder: &Path) -> PathBuf {
 
 /// Writes the program, the scripts and the plan of a session, and returns their folder. `arguments` select the run.
 pub(crate) fn prepare(root: &Path, arguments: &[String], stops: &Stops) -> Result<PathBuf, String> {
-    let mut crates = student_crates(root)?;
+    let metadata = metadata(root)?;
+    let mut crates = student_crates(&metadata);
+    let unoptimized = with_dependents(&metadata, &crates);
     let own_test = OwnTest::current().map(|test| &test.selection);
     if own_test.is_some() {
         crates.insert(Program::LAB.package.to_owned(), root.join("tests/tests"));
     }
-    let program = build(root, own_test, &Vec::from_iter(crates.keys()))?;
+    let program = build(root, own_test, &unoptimized)?;
     let folder = root.join(lab_folder()).join("debug");
     let write = || -> io::Result<()> {
         fs::create_dir_all(&folder)?;
@@ -101,15 +103,21 @@ pub(crate) fn prepare(root: &Path, arguments: &[String], stops: &Stops) -> Resul
     Ok(folder)
 }
 
-/// Returns the name and the source folder of each crate that students write, and of the libraries that only they use.
-fn student_crates(root: &Path) -> Result<BTreeMap<String, PathBuf>, String> {
+/// Returns cargo's description of the workspace.
+fn metadata(root: &Path) -> Result<Value, String> {
     let output = output_of(cargo::command().current_dir(root).args(["metadata", "--no-deps", "--format-version=1"]))?;
-    let metadata: Value =
-        serde_json::from_str(&output).map_err(|error| format!("cannot read cargo's metadata: {error}"))?;
-    let packages = metadata["packages"].as_array().map_or(&[][..], Vec::as_slice);
+    serde_json::from_str(&output).map_err(|error| format!("cannot read cargo's metadata: {error}"))
+}
+
+fn elements(array: &Value) -> impl Iterator<Item = &Value> {
+    array.as_array().into_iter().flatten()
+}
+
+/// Returns the name and the source folder of each crate that students write, and of the libraries that only they use.
+fn student_crates(metadata: &Value) -> BTreeMap<String, PathBuf> {
     let root = Path::new(metadata["workspace_root"].as_str().unwrap_or_default());
     let mut crates = BTreeMap::new();
-    for package in packages {
+    for package in elements(&metadata["packages"]) {
         let source = Path::new(package["manifest_path"].as_str().unwrap_or_default()).with_file_name("src");
         let relative = source.strip_prefix(root).unwrap_or(&source).to_string_lossy();
         // The framework depends on a lab's interface, and would be rebuilt with it.
@@ -118,12 +126,27 @@ fn student_crates(root: &Path) -> Result<BTreeMap<String, PathBuf>, String> {
             crates.insert(package["name"].as_str().unwrap_or_default().to_owned(), source);
         }
     }
-    Ok(crates)
+    crates
+}
+
+/// Returns the names of `crates` and of their direct dependents. A generic function is compiled in the crate that uses
+/// it, so that crate's settings decide whether a debugger can show the function's variables.
+fn with_dependents<'a>(metadata: &'a Value, crates: &BTreeMap<String, PathBuf>) -> Vec<&'a str> {
+    let is_listed = |package: &Value| package["name"].as_str().is_some_and(|name| crates.contains_key(name));
+    let mut names = Vec::new();
+    for package in elements(&metadata["packages"]) {
+        // Only development and build dependencies have a kind.
+        let mut dependencies = elements(&package["dependencies"]).filter(|entry| entry["kind"].is_null());
+        if is_listed(package) || dependencies.any(is_listed) {
+            names.extend(package["name"].as_str());
+        }
+    }
+    names
 }
 
 /// Builds `lab`, or the test program that `own_test` selects, and returns its path. Cargo keeps the usual build of each
 /// `unoptimized` crate beside this one.
-pub(crate) fn build(root: &Path, own_test: Option<&[String; 2]>, unoptimized: &[&String]) -> Result<PathBuf, String> {
+pub(crate) fn build(root: &Path, own_test: Option<&[String; 2]>, unoptimized: &[&str]) -> Result<PathBuf, String> {
     let mut command = cargo::command();
     match own_test {
         Some(selection) => command.args(["test", "--no-run"]).args(selection),
