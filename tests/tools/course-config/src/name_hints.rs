@@ -32,7 +32,8 @@ impl Course {
             // The name of a test ends with the name of its part.
             let part = counterpart.rsplit('_').next().unwrap_or_default();
             if parts.contains(&part) {
-                lines.push(format!("{meaning}: {command} {counterpart}"));
+                // This meaning is the most likely one, so it comes first.
+                lines.insert(0, format!("{meaning}: {command} {counterpart}"));
             } else {
                 lines.push(format!("{meaning}."));
                 lines.push(self.how_to_add(part, parts));

@@ -25,7 +25,9 @@ mod tests {
     #[test]
     fn mit_part_names_lead_to_their_counterparts() {
         for (name, part) in [("3a", "2a"), ("3B", "2b"), ("3c", "2c"), ("3d", "2d"), ("4b", "vkv"), ("4c", "vkv")] {
-            assert_hint_ends(name, MIT_STARTER, &format!("that is part {part}: cargo lab run {part}"));
+            let output = hint(name, MIT_STARTER, course()).unwrap();
+            let first_line = output.lines().next().unwrap();
+            assert!(first_line.ends_with(&format!("that is part {part}: cargo lab run {part}")), "{output}");
         }
     }
 
@@ -66,9 +68,9 @@ mod tests {
     #[test]
     fn a_name_with_several_meanings_gets_all_of_them() {
         let output = hint("4a", &["3a"], course()).unwrap();
-        let (ours, theirs) = output.split_once("\nAt MIT, 4a is the key-value service").expect(&output);
-        assert!(ours.starts_with("Part 4a, moving shards,") && ours.ends_with("--update --add 4a"), "{output}");
-        let (former, current) = theirs.split_once("\nAt MIT, 4a is the replicated state machine").expect(&output);
+        let (former, others) = output.split_once("\nPart 4a, moving shards,").expect(&output);
+        let (ours, current) = others.split_once("\nAt MIT, 4a is the replicated state machine").expect(&output);
+        assert!(ours.ends_with("--update --add 4a"), "{output}");
         assert!(former.ends_with("cargo lab run 3a"), "{output}");
         assert!(current.ends_with("--update --add rsm"), "{output}");
     }

@@ -95,6 +95,11 @@ fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     if let Some(hint) = mit_name_hints::hint(lower, &parts, &course) {
         return format!("unknown part or test `{word}`. {hint}");
     }
+    if !word.is_empty() && own_test::targets().iter().any(|target| target.has_added_test && target.may_match(word)) {
+        return format!(
+            "`{word}` matches one of your own tests; run `cargo test {word}`, or use the full name of its `LabTest`"
+        );
+    }
     let names = parts.iter().copied().chain(registry.with_steps().map(|test| test.name));
     let names = names.map(|name| (name.to_owned(), name));
     // A test also counts as similar if its name is given without the part.
