@@ -14,7 +14,8 @@ use crate::report;
 use crate::run::own_test;
 
 const WATCH: &str = "help: run `cargo lab watch` to see one failure at a time, with its task and hints\n";
-const OWN_TESTS: &str = "note: after a lab test fails, cargo skips your own tests unless you add --no-fail-fast\n";
+const OWN_TESTS: &str =
+    "note: after a lab test fails, your own tests run only if the command includes --no-fail-fast\n";
 
 /// Arranges for the note to be printed when this process ends.
 pub(super) fn arrange() {

@@ -18,7 +18,7 @@ use super::{exit_code, print, workspace};
 use crate::report::{self, Style};
 use crate::run::logger_detection::Logging;
 use crate::run::paths::page_of;
-use crate::run::{Report, ScenarioFile, logger, variable};
+use crate::run::{Report, ScenarioFile, logger, provided_code, variable};
 use grading::suites::Registry;
 use story::events::{LogFormat, find_server, read_ndjson, topology, why, write_log};
 
@@ -59,7 +59,9 @@ impl Log {
             Self::Dslogs => LogFormat::Dslogs,
             Self::Short => LogFormat::Short,
         };
-        print_record(|out| write_log(format, record, out))
+        let mut shown = record.clone();
+        shown.events.retain(|event| !provided_code::is_hidden_note(event));
+        print_record(|out| write_log(format, &shown, out))
     }
 }
 

@@ -216,7 +216,7 @@ impl Diagnostic<'_> {
             }
             (None, _) => {}
         }
-        let label = Note::of("place", label.filter(|_| !elements.is_empty()), 0);
+        let label = Note::of("mark", label.filter(|_| !elements.is_empty()), 0);
         let notes = [&label].into_iter().chain(&self.notes).filter(|note| !note.lines.is_empty());
         elements.extend(notes.map(|note| Level::NOTE.with_name(note.name).message(note.lines.join("\n")).into()));
         let renderer = if style.has_color { Renderer::styled() } else { Renderer::plain() };

@@ -7,9 +7,9 @@ use std::borrow::Cow;
 
 use labsim::note::{NOTES_KEPT, Note as Line, PRINTED};
 
-use super::diagnostic::{Note, Style};
+use super::diagnostic::{MOMENT_WIDTH, Note, Style};
 use super::service_failures;
-use crate::run::{Output, Report, Run, without_controls};
+use crate::run::{Output, Report, Run, logger, without_controls};
 use crate::units::timestamp;
 
 const NOTES_MAX: usize = 3;
@@ -23,7 +23,9 @@ pub(super) struct Excerpts {
     pub(super) prints: Vec<String>,
     omitted_prints: u64,
     /// The last notes and log records.
-    pub(super) notes: Vec<String>,
+    notes: Vec<String>,
+    /// True if the program uses `log` or `tracing`. Like printed lines, its records are shown even on a full screen.
+    has_records: bool,
     shown_notes: usize,
     all_notes: usize,
     /// True if the run may have had more notes than were counted.
@@ -50,12 +52,24 @@ impl Excerpts {
         if style.is_verbose && kept.is_empty() && !report.run.process.has_died() {
             notes.push("none; add one with labsim::note!(\"topic\", \"..\")".to_owned());
         }
-        Self { prints, omitted_prints, notes, shown_notes, all_notes, is_lower_bound }
+        let has_records = kept.iter().any(|note| logger::is_topic_of_record(&note.topic));
+        Self { prints, omitted_prints, notes, has_records, shown_notes, all_notes, is_lower_bound }
     }
 
     /// Returns the note with the printed lines.
     pub(super) fn printed(&self, style: Style) -> Note {
         Note::of("printed", &self.prints, 2).at_most(style.limit(2 * PRINTS_MAX))
+    }
+
+    /// Returns the last notes if the report must show them, and otherwise an empty note.
+    pub(super) fn required_notes(&self, style: Style) -> Note {
+        Note::of("notes", self.notes.iter().filter(|_| self.has_records), MOMENT_WIDTH)
+            .at_most(style.limit(3 * NOTES_MAX))
+    }
+
+    /// Returns the last notes if the report may omit them, and otherwise an empty note.
+    pub(super) fn optional_notes(&self) -> Note {
+        Note::of("notes", self.notes.iter().filter(|_| !self.has_records), MOMENT_WIDTH)
     }
 
     /// Says how many lines the report omits and where to see them, if it omits any. `has_notes` is false if the report

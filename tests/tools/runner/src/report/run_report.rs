@@ -153,6 +153,7 @@ fn render(
         Note::of("possible cause", further_causes(&report.run, leading), 2),
         Note::of("guess", story.hint.as_ref().or(finding.guess.as_ref()), 0),
         output.printed(style),
+        output.required_notes(style),
     ];
     let mut details_at = notes.len();
     // A sweep lists its warnings by itself, and the steps have no such list.
@@ -273,7 +274,7 @@ fn details(report: &Report, finding: &Finding, story: &Story, output: &Excerpts,
         Note::of(if has_calls { "inputs" } else { "faults" }, faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
         if is_verbose { servers } else { servers.cut() },
         Note::verbatim("after a fix", has_sweep.then(|| shrink::sweep_command(&report.run, style))),
-        Note::of("notes", &output.notes, MOMENT_WIDTH),
+        output.optional_notes(),
     ];
     // When a wait times out, the servers' states are the most useful detail.
     if finding.waited_since.is_some() {
@@ -294,6 +295,7 @@ fn origin(report: &Report, finding: &Finding) -> String {
     let smaller = match &report.original {
         _ if shrink::has_shrunk(report) => ", shrunk",
         Some(original) if original.decisions.counts != report.run.decisions.counts => ", changed by shrinking",
+        None if report.saved.is_some() => ", saved",
         _ => "",
     };
     // Any thread may be the one that runs when a history is judged, or when the time is over.
@@ -402,6 +404,17 @@ mod tests {
             assert!(text.starts_with("warning[election-too-early]"), "{text}");
             assert_eq!(text.matches("election-too-early").count(), 1, "{text}");
             assert!(text.contains("error[expectation-missed]") && text.contains("also seen: warning[first-"), "{text}");
+        }
+    }
+
+    #[test]
+    fn log_records_are_shown_even_on_a_full_screen() {
+        let mut report = timed_out("reelection_2a", Code::FirstHeartbeatLate);
+        for (topic, count) in [("election", 0), ("INFO raft", 1)] {
+            report.run.failure_mut().unwrap().notes.iter_mut().for_each(|note| note.topic = topic.to_owned());
+            let finding = report.run.finding().unwrap();
+            let text = screen(&report, finding, false, Vec::new(), SCREEN_LINES, Style::default());
+            assert_eq!(text.matches("= notes: ").count(), count, "{text}");
         }
     }
 

@@ -23,7 +23,7 @@ mod part_search;
 pub(crate) mod paths;
 pub(crate) mod pool;
 pub(crate) mod printed_lines;
-mod provided_code;
+pub(crate) mod provided_code;
 mod rerun;
 mod result;
 mod saved;

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 
 use course_config::layout;
 use grading::suites::{self, Registry};
-use labsim::record::{Record, Value};
+use labsim::record::{Event, Record, Value};
 
 use super::{Run, sources, variable};
 
@@ -46,6 +46,11 @@ pub(super) fn hide_notes() {
     if !FOLDERS.is_empty() && variable("LAB_VERBOSE").is_none_or(|value| value == "0") {
         labsim::note::hide_from(|file| FOLDERS.iter().any(|folder| Path::new(file).starts_with(folder)));
     }
+}
+
+/// Returns true for a note that [`hide_notes`] keeps out of the output.
+pub(crate) fn is_hidden_note(event: &Event) -> bool {
+    event.kind == "note" && event.fields.iter().any(|(name, _)| *name == "hidden")
 }
 
 fn collect_places<'a>(name: &str, value: &'a Value, places: &mut BTreeSet<&'a str>) {

@@ -32,7 +32,7 @@ impl Transcript {
 }
 
 fn note_of(record: &Record, event: &Event) -> Option<Note> {
-    if event.kind != "note" || event.fields.iter().any(|(name, _)| *name == "hidden") {
+    if event.kind != "note" || super::provided_code::is_hidden_note(event) {
         return None;
     }
     Some(Note {
