@@ -62,7 +62,10 @@ fn is_rejected(cluster: &Cluster<'_>, candidate: usize, voter: usize, last: &Off
 
 pub(super) fn short_log(lab: &Lab) {
     let (cluster, last) = lone_entries(lab, 1);
+    // With S2's vote, S1 could win before it has asked S0, and would no longer need to ask.
+    cluster.set(votes(S1, S2), Fate::Lost);
     is_rejected(&cluster, S1, S0, &last);
+    cluster.set(votes(S1, S2), Fate::Arrives);
 
     // A leader may ignore candidates, so S0 has to be a follower. S2 cannot win, so it keeps asking for S0's vote in
     // new terms.
