@@ -15,6 +15,8 @@ use crate::units::timestamp;
 const NOTES_MAX: usize = 3;
 const VERBOSE_NOTES_MAX: usize = 15;
 const PRINTS_MAX: usize = 4;
+/// About three lines of a report.
+const RECORD_CHARS_MAX: usize = 160;
 
 /// The part of a run's output that its report shows.
 #[derive(Default)]
@@ -63,8 +65,12 @@ impl Excerpts {
 
     /// Returns the last notes if the report must show them, and otherwise an empty note.
     pub(super) fn required_notes(&self, style: Style) -> Note {
-        Note::of("notes", self.notes.iter().filter(|_| self.has_records), MOMENT_WIDTH)
-            .at_most(style.limit(3 * NOTES_MAX))
+        let records = self.notes.iter().filter(|_| self.has_records);
+        let shortened = records.map(|text| match text.char_indices().nth(style.limit(RECORD_CHARS_MAX)) {
+            Some((end, _)) => format!("{} ..", &text[..end]),
+            None => text.clone(),
+        });
+        Note::of("notes", shortened, MOMENT_WIDTH)
     }
 
     /// Returns the last notes if the report may omit them, and otherwise an empty note.
