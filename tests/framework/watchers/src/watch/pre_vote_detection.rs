@@ -47,7 +47,8 @@ impl PreVotes {
         if let Some(asked) = self.calls.get(&event.call).filter(|_| !is_new_request) {
             // A vote that its voter shows is real: the candidate has only been late in publishing its view.
             let is_shown = |view: LastView| (view.term, view.voted_for) == (*asked, Some(event.to));
-            let is_vote = matches!(event.payload, RaftMessage::Vote(reply) if reply.granted);
+            // A reply with an earlier term was written before that vote, even if it leaves afterwards.
+            let is_vote = matches!(event.payload, RaftMessage::Vote(reply) if reply.granted && reply.term == *asked);
             let is_real = is_vote && model.server(event.from).last_view.is_some_and(is_shown);
             return if is_real { MessageKind::Real } else { MessageKind::PreVote(None) };
         }

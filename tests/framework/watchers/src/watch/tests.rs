@@ -372,22 +372,32 @@ fn a_pre_vote_that_leaves_late_is_no_vote_either() {
 }
 
 #[test]
-fn an_earlier_vote_for_the_same_server_does_not_make_a_pre_vote_real() {
+fn an_earlier_or_later_vote_for_the_same_server_does_not_make_a_pre_vote_real() {
     use super::pre_vote_detection::{MessageKind, PreVotes};
 
-    let (_, failure) = play(|play| {
-        play.elect(vote(1))?;
-        let request = request_vote(2, S0, id(0, 0));
-        let reply = vote(1);
-        let mut pre_votes = PreVotes::default();
-        for (from, to, payload) in [(S0, S1, RaftMessage::RequestVote(&request)), (S1, S0, RaftMessage::Vote(&reply))] {
-            let event = MessageEvent { at: labsim::elapsed(), call: 9, from, to, leaves: true, payload, own: &() };
-            let kind = pre_votes.classify(&mut play.watchers.model, &event);
-            assert!(matches!(kind, MessageKind::PreVote(_)), "the message from {from} is {kind:?}");
-        }
-        Ok(())
-    });
-    assert_eq!(failure, None);
+    for term_of_vote in [1, 2] {
+        let (_, failure) = play(move |play| {
+            play.elect(vote(1))?;
+            let mut pre_votes = PreVotes::default();
+            let mut assert_pre_vote = |model: &mut ClusterModel, from, to, payload: RaftMessage<'_>| {
+                let event = MessageEvent { at: labsim::elapsed(), call: 9, from, to, leaves: true, payload, own: &() };
+                let kind = pre_votes.classify(model, &event);
+                assert!(matches!(kind, MessageKind::PreVote(_)), "the message from {from} is {kind:?}");
+            };
+            let request = request_vote(2, S0, id(0, 0));
+            assert_pre_vote(&mut play.watchers.model, S0, S1, RaftMessage::RequestVote(&request));
+            if term_of_vote == 2 {
+                play.pass(300);
+                play.show(view(S0, 1, &[]).votes_for(S0))?;
+                play.show(candidate(S0, 2))?;
+                let voter = view(S1, 2, &[]).votes_for(S0);
+                play.call(S0, RaftMessage::RequestVote(&request), voter, RaftMessage::Vote(&vote(2)))?;
+            }
+            assert_pre_vote(&mut play.watchers.model, S1, S0, RaftMessage::Vote(&vote(1)));
+            Ok(())
+        });
+        assert_eq!(failure, None);
+    }
 }
 
 #[test]
