@@ -30,10 +30,10 @@ fn a_failing_variation_is_reported_with_a_file_of_its_own() {
     let before = [lab.read("edited.run"), lab.read(SAVED)];
     let report = lab.run("run edited.run").exits(12);
     assert!(words(&report).contains(&format!("edited.run {STILL_FAILS}")), "{report}");
+    assert_eq!(report.stdout, lab.run("run edited.run").stdout);
 
     let (_, again) = report.stdout.trim_end().rsplit_once("again: cargo lab ").unwrap();
     lab.run(&format!("{again} --debug")).exits(12);
-    // The file is named after the hash of its run, so this also checks that the search is deterministic.
     lab.run("run edited.run --json").exits(12).warns(&[STILL_FAILS, again]);
     assert_eq!([lab.read("edited.run"), lab.read(SAVED)], before);
 }
