@@ -311,6 +311,7 @@ fn a_wait_for_a_paused_node_is_a_deadlock_immediately() {
         assert!(!line("  `main`").contains("paused"), "{failure}");
         assert!(line("  `naps`").ends_with("and its node is paused"), "{failure}");
         assert!(line("  `spins`").contains("`spins` of S1 is ready") && line("  `spins`").ends_with("paused"));
+        assert!(line("  `spins`").contains(", where it waited for "));
     }
 }
 

@@ -216,10 +216,10 @@ impl Core {
             (thread.status, thread.why, thread.place, thread.since, table.is_paused(slot))
         };
         let state = match status {
-            Status::Waiting => "waits",
-            Status::Running => "runs",
+            Status::Waiting => format!("waits at {place}"),
+            Status::Running => format!("runs at {place}, where it waited"),
             Status::Free => return format!("{name} has ended"),
-            _ => "is ready",
+            _ => format!("is ready at {place}, where it waited"),
         };
         let what = match why {
             WaitKind::Lock(serial) => self.describe_lock(serial),
@@ -245,7 +245,7 @@ impl Core {
         };
         let since = Seconds(since);
         let paused = if is_paused { ", and its node is paused" } else { "" };
-        format!("{name} {state} at {place} for {what}, since {since}{paused}")
+        format!("{name} {state} for {what}, since {since}{paused}")
     }
 
     fn describe_lock(&self, serial: u32) -> String {
