@@ -574,7 +574,7 @@ pub fn run_line(result: &RunResult) -> String {
 }
 
 pub fn summary_line(card: &Card, registry: &Registry, source_digest: Option<&str>) -> String {
-    report::sweep_summary(card, registry, lenient_scoring(), Lenient, source_digest, None)
+    report::sweep_summary(card, card.total().wall, registry, lenient_scoring(), Lenient, source_digest, None)
 }
 
 /// Returns the workspace's scoring rules, or the default weights if their configuration cannot be read.

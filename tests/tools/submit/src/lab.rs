@@ -6,7 +6,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use plumbing::run_json::Run;
 use plumbing::signals::{STOP, Signals};
@@ -68,14 +68,10 @@ impl Lab {
         let (mut file, mut written, mut has_runs) = (File::create(&path).map_err(failed)?, Ok(()), false);
         // A search for harm in each sweep would take the time of the fresh seeds.
         let flags = ["--seeds", &format!("{seeds:?}"), "--json", "--search-steps=0"];
-        let began = Instant::now();
-        self.call(self.command("run").args(tests).args(flags), |mut line| {
+        self.call(self.command("run").args(tests).args(flags), |line| {
             if let Ok(run) = serde_json::from_str(&line) {
                 has_runs = true;
                 each(run);
-                // Without this field, `lab report` would add up the times of runs that were executed in parallel.
-                line.pop();
-                line += &format!(r#","swept_us":{}}}"#, began.elapsed().as_micros());
             }
             if written.is_ok() {
                 written = writeln!(file, "{line}");

@@ -166,6 +166,18 @@ fn concurrent_sweeps_have_separate_records() {
 }
 
 #[test]
+fn a_report_of_json_output_has_the_duration_of_the_sweep() {
+    let cli = hostile();
+    let duration = |output: &str| {
+        let summary: serde_json::Value = serde_json::from_str(output.lines().last().unwrap()).unwrap();
+        summary["wall_us"].as_u64().expect("the summary has a duration")
+    };
+    let sweep = cli.run("run innocent_first --seeds 10 --jobs 2 --json").stdout;
+    cli.write("runs.ndjson", sweep.clone());
+    assert_eq!(duration(&cli.run("report runs.ndjson --json").stdout), duration(&sweep));
+}
+
+#[test]
 fn parts_of_a_sweep_have_one_card() {
     let cli = hostile();
     let whole = card(&cli, &format!("{SWEEP} --seeds 12"));

@@ -89,7 +89,8 @@ impl ReportCommand {
             self.search(&mut results.card, &file, registry, scoring)?;
         }
         print(&if self.json {
-            sweep_summary(&results.card, registry, scoring, file.strictness, file.sources.as_deref(), None) + "\n"
+            let sources = file.sources.as_deref();
+            sweep_summary(&results.card, results.wall, registry, scoring, file.strictness, sources, None) + "\n"
         } else if self.verbose {
             results.card.long(registry, scoring, results.wall)
         } else {

@@ -136,7 +136,7 @@ impl Sweep {
         let SweepResults { card, bugs, wall, .. } = &mut self.results;
         if json {
             let SweepPlan { sources, strictness, shard, .. } = &self.plan;
-            print(&(report::sweep_summary(card, registry, scoring, *strictness, Some(sources), *shard) + "\n"));
+            print(&(report::sweep_summary(card, *wall, registry, scoring, *strictness, Some(sources), *shard) + "\n"));
         } else if is_short {
             print(&short_card(&self.results));
         } else {

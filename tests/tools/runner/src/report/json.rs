@@ -1,6 +1,7 @@
 //! Formats the summary of a sweep (a batch of runs over many seeds) and the list of tests as JSON lines.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use course_config::Shard;
 use serde::{Deserialize, Serialize};
@@ -31,6 +32,8 @@ struct SummaryLine<'a> {
     failed: u64,
     unknown: u64,
     cpu_us: u64,
+    /// The duration of the sweep. It is less than the sum over its runs if they ran in parallel.
+    wall_us: u64,
     points: f64,
     of: u64,
     parts: Vec<PartLine<'a>>,
@@ -115,6 +118,7 @@ fn points(tenths: u64) -> f64 {
 /// Formats the JSON summary that ends a sweep's output. `source_digest` is a hash of the sources that were tested.
 pub(crate) fn sweep_summary(
     card: &Card,
+    wall: Duration,
     registry: &Registry,
     scoring: Scoring,
     strictness: Strictness,
@@ -136,6 +140,7 @@ pub(crate) fn sweep_summary(
         failed: total.failed,
         unknown: total.unknown,
         cpu_us: micros(total.cpu),
+        wall_us: micros(wall),
         tests: sources::version(),
         course: points_digest(),
         sources: source_digest,

@@ -131,6 +131,8 @@ struct SummaryLine {
     sources: Option<String>,
     course: Option<String>,
     runs: Option<u64>,
+    #[serde(default)]
+    wall_us: u64,
     strict: Option<String>,
     #[serde(default)]
     parts: Vec<PartLine>,
@@ -275,10 +277,11 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
             *file.shards.last_mut().filter(|_| is_in_shard).map_or(&mut unlabelled_runs, |(_, runs)| runs) += 1;
             swept_us = swept_us.max(run.swept_us);
             results.add(&run, file.plan.as_ref());
-        } else if let Ok(SummaryLine { sources, course, runs, strict, parts, shard, .. }) =
+        } else if let Ok(SummaryLine { sources, course, runs, wall_us, strict, parts, shard, .. }) =
             serde_json::from_slice(&line)
         {
             parts.into_iter().filter_map(|part| part.search).for_each(|search| results.card.add_search(search));
+            swept_us = wall_us.saturating_add(swept_us);
             let printed = std::mem::take(&mut unlabelled_runs);
             file.shards.extend(shard.map(|label| (label, printed)));
             file.strictness = strictness::parse(&strict.unwrap_or_default()).unwrap_or(Strictness::Strict);
