@@ -78,7 +78,10 @@ impl Next {
         show_activity("");
         let (lines, code) = match result {
             Ok(Some(standing)) => (lines(&standing, self.hint.unwrap_or(0)), exit_code(&standing)),
-            Ok(None) => return signals.exit_code().map(ExitCode::from).ok_or("the tests gave no result".to_owned()),
+            Ok(None) => {
+                let code = signals.exit_code().ok_or("the tests gave no result")?;
+                (vec!["Interrupted before the tests finished. Run the command again for a result.".to_owned()], code)
+            }
             Err(Trouble::Build(errors)) => (text::report(&errors, usize::MAX), NOT_BUILT),
             Err(Trouble::Other(message)) => return Err(message),
         };

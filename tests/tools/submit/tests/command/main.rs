@@ -239,7 +239,8 @@ fn ctrl_c_stops_the_runs_and_keeps_the_submission() {
     }
     assert_eq!(workspace.submission().len(), 2);
     kill_process(Pid::from_child(&submit), Signal::INT).expect("it still runs");
-    assert_says(submit.wait_with_output().unwrap(), 130, &["the card of 1 runs", "were interrupted", "upload"]);
+    let expected = ["the card of 1 runs", "were interrupted. The points above cover 1 of ", "upload"];
+    assert_says(submit.wait_with_output().unwrap(), 130, &expected);
 }
 
 #[test]
