@@ -33,8 +33,8 @@ pub(crate) fn codes_like(finding: &Finding) -> impl Iterator<Item = Code> {
 pub(crate) fn headline(finding: &Finding) -> String {
     let is_quoted = finding.code == Code::Panic || finding.code == Code::OutsideWorld && finding.quoted.is_some();
     let text = if is_quoted { shortened(&finding.sentence(), PANIC_CHARS_MAX, "..") } else { finding.headline() };
-    if text.split(' ').next().is_some_and(|word| word.contains("/S")) {
-        return text; // It begins with the name of a server.
+    if text.split(' ').next().is_some_and(|word| word.contains(['/', '(', '_'])) {
+        return text; // It begins with a name, such as that of a server or a function.
     }
     let mut chars = text.chars();
     let first: String = chars.next().into_iter().flat_map(char::to_uppercase).collect();
@@ -70,5 +70,17 @@ impl<'a> Run<'a> {
     /// Turns `texts` into two facts about one `field` of the state of the finding's server.
     pub(crate) fn facts(&self, field: Field, texts: [String; 2]) -> Vec<Fact> {
         texts.map(|text| Fact::about(self.server().unwrap_or(ServerId(0)), self.end, field, text)).into()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_headline_keeps_the_case_of_a_name() {
+        let headline_of = |text: &str| headline(&Finding::quoting(Code::ExpectationMissed, text));
+        assert_eq!(headline_of("submit(#2) fails"), "submit(#2) fails");
+        assert_eq!(headline_of("the call fails"), "The call fails");
     }
 }
