@@ -66,7 +66,11 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
     print(&format!("\n{}", seed_counts(&tallies)));
     if lab.interruption().is_some() {
         let (tested, all) = (tallies.iter().filter(|tally| tally.runs > 0).count(), tallies.len());
-        print(&format!("The runs were interrupted. The points above cover {tested} of {all} tests.\n"));
+        if tested == 0 {
+            print("The runs were interrupted before the first result.\n");
+        } else {
+            print(&format!("The runs were interrupted. The points above cover {tested} of {all} tests.\n"));
+        }
     } else if is_overdue {
         print(&format!(
             "Testing continued past {} s so that every test could run with more seeds than the grader uses.\n",

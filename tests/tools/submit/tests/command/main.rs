@@ -232,15 +232,18 @@ fn ctrl_c_stops_the_runs_and_keeps_the_submission() {
 
     use rustix::process::{Pid, Signal, kill_process};
 
-    let (workspace, piped) = (Workspace::new(), Stdio::piped);
-    let mut submit = workspace.command("2a").env("MOCK_WAITS", "1").stdout(piped()).stderr(piped()).spawn().unwrap();
-    while !workspace.path("waits").exists() && submit.try_wait().unwrap().is_none() {
-        std::thread::sleep(std::time::Duration::from_millis(10));
+    let after_one = ["the card of 1 runs", "were interrupted. The points above cover 1 of ", "upload"];
+    for (runs, expected) in [("0", &["were interrupted before the first result", "upload"][..]), ("1", &after_one)] {
+        let (workspace, piped) = (Workspace::new(), Stdio::piped);
+        let mut submit =
+            workspace.command("2a").env("MOCK_WAITS", runs).stdout(piped()).stderr(piped()).spawn().unwrap();
+        while !workspace.path("waits").exists() && submit.try_wait().unwrap().is_none() {
+            std::thread::sleep(std::time::Duration::from_millis(10));
+        }
+        assert_eq!(workspace.submission().len(), 2);
+        kill_process(Pid::from_child(&submit), Signal::INT).expect("it still runs");
+        assert_says(submit.wait_with_output().unwrap(), 130, expected);
     }
-    assert_eq!(workspace.submission().len(), 2);
-    kill_process(Pid::from_child(&submit), Signal::INT).expect("it still runs");
-    let expected = ["the card of 1 runs", "were interrupted. The points above cover 1 of ", "upload"];
-    assert_says(submit.wait_with_output().unwrap(), 130, &expected);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 //!
 //! Part 2A always passes. `adversary_2b` reports a safety violation for every seventh seed, and `slow_2b` fails for
 //! every other seed. The first test in 2C reaches a stub. If `MOCK_WAITS` is set, a sweep with fresh seeds pauses after
-//! its first run and waits to be terminated.
+//! that many runs and waits to be terminated.
 
 use std::io::Write;
 
@@ -37,8 +37,13 @@ fn run(names: &[String], seeds: &str) {
     let named = TESTS
         .iter()
         .filter(|(part, test, ..)| names.is_empty() || names.iter().any(|name| name == part || name == test));
+    let mut runs = 0;
     for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
         for (part, test, ..) in named.clone() {
+            if seed > 0 && std::env::var("MOCK_WAITS") == Ok(runs.to_string()) {
+                std::fs::write("waits", "").unwrap();
+                std::thread::sleep(std::time::Duration::from_secs(600));
+            }
             let verdict = match *test {
                 "adversary_2b" if seed % 7 == 0 => r#""fail","code":"two-leaders","class":"safety""#,
                 "slow_2b" if seed % 2 == 0 => r#""fail","code":"no-leader","class":"failure""#,
@@ -46,10 +51,7 @@ fn run(names: &[String], seeds: &str) {
                 _ => r#""pass""#,
             };
             println!(r#"{{"test":"{test}","part":"{part}","seed":"{seed}","warnings":[],"verdict":{verdict}}}"#);
-            if seed > 0 && std::env::var_os("MOCK_WAITS").is_some() {
-                std::fs::write("waits", "").unwrap();
-                std::thread::sleep(std::time::Duration::from_secs(600));
-            }
+            runs += 1;
             std::thread::sleep(std::time::Duration::from_millis(2));
         }
     }
