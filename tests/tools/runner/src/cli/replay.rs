@@ -2,6 +2,7 @@
 //!
 //! When `lab replay` is given a file of recorded events, it displays them without rerunning the test.
 
+use std::borrow::Cow;
 use std::fs::File;
 use std::io::{BufReader, BufWriter, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -59,8 +60,10 @@ impl Log {
             Self::Dslogs => LogFormat::Dslogs,
             Self::Short => LogFormat::Short,
         };
-        let mut shown = record.clone();
-        shown.events.retain(|event| !provided_code::is_hidden_note(event));
+        let mut shown = Cow::Borrowed(record);
+        if record.events.iter().any(provided_code::is_hidden_note) {
+            shown.to_mut().events.retain(|event| !provided_code::is_hidden_note(event));
+        }
         print_record(|out| write_log(format, &shown, out))
     }
 }

@@ -33,9 +33,10 @@ pub enum LogFormat {
 ///
 /// Returns any error from writing to `to`.
 pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::Result<()> {
-    let events = record.events.iter().filter(|event| !TypedEvent::decode(event).is_for_tracing());
+    let events = Vec::from_iter(record.events.iter().filter(|event| !TypedEvent::decode(event).is_for_tracing()));
     let leads_on = |event: &&Event| !matches!(event.kind, "timer" | "thread" | "thread_end" | "lock_wait" | "preempt");
-    let led_on: BTreeSet<u64> = events.clone().filter(leads_on).flat_map(|event| &event.causes).copied().collect();
+    let led_on: BTreeSet<u64> =
+        events.iter().copied().filter(leads_on).flat_map(|event| &event.causes).copied().collect();
     let named_groups = topology(record, 0);
     let messages = record.events.iter().filter(|event| matches!(event.kind, "send" | "deliver" | "loss"));
     let callers: BTreeSet<u32> = messages.map(|event| event.thread).collect();
@@ -44,7 +45,7 @@ pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::
         "thread" | "thread_end" => !callers.contains(&event.thread),
         kind => kind != "preempt",
     };
-    for event in events.filter(is_shown) {
+    for event in events.into_iter().filter(is_shown) {
         match format {
             LogFormat::Dslogs => write_dslogs(record, &named_groups, event, to)?,
             LogFormat::Short => write_short(record, event, to)?,

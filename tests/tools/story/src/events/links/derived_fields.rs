@@ -66,7 +66,9 @@ fn partitions(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
         let now = Some(change.after.groups()).filter(|now| *now != change.before.groups())?;
         Some((change.event.number, ("groups", Value::List(now.iter().map(|side| group.nodes(side).into()).collect()))))
     };
-    link_changes(&Trace::new(&group.record).events, group.servers()).into_iter().filter_map(field).collect()
+    let links = group.record.events.iter().filter(|event| matches!(event.kind, "cut" | "heal" | "link"));
+    let links = Vec::from_iter(links.map(TypedEvent::decode));
+    link_changes(&links, group.servers()).into_iter().filter_map(field).collect()
 }
 
 /// Finds what each timer caused when it fired. Returns the timer event's number with a `led_to` field, which has the
