@@ -64,8 +64,8 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
     let is_overdue = make_rounds(&mut lab, &mut tallies, began + time)?;
     let code = lab.report()?;
     print(&format!("\n{}", seed_counts(&tallies)));
+    let (tested, all) = (tallies.iter().filter(|tally| tally.runs > 0).count(), tallies.len());
     if lab.interruption().is_some() {
-        let (tested, all) = (tallies.iter().filter(|tally| tally.runs > 0).count(), tallies.len());
         if tested == 0 {
             print("The runs were interrupted before the first result.\n");
         } else {
@@ -77,7 +77,9 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
             time.as_secs()
         ));
     }
-    print(&failures(&tallies, workspace.course.weights));
+    if tested > 0 {
+        print(&failures(&tallies, workspace.course.weights));
+    }
     Ok(lab.interruption().unwrap_or(code))
 }
 

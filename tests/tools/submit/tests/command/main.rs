@@ -242,7 +242,8 @@ fn ctrl_c_stops_the_runs_and_keeps_the_submission() {
         }
         assert_eq!(workspace.submission().len(), 2);
         kill_process(Pid::from_child(&submit), Signal::INT).expect("it still runs");
-        assert_says(submit.wait_with_output().unwrap(), 130, expected);
+        let printed = assert_says(submit.wait_with_output().unwrap(), 130, expected);
+        assert_eq!(printed.contains("No runs failed"), runs != "0", "{printed}");
     }
 }
 
