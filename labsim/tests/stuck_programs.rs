@@ -234,7 +234,7 @@ fn assert_busy(program: impl Fn() + Send + 'static) {
     ));
     assert_eq!(failure.kind, FailureKind::BusyLoop, "{failure}");
     assert_eq!((failure.thread.as_str(), failure.node.as_deref()), ("culprit", Some("S1")), "{failure}");
-    assert!(failure.message.contains(" % of the steps: `culprit` of S1 at "), "{failure}");
+    assert!(failure.message.contains(" % of the operations: `culprit` of S1 at "), "{failure}");
     assert!(failure.place.as_deref().is_some_and(|place| place.contains("tests/stuck_programs.rs")), "{failure}");
 }
 

@@ -113,7 +113,7 @@ impl Core {
             self.fail(FailureKind::TimeLimit, self.with_unread_message_hint(message), None);
         } else {
             let message =
-                format!("the run took more than {} steps; is a thread stuck in a loop?", self.config.step_limit);
+                format!("the run took more than {} operations; is a thread stuck in a loop?", self.config.step_limit);
             self.fail(FailureKind::Limit, message, None);
         }
     }

@@ -242,7 +242,7 @@ fn a_run_of_too_many_operations_fails() {
                 step();
             }
         });
-        assert_says(&failure, FailureKind::Limit, &["more than 10000 steps"]);
+        assert_says(&failure, FailureKind::Limit, &["more than 10000 operations"]);
     }
 }
 

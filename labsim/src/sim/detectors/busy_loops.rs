@@ -100,10 +100,11 @@ impl Core {
         // Prefer a line in the program's own code. A sample can point into std, which may drive a channel's iterator.
         let own = lines.iter().find(|((.., file, _), _)| !file.starts_with("/rustc/"));
         let ((_, slot, ..), (_, place)) = own.or(lines.first()).expect("there were samples");
-        let mut message = format!("busy loop: {operations} steps in a row with at least one thread always running");
+        let mut message =
+            format!("busy loop: {operations} operations in a row with at least one thread always running");
         for ((_, slot, ..), (count, place)) in lines.iter().take(LOOP_LINES_MAX) {
             let share = count * 100 / SAMPLES;
-            let _ = write!(message, "\n  {share:2} % of the steps: {} at {place}", self.full_name(*slot));
+            let _ = write!(message, "\n  {share:2} % of the operations: {} at {place}", self.full_name(*slot));
         }
         message += "\n  wait with a Condvar, a channel or a sleep";
         self.world.remark("if the program really needs this much work, raise Config::busy_limit".to_owned());

@@ -130,8 +130,10 @@ fn compare(mut first: Run, second: Run, first_difference: impl FnOnce() -> io::R
         let difference = first_difference()
             .unwrap_or_else(|error| format!("cannot compare the runs because a trace is missing: {error}"));
         let (a, b) = (&first.stats, &second.stats);
-        message +=
-            &format!("{} and {} steps, hashes {:016x} and {:016x}\n{difference}", a.steps, b.steps, a.hash, b.hash);
+        message += &format!(
+            "{} and {} operations, hashes {:016x} and {:016x}\n{difference}",
+            a.steps, b.steps, a.hash, b.hash
+        );
         if first.violation() != second.violation() {
             message += &format!("\nthe two outcomes: {}; {}", first.ending(), second.ending());
         }

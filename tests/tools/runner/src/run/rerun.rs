@@ -45,8 +45,11 @@ impl Pool {
             (rerun.run.stats.wall, rerun.run.stats.cpu, rerun.run.output) = (run.stats.wall, run.stats.cpu, run.output);
             return rerun;
         }
-        let ending =
-            if fails_alike { "it failed in the same way but took different steps".into() } else { rerun.run.ending() };
+        let ending = if fails_alike {
+            "it failed in the same way but performed different operations".into()
+        } else {
+            rerun.run.ending()
+        };
         Report { isolated_ending: Some(ending), ..run.into() }
     }
 }
