@@ -94,7 +94,7 @@ impl RaftGroup {
     pub fn one_within(&self, budget: Duration, command: impl Into<Bytes>, expected: usize, retry: Retry) -> Index {
         let command = command.into();
         let (begun, since) = (Instant::now(), labsim::elapsed());
-        let (mut first, mut promised) = (0, 0);
+        let (mut first, mut promised) = (0, Vec::new());
         let batches = BatchAllowance::begin(self);
         while begun.elapsed() < budget + batches.gained(self) {
             // Every server is asked in turn: the last one may lead by now.
@@ -112,11 +112,11 @@ impl RaftGroup {
                 self.run_for(NO_LEADER_WAIT);
                 continue;
             };
-            promised = index;
             if self.is_applied_soon(index, &command, expected, retry) {
                 events::checks(|| format!("{expected} servers have applied index {index}"));
                 return index;
             }
+            promised.push(index);
             if retry == Retry::No {
                 break;
             }
@@ -129,7 +129,9 @@ impl RaftGroup {
         let have = who_has(&have, expected);
         let mut message =
             format!("{expected} servers should have applied {} in {waited:.1} s, but {have}", show(&command));
-        if let Some(index) = applied.last().copied().filter(|index| promised > 0 && *index != promised) {
+        // After a retry, the command may rightly be at the index of any attempt.
+        let unpromised = applied.iter().rfind(|index| !promised.contains(index));
+        if let Some((index, promised)) = unpromised.zip(promised.last()) {
             message += &format!("; `start` returned index {promised}, but the command was applied at index {index}");
         }
         self.fail_waiting("NoProgress", since, &self.connected(), &message)
@@ -192,6 +194,7 @@ mod tests {
 
     use super::*;
     use crate::check::Violation;
+    use crate::harness::stub_server::StubServer;
     use crate::harness::{Lab, RunArtifacts, Setup};
 
     #[test]
@@ -213,6 +216,20 @@ mod tests {
             waits(None)
         );
         assert!(waits(Some(30)).starts_with("3 servers should have applied `a` in 30.0 s"), "{}", waits(Some(30)));
+    }
+
+    #[test]
+    fn an_index_from_an_earlier_attempt_is_not_reported_as_wrong() {
+        fn only_s0_applies_index_1(lab: &Lab) {
+            lab.shared.applies.lock().receive(labsim::elapsed(), ServerId(0), 1, &Bytes::from("a")).unwrap();
+            lab.one("a", 3, Retry::Yes);
+        }
+        let says = |start| StubServer { start, ..StubServer::IDLE }.failure_of(only_s0_applies_index_1);
+
+        let message = says(|ms| Some(if ms < 1000 { 1 } else { 2 }));
+        assert!(!message.contains("`start` returned"), "{message}");
+        let message = says(|_| Some(2));
+        assert!(message.contains("`start` returned index 2, but the command was applied at index 1"), "{message}");
     }
 
     #[test]

@@ -105,7 +105,7 @@ impl RaftGroup {
         let mut to_favourite = since_asked.iter().filter(|one| one.server == favourite).map(|one| one.sent_at);
         finding.moments.extend([to_favourite.next(), to_favourite.next_back()].into_iter().flatten());
         (finding.peer, finding.term) = (Some(leader.0), Some(term));
-        Some(finding.detail(": it is not contacting the leader"))
+        Some(finding.detail(": the clerk is not contacting the leader"))
     }
 
     /// True if `server` is up, and the links between `from` and that server work in both directions.
@@ -123,9 +123,9 @@ fn silent_clerk(mut finding: Finding, clerk: Node, tries: &[Try], last_sent_at: 
     if tries.iter().any(|one| one.is_handled) {
         return None;
     }
-    finding
-        .notes
-        .push(format!("the clerk has sent no requests since {}, and no server is handling one", at(last_sent_at)));
+    // A clerk of a sharded service may be calling other groups, whose requests are not in `tries`.
+    let silence = format!("the clerk has sent no requests to this cluster since {}", at(last_sent_at));
+    finding.notes.push(format!("{silence}, and none of its servers is handling one"));
     finding.moments.extend(tries.last().map(|last| last.sent_at));
     let threads = waiting_thread_infos(clerk.id());
 

@@ -158,7 +158,7 @@ impl RaftGroup {
         if labsim::elapsed() < since + ANSWER_TIME {
             return;
         }
-        let message = format!("client {} received no answer to {call} for {} s", number, ANSWER_TIME.as_secs());
+        let message = format!("client {number}'s {call} did not return within {} s", ANSWER_TIME.as_secs());
         self.blame_clerk(number, begun, &message);
         self.end(self.timeout_finding(false, since, &self.connected(), &message, Some(called_at)))
     }

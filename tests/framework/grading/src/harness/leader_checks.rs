@@ -46,7 +46,7 @@ impl RaftGroup {
             }
         }
         let waited = (labsim::elapsed() - begun).as_secs_f64();
-        let message = format!("no connected server became leader within {waited:.1} s");
+        let message = format!("no connected server claimed to lead in any of {LEADER_POLLS} checks over {waited:.1} s");
         self.fail_waiting("NoLeader", begun, &self.connected(), &message)
     }
 
@@ -73,7 +73,7 @@ impl RaftGroup {
             };
             // An old leader, and the others have moved on.
             let finding = about(Code::OldLeaderRemains, server).peer(server_id(other)).term(term).expected(latest);
-            let finding = finding.detail(format!("; S{other} is in term {latest}, which S{server} has not seen"));
+            let finding = finding.detail(format!("; S{other} is in term {latest}"));
             let why = self.shared.watchers.lock().why_silent(server);
             self.end(match why {
                 Some(why) => finding.rule(Rule::Leaders1).detail(format!(": {why}")),
@@ -85,4 +85,16 @@ impl RaftGroup {
 
 fn about(code: Code, server: usize) -> Finding {
     Finding::of(code, server_id(server), labsim::elapsed())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::harness::stub_server::StubServer;
+
+    #[test]
+    fn a_leader_between_two_polls_is_not_denied() {
+        let leads_briefly = StubServer { status: |ms| (1, (100..200).contains(&ms)), ..StubServer::IDLE };
+        let message = leads_briefly.failure_of(|lab| _ = lab.check_one_leader());
+        assert!(message.starts_with("no connected server claimed to lead in any of 10 checks"), "{message}");
+    }
 }

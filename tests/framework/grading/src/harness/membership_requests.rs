@@ -64,14 +64,24 @@ impl RaftGroup {
             }
             known = highest;
         }
-        let message = format!(
-            "{wanted} was not committed within {} s of the request; the last committed configuration is {} \
-             (raft/docs/2e.md)",
-            CHANGE_BUDGET.as_secs(),
-            self.configuration()
-        );
-        let latest: Vec<String> = (0..self.count()).map(|id| format!("S{id} {}", self.configuration_of(id))).collect();
-        let message = format!("{message}\nlatest configuration in each log: {}", latest.join(", "));
+        let (applied, waited) = (self.configuration(), CHANGE_BUDGET.as_secs());
+        let mut message = if applied == wanted {
+            format!(
+                "the configuration is {wanted}, but after {waited} s the servers were not keeping up with new commands"
+            )
+        } else {
+            format!(
+                "{waited} s after the request for {wanted}, the applied configuration is {applied} (raft/docs/2e.md)"
+            )
+        };
+        let published = |server| {
+            let latest = self.shared.watchers.lock().configuration_of(server_id(server))?;
+            Some(format!("S{server} {latest}"))
+        };
+        let latest = Vec::from_iter((0..self.count()).filter_map(published));
+        if !latest.is_empty() {
+            message += &format!("\nlatest configuration in each published log: {}", latest.join(", "));
+        }
         self.fail_waiting("NoProgress", since, &self.connected(), &message)
     }
 
@@ -95,5 +105,22 @@ impl RaftGroup {
                 self.change_link(from, to, |link| link.delay = delay.clone());
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::harness::stub_server::StubServer;
+
+    #[test]
+    fn the_current_configuration_is_not_reported_as_uncommitted() {
+        let message = StubServer::IDLE.failure_of(|lab| lab.change_members(&[0, 1, 2]));
+        assert!(message.contains("were not keeping up with new commands"), "{message}");
+    }
+
+    #[test]
+    fn nothing_is_said_about_a_log_that_is_not_published() {
+        let message = StubServer::IDLE.failure_of(|lab| lab.change_members(&[0, 1]));
+        assert!(!message.contains("latest configuration"), "{message}");
     }
 }

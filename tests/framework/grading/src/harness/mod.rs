@@ -44,6 +44,8 @@ mod run_artifacts;
 mod server_lifecycle;
 mod setup;
 mod soft_limits;
+#[cfg(test)]
+pub(crate) mod stub_server;
 mod term_history;
 mod thread_stalls;
 mod time_faults;
@@ -342,6 +344,7 @@ impl RaftGroup {
             match self.status(id) {
                 Some((term, true)) => format!("  {name}: leads term {term}{applied}{cut}"),
                 Some((term, false)) => format!("  {name}: in term {term}{applied}{cut}"),
+                None if self.shared.paused[id].load(Ordering::Relaxed) => format!("  {name}: paused{cut}"),
                 None => format!("  {name}: down{cut}"),
             }
         };

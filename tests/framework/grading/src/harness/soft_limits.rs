@@ -51,7 +51,10 @@ pub fn advice(what: &str) -> Option<String> {
              in the request; then limit each request to `batch_entries` entries, and send the rest when the reply \
              arrives"
         }
-        measurement_labels::CALL_MS => "wake the handler whose command was applied, not an arbitrary waiting handler",
+        measurement_labels::CALL_MS => {
+            "check that Raft sends a new entry without waiting for a heartbeat, and that each handler is woken as \
+             soon as its command is applied"
+        }
         measurement_labels::SNAPSHOTS => {
             "count the command bytes applied since your last snapshot, and take another snapshot when that count \
              reaches the limit; Raft's files also hold unapplied entries, so their size may stay above the limit"

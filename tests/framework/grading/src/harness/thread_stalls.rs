@@ -237,9 +237,7 @@ impl RaftGroup {
         let seen = Vec::from_iter(stalls.seen_names.iter().map(String::as_str)).join(", ");
         let seen = if seen.is_empty() { "none" } else { &seen };
         for (name, _) in stalls.wanted_names.iter().filter(|(_, has_stalled)| !**has_stalled) {
-            self.warn(format!(
-                "no thread named `{name}` released a lock, so no thread was stalled; the threads were: {seen}"
-            ));
+            self.warn(format!("no thread named `{name}` was stalled at an unlock; the threads were: {seen}"));
         }
     }
 

@@ -90,3 +90,18 @@ impl super::Shared {
         self.watchers.lock().skip_timing(server_id(server), until);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::harness::stub_server::StubServer;
+
+    #[test]
+    fn a_paused_server_is_not_described_as_down() {
+        let message = StubServer::IDLE.failure_of(|lab| {
+            lab.pause(1);
+            lab.crash(2);
+            lab.check_one_leader();
+        });
+        assert!(message.contains("S1: paused\n  S2: down"), "{message}");
+    }
+}
