@@ -11,6 +11,7 @@
 //!
 //! Finally, all servers are killed, after which none of their threads should remain blocked forever.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use labsim::shared_sort;
@@ -19,6 +20,7 @@ use raft_interface::{Bytes, Index, Term};
 
 use super::allowed::Allowed;
 use super::director::Director;
+use crate::check::at;
 use crate::events;
 use crate::harness::{BatchAllowance, Lab, for_declared_timeouts};
 
@@ -100,8 +102,10 @@ pub(super) fn catch_up_test(director: &mut Director<'_>) {
     let begun = labsim::elapsed();
     let (limit, batches) = (limit(CORE_LIMIT_MS), BatchAllowance::begin(lab));
     let applied = |director: &Director<'_>| all.iter().map(|server| director.lab.applied(*server)).collect::<Vec<_>>();
+    let has_leader = Cell::new(false);
     let has_caught_up = |director: &Director<'_>| {
         let statuses = statuses_of(director, &all);
+        has_leader.set(one_leads(&statuses));
         // A service that is not given its snapshot after a restart is warned of that, and not of being behind.
         if labsim::elapsed() > begun + limit / 2 {
             lab.restore_snapshots();
@@ -110,7 +114,7 @@ pub(super) fn catch_up_test(director: &mut Director<'_>) {
         let applied = applied(director);
         // Without a new command a leader cannot announce more than its commit index, even if it has applied more.
         let due = applied[leader].min(lab.shown_commit_index(leader).unwrap_or(Index::MAX));
-        (one_leads(&statuses) && applied.iter().all(|index| *index >= due)).then_some(())
+        (has_leader.get() && applied.iter().all(|index| *index >= due)).then_some(())
     };
     let left = || (begun + limit + batches.gained(lab)).saturating_sub(labsim::elapsed());
     let mut caught_up = None;
@@ -118,13 +122,12 @@ pub(super) fn catch_up_test(director: &mut Director<'_>) {
         caught_up = director.wait(left().as_micros().div_ceil(1000).max(1) as u64, has_caught_up);
     }
     if caught_up.is_none() {
-        let message = format!(
-            "all faults ended at {:.3}s, but {} s later the services had applied only up to {:?}: a follower must \
-             receive its missing entries even if there is no new command",
-            begun.as_secs_f64(),
-            seconds(labsim::elapsed() - begun),
-            applied(director)
-        );
+        let missing = if has_leader.get() {
+            format!("with no new command, the services had applied only up to {:?}", applied(director))
+        } else {
+            "in the end the servers did not agree on a leader".to_owned()
+        };
+        let message = format!("{}, but {missing}", connected_wait("the whole cluster", &all, begun));
         lab.fail_waiting("NoProgress", begun, &all, &message)
     }
 }
@@ -148,20 +151,19 @@ fn stays(director: &mut Director<'_>, group: &[usize]) {
     while labsim::elapsed() < begun + limit(CORE_LIMIT_MS) {
         let statuses = statuses_of(director, group);
         if statuses != before {
-            (since, before, changes) = (labsim::elapsed(), statuses, changes + 1);
+            let is_first_poll = before.is_empty();
+            changes += usize::from(!is_first_poll);
+            (since, before) = (labsim::elapsed(), statuses);
         } else if labsim::elapsed() >= since + limit(STAY_MS) && one_leads(&statuses) {
             return;
         }
         director.sleep(5);
     }
-    let message = format!(
-        "a majority ({}) has been connected since {:.3}s, but in the next {} s no leader lasted {} s: terms and roles \
-         changed {changes} times",
-        names(group),
-        begun.as_secs_f64(),
-        seconds(limit(CORE_LIMIT_MS)),
-        seconds(limit(STAY_MS))
-    );
+    let waited = connected_wait("a majority", group, begun);
+    let mut message = format!("{waited}, but they never agreed on one leader for {} s", seconds(limit(STAY_MS)));
+    if changes > 0 {
+        message += &format!(" ({} of term or role seen)", counted(changes, "change"));
+    }
     lab.fail_waiting("NoLeader", begun, group, &message)
 }
 
@@ -186,8 +188,17 @@ fn one_leads(statuses: &[(usize, Status)]) -> bool {
     matches!(leaders(statuses)[..], [(_, term)] if is_in(term))
 }
 
-fn names(group: &[usize]) -> String {
-    group.iter().map(|server| format!("S{server}")).collect::<Vec<_>>().join(", ")
+/// Returns the start of a sentence about a wait from `begun` until now, during which the servers in `group` were
+/// connected. It does not say when they became connected, which may have been much earlier.
+pub(super) fn connected_wait(name: &str, group: &[usize], begun: Duration) -> String {
+    let names = Vec::from_iter(group.iter().map(|server| format!("S{server}"))).join(", ");
+    let waited = seconds(labsim::elapsed() - begun);
+    format!("the test waited {waited} s from {} with {name} ({names}) connected", at(begun))
+}
+
+fn counted(count: usize, noun: &str) -> String {
+    let ending = if count == 1 { "" } else { "s" };
+    format!("{count} {noun}{ending}")
 }
 
 fn limit(usual_ms: u64) -> Duration {
@@ -250,17 +261,62 @@ fn progress(director: &mut Director<'_>, allowed: Allowed, group: &[usize], limi
         director.sleep(5);
     }
 
-    let rule = if led.is_empty() || !allowed.commands { "NoLeader" } else { "NoProgress" };
-    let leaders = if led.len() == 1 { "1 leader".to_owned() } else { format!("{} leaders", led.len()) };
+    let lacks_leader = led.is_empty() || !allowed.commands;
+    let rule = if lacks_leader { "NoLeader" } else { "NoProgress" };
     let missing = match offers.len() {
-        0 => "the servers have not agreed on a leader".to_owned(),
-        count => format!("none of the {count} commands is committed on all of these servers"),
+        _ if lacks_leader => "they did not agree on a leader".to_owned(),
+        0 => "`start` accepted no command".to_owned(),
+        count => format!("no new command was applied on all of them, out of {count} accepted"),
     };
-    let message = format!(
-        "{name} ({}) has been connected since {:.3}s, but {} s later {missing} ({leaders} seen)",
-        names(group),
-        begun.as_secs_f64(),
-        seconds(labsim::elapsed() - begun),
-    );
+    let waited = connected_wait(name, group, begun);
+    let message = format!("{waited}, but {missing} ({} seen)", counted(led.len(), "leader"));
     lab.fail_waiting(rule, begun, group, &message)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::harness::stub_server::StubServer;
+
+    const COMMANDS: Allowed = Allowed { commands: true, crashes: false, snapshots: false };
+
+    fn waits_for_stable_leader(lab: &Lab) {
+        lab.run_for(Duration::from_millis(730));
+        stays(&mut Director::new(lab), &[0, 1]);
+    }
+
+    fn waits_for_commit(lab: &Lab) {
+        lab.run_for(Duration::from_millis(730));
+        progress(&mut Director::new(lab), COMMANDS, &[0, 1], CORE_LIMIT_MS, "a majority");
+    }
+
+    #[test]
+    fn the_start_of_a_wait_is_not_reported_as_a_reconnection() {
+        for test in [waits_for_stable_leader, waits_for_commit] {
+            let message = StubServer::IDLE.failure_of(test);
+            assert!(message.starts_with("the test waited 3 s from 0.73"), "{message}");
+        }
+    }
+
+    #[test]
+    fn the_first_poll_is_not_a_change() {
+        let message = StubServer::IDLE.failure_of(waits_for_stable_leader);
+        assert!(!message.contains("change"), "{message}");
+
+        let changes_once = StubServer { status: |ms| (Term::from(ms > 2000), false), ..StubServer::IDLE };
+        let message = changes_once.failure_of(waits_for_stable_leader);
+        assert!(message.contains("(1 change of term or role seen)"), "{message}");
+    }
+
+    #[test]
+    fn a_leader_that_rejects_commands_is_not_reported_as_missing() {
+        let message = StubServer { status: |_| (0, true), ..StubServer::IDLE }.failure_of(waits_for_commit);
+        assert!(message.contains("`start` accepted no command (1 leader seen)"), "{message}");
+    }
+
+    #[test]
+    fn followers_are_not_blamed_if_there_is_no_leader_to_catch_up_with() {
+        let message = StubServer::IDLE.failure_of(|lab| catch_up_test(&mut Director::new(lab)));
+        assert!(message.contains("the servers did not agree on a leader"), "{message}");
+    }
 }

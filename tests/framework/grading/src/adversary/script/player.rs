@@ -10,12 +10,13 @@ use scenario_file::{Action, Network, Part, Repeat, Script, Step, Target};
 
 use super::super::director::{Awaited, Director, LAST_SCENARIO, Leader, NEXT_LIMIT_MS};
 use super::super::fault_profile::{DELAY_MIN, FaultProfile};
+use super::super::heal::connected_wait;
 use super::super::injector::Injector;
 use super::super::script_state::{Context, Position};
 use super::client_delays::CLIENT_DELAY;
 use super::decisions::{blocks, keeps_block, keeps_wait};
 use super::faults::takes_time;
-use super::reachability::{connected_majority, is_linked_to_majority, reach_each_other, reached_since};
+use super::reachability::{connected_majority, is_linked_to_majority, reach_each_other};
 use super::stalemate::{STALEMATE_LIMIT_MS, StalemateWatcher, is_judgeable};
 use crate::harness::{Client, Lab, START_THREAD, for_declared_timeouts};
 
@@ -186,11 +187,15 @@ impl<'a> Player<'a> {
             return;
         }
         if let Some(majority) = majority {
-            let message = format!("{} none of its servers is the leader", reached_since(lab, &majority, since));
+            let message =
+                format!("{}, but none of them claimed to lead", connected_wait("a majority", &majority, since));
             lab.fail_waiting("NoLeader", since, &majority, &message);
         }
         if let Some(line) = self.injector.with_script(|state| state.script.lines.get(at.step).copied()) {
-            lab.warn(format!("line {line}: the leader check was skipped, because no majority stayed free of faults"));
+            lab.warn(format!(
+                "line {line}: the leader check was skipped, because faults or membership changes can prevent an \
+                 election"
+            ));
         }
     }
 

@@ -56,9 +56,3 @@ pub(super) fn is_linked_to_majority(lab: &Lab, server: usize) -> bool {
         |peer: &usize| *peer == server || lab.is_up(*peer) && is_open(server, *peer) && is_open(*peer, server);
     (0..lab.count()).filter(is_linked).count() > lab.count() / 2
 }
-
-/// Returns the start of a sentence about a majority that has reached each other from `since` until now.
-pub(super) fn reached_since(lab: &Lab, majority: &[usize], since: Duration) -> String {
-    let (names, seconds) = (lab.listed(majority.iter().copied()), (labsim::elapsed() - since).as_secs_f64().round());
-    format!("a majority ({names}) has been connected since {:.3}s, but {seconds} s later", since.as_secs_f64())
-}

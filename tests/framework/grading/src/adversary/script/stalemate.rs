@@ -13,8 +13,9 @@ use labsim::time::Duration;
 use scenario_file::{Repeat, Step};
 
 use super::super::director::{Director, Leader};
+use super::super::heal::connected_wait;
 use super::super::script_state::Ballots;
-use super::reachability::{connected_majority, reach_each_other, reached_since, reaches, reaches_majority};
+use super::reachability::{connected_majority, reach_each_other, reaches, reaches_majority};
 use crate::check::{Code, Finding};
 use crate::harness::for_declared_timeouts;
 
@@ -99,15 +100,17 @@ impl Stalemate {
         // A voter that never grants its vote is the likelier cause.
         shared_sort::by_key(&mut rejections, |(_, ballots)| (ballots.has_granted, Reverse(ballots.rejections)));
         let Some(&((voter, _), _)) = rejections.first() else { return false };
-        let reached = reached_since(lab, &self.majority, self.since);
-        let message = format!("{reached} no leader has been elected; S{voter} keeps refusing its vote");
+        let waited = connected_wait("a majority", &self.majority, self.since);
+        let message = format!("{waited}, but no new leader appeared; S{voter} keeps refusing its vote");
         let mut finding = Finding::quoting(Code::MajorityWithoutLeader, message).waited_since(self.since).by_omission();
         finding.node = Some(voter as u32);
         for ((voter, candidate), ballots) in rejections {
             finding.notes.push(format!("S{voter} refused to vote for S{candidate} {} times", ballots.rejections));
         }
         if let Some(Leader { server, term }) = self.last_leader.filter(|leader| reaches(lab, leader.server, voter)) {
-            finding.notes.push(format!("S{server}, the leader of term {term}, can reach S{voter} but not a majority"));
+            finding.notes.push(format!(
+                "S{server}, which led term {term}, can reach S{voter} but has no reliable two-way links to a majority"
+            ));
         }
         lab.report(finding);
         true
