@@ -64,9 +64,11 @@ pub(crate) fn speed(lab: &Lab) {
 
     lab.judge_history();
     if made < APPENDS {
+        // The last append returned after the limit.
+        let in_time = made - 1;
         lab.end(
             Finding::new(Code::TooSlow)
-                .actual(made)
+                .actual(in_time)
                 .expected(APPENDS)
                 .subject(SPEED_LIMIT.as_millis())
                 .detail(": each call should wait only for a majority"),

@@ -63,8 +63,8 @@ fn reelection(lab: &Lab) {
     let still = lab.check_one_leader();
     if still != second {
         lab.warn(format!(
-            "S{still} replaced S{second} as leader after S{first} reconnected; this is allowed, but a returning \
-             server should not start an election"
+            "S{still} replaced S{second} as leader after S{first} reconnected, although S{second} stayed \
+             connected; this is allowed"
         ));
     }
 

@@ -40,9 +40,12 @@ fn expect_index(lab: &Lab, index: u64, due: u64) {
         let unoffered = lab.explain_index(due);
         let message =
             format!("a command was committed at index {index}, but the next index should be {due}{unoffered}");
-        let finding = Finding::quoting(Code::ExpectationMissed, message).rule(Rule::Leaders2);
-        lab.end(finding.guess_if(index > due && !unoffered.is_empty(), Applies::NO_OP_GUESS));
+        lab.end(wrong_index(message).guess_if(index > due && !unoffered.is_empty(), Applies::NO_OP_GUESS));
     }
+}
+
+fn wrong_index(message: String) -> Finding {
+    Finding::quoting(Code::ExpectationMissed, message).rule(Rule::Leaders2)
 }
 
 /// Returns the number of the server that is `steps` positions after `server`, wrapping around at the end.
@@ -175,11 +178,10 @@ fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
             return;
         }
     }
-    // The term kept changing even though the test injected no faults.
     let all: Vec<usize> = (0..lab.count()).collect();
     let message = format!(
-        "although nothing failed, all {TRIES} attempts were interrupted by a term change soon after a call to `start` \
-         or `status`"
+        "although nothing failed, in each of {TRIES} attempts the leader rejected a command or a server reported \
+         another term"
     );
     lab.fail_waiting("NoLeader", Duration::ZERO, &all, &message)
 }
@@ -303,7 +305,9 @@ fn count(lab: &Lab) {
         let commands: Vec<Bytes> = (0..COMMANDS + 1).map(|_| lab.any_command()).collect();
         for (due, offered) in (first + 1..).zip(&commands) {
             let (index, _) = lab.start(leader, offered.clone()).filter(|(_, now)| *now == term)?;
-            expect_index(lab, index, due);
+            if index != due {
+                lab.end(wrong_index(format!("`start` returned index {index}, but the next index should be {due}")));
+            }
         }
         for (index, offered) in (first + 1..first + 1 + COMMANDS).zip(&commands) {
             let applied = lab.wait(index, 3, Some(term))?;

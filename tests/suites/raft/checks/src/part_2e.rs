@@ -170,11 +170,13 @@ fn removed_server(lab: &Lab) {
     let leader = lab.check_one_leader();
     let before = lab.status(leader);
     lab.connect(removed);
+    let reconnected = labsim::elapsed();
     for _ in 0..300 {
         lab.run_for(Duration::from_millis(10));
         if lab.status(leader) != before {
             let message = format!(
-                "S{leader} was deposed when S{removed} reconnected, although S{removed} is not in {}",
+                "S{leader} was deposed within {} ms after S{removed} reconnected; S{removed} is not in {}",
+                (labsim::elapsed() - reconnected).as_micros().div_ceil(1000),
                 lab.configuration()
             );
             lab.end(Finding::quoting(Code::RemovedServerDisrupts, message));

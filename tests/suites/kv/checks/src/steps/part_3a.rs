@@ -167,7 +167,7 @@ fn submits(lab: &Lab) {
 
     client_at_leader(lab, leader, |client| client.put("k", "v"));
     lab.check(wait_until(lab, || is_sent.load(Ordering::Relaxed)), || {
-        format!("expected the put to add an entry to the log, but the leader, S{leader}, has sent no entries")
+        "expected the put to add an entry to the log, but no server has sent any entries".to_owned()
     });
 }
 
@@ -178,7 +178,7 @@ fn waits(lab: &Lab) {
     client_at(lab, isolated, move |client| {
         let called_at = labsim::elapsed();
         client.put("k", "uncommitted");
-        let message = format!("a put returned, but it reached only S{isolated}, which cannot commit it");
+        let message = format!("a put returned, but its clerk could reach only S{isolated}, which cannot commit it");
         let finding = Finding::quoting(Code::MinorityAnswers, message).evidence([called_at]);
         client.lab().end(finding.wrong(WrongFact::Reply(called_at)))
     });

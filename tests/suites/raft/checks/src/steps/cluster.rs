@@ -362,11 +362,11 @@ impl Cluster<'_> {
         }
     }
 
-    /// Like [`check_call`](Self::check_call), with a [guess](Finding::guess) at the bug.
-    pub(super) fn check_call_with_guess(&self, call: &Call, holds: bool, what: &str, guess: &str) {
-        if !holds {
-            fail(self.lab, missed(what, "", Some(call)).guess(guess));
-        }
+    /// Fails the step. The report shows `call`, and the [guess](Finding::guess) at the bug if there is one.
+    pub(super) fn fail_with_guess(&self, call: &Call, what: &str, guess: Option<&str>) -> ! {
+        let mut finding = missed(what, "", Some(call));
+        finding.guess = guess.map(str::to_owned);
+        fail(self.lab, finding)
     }
 
     /// Fails the step if `server` publishes a view for which `holds` is false. The report shows `call`.

@@ -213,7 +213,8 @@ fn first_request(cluster: &Cluster<'_>) -> Call {
     let candidate = first.route.from;
     let is_hasty = |call: &Call| call.term > first.term && call.sent_at < first.sent_at + heartbeats(0) / 2;
     if let Some(next) = cluster.wait(heartbeats(0) / 2, || cluster.find(votes(candidate, ANY), is_hasty)) {
-        cluster.check_call(&next, false, &format!("S{candidate} to set a new deadline when it starts an election"));
+        let what = format!("S{candidate} to wait for a new election timeout before it starts another election");
+        cluster.check_call(&next, false, &what);
     }
     first
 }
@@ -275,12 +276,8 @@ fn asks_again(lab: &Lab) {
     cluster.check_call(&last, count > 0, "a candidate to start an election in a new term when its timer expires");
     let is_constant = repeated * 5 >= count * 4;
     let is_random = !is_constant || count < ELECTIONS_MIN || range.end - range.start < RANGE_MIN;
-    check(
-        lab,
-        is_random,
-        "a new random timeout for each election",
-        "each server used the same timeout in every election",
-    );
+    let seen = format!("{repeated} of {count} gaps between elections were within {JITTER:?} of their server's median");
+    check(lab, is_random, "a new random timeout for each election", &seen);
 
     // From now on, RequestVote calls never return, not even with an error. The candidate must still start two more
     // elections.
@@ -391,7 +388,7 @@ fn needs_majority(lab: &Lab) {
         cluster.connect(voter);
         cluster.run_for(timeouts(2));
         let seen = "`status` reported that S0 is the leader";
-        check(lab, !cluster.leads(S0), "S0 not to win with only two of four votes", seen);
+        check(lab, !cluster.leads(S0), "S0 not to win with at most two of four votes", seen);
         cluster.cut_off(voter);
         // Wait for a new term. Otherwise a candidate that resends its requests could collect both votes in one term and
         // win legitimately.

@@ -194,6 +194,8 @@ fn skips(lab: &Lab) {
     let rejected = calls.iter().filter(|call| call.is_answered() && !call.is_accepted() && !call.is_outdated());
     let indexes = std::collections::BTreeSet::from_iter(rejected.map(|call| call.entry.index));
     let single = indexes.iter().filter(|index| indexes.contains(&(*index + 1))).count();
-    let seen = format!("S0 rejected {} requests, and in {single} cases S2 backed up by only one entry", indexes.len());
+    let tried = indexes.len();
+    let seen =
+        format!("S0 rejected {tried} different `prev` indexes, and {single} of them were just one below another");
     check(lab, single < ENTRIES * 3 / 4, "S2 to back up by more than one entry per rejection", &seen);
 }

@@ -24,7 +24,7 @@ pub(super) fn commits(lab: &Lab) {
     let offer = cluster.offer(S0);
     let early = || cluster.find(appends(S0, S1), |call| call.leader_commit >= offer.id.index);
     if let Some(call) = cluster.wait(heartbeats(3), early) {
-        let what = format!("S0 not to commit entry {}, which only two of four servers have", offer.id.index);
+        let what = format!("S0 not to commit entry {}, which at most two of four servers have", offer.id.index);
         cluster.check_call(&call, false, &what);
     }
     cluster.connect(S2);
@@ -69,8 +69,16 @@ pub(super) fn applies(lab: &Lab) {
     let last = cluster.offer(S0);
     let call = cluster.stores(S0, S1, &last);
     let is_prompt = call.replies[0].sent_at < busy_until || told.sent_at + heartbeats(4) > busy_until;
-    let what = "S1 to answer requests while its service is busy";
-    cluster.check_call_with_guess(&call, is_prompt, what, "the server holds its lock while it sends on `apply`");
+    if !is_prompt {
+        // Unless a request had to wait for the service, the delay may be the leader's.
+        let has_waited = |call: &Call| {
+            let is_early = call.sent_at + heartbeats(0) < busy_until;
+            is_early && call.replies.first().is_some_and(|reply| reply.sent_at >= busy_until)
+        };
+        let guess = "the server sends on `apply` while it holds its lock, or on the thread that handles requests";
+        let guess = cluster.find(route, has_waited).map(|_| guess);
+        cluster.fail_with_guess(&call, "S1 to accept a new entry while its service is busy", guess);
+    }
     cluster.applies(&[S0, S1, S2], &last);
     lab.kill_all();
 }

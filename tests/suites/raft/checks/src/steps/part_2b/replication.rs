@@ -65,8 +65,9 @@ fn rejects_prev(cluster: &Cluster<'_>, leader: usize, successor: usize) {
     let what = format!("S0 to reject the request, since it lacks entry {} of term {}", missed.id.index, missed.id.term);
     cluster.check_call(&call, call.entry.index < missed.id.index || !call.is_accepted(), &what);
     let has_timed_out = cluster.wait(timeouts(2), || (cluster.term(S0) > call.term).then_some(()));
-    let what = "S0 to reset its election timer on every request from its leader instead of starting an election";
-    cluster.check_call(&call, has_timed_out.is_none(), what);
+    let what =
+        format!("S0 to stay in term {}, since even a mismatched `prev` must reset its election timer", call.term);
+    cluster.check_call(&call, has_timed_out.is_none(), &what);
 }
 
 pub(super) fn conflict(lab: &Lab) {
@@ -233,7 +234,7 @@ pub(super) fn old_reply(lab: &Lab) {
     let early = || cluster.find(appends(S0, S2), |call| call.term == first.term && call.leader_commit >= first.index);
     if let Some(call) = cluster.wait(heartbeats(3), early) {
         let what = format!(
-            "S0 not to commit entry {}, which only two of five servers have; S1's replies are from term {}",
+            "S0 not to commit entry {}, which at most two of five servers have; S1's replies are from term {}",
             first.index, late.term
         );
         cluster.check_call(&call, false, &what);

@@ -85,6 +85,6 @@ pub(super) fn later_term(lab: &Lab) {
     cluster.set(votes(ANY, S2), Fate::Lost);
     is_rejected(&cluster, S0, S1, &cluster.offer(S1));
     cluster.favor(S1);
-    let what = "S0 to vote for S1, whose log is shorter but ends in a later term";
+    let what = "S1, whose log is shorter but ends in a later term, to win with S0's vote";
     cluster.expect(what, Some(votes(S1, S0)), || cluster.leads(S1).then_some(()));
 }
