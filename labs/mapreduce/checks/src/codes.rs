@@ -2,11 +2,8 @@
 
 use testbed::CodeDefinition as Code;
 
-pub(crate) const WRONG_MAP_INPUT: Code = Code::failure(
-    "wrong-map-input",
-    "WholeInput",
-    "Map would produce different pairs than it does in a sequential run.",
-);
+pub(crate) const WRONG_MAP_INPUT: Code =
+    Code::failure("wrong-map-input", "WholeInput", "Map may produce different pairs than it does in a sequential run.");
 pub(crate) const READ_TOO_EARLY: Code =
     Code::failure("read-too-early", "WholeInput", "A reduce task needs the intermediate files from every map task.");
 pub(crate) const UNUSABLE_FILE: Code = Code::failure(
@@ -49,11 +46,11 @@ pub(crate) const BUSY_POLLING: Code = Code::warning(
 pub(crate) const WORKER_FAILS: Code = Code::failure(
     "worker-fails",
     "JobEnds",
-    "The test injected no faults, so the error points to a bug in the program.",
+    "A worker should return an error only if a fault keeps it from finishing the job.",
 );
 pub(crate) const ENDLESS_WORK: Code =
     Code::failure("endless-work", "JobEnds", "A small job needs far less work, so the run is stopped.");
 pub(crate) const JOB_NEVER_ENDS: Code =
-    Code::failure("job-never-ends", "JobEnds", "The user would wait forever for the result.");
+    Code::failure("job-never-ends", "JobEnds", "The user may wait forever for the result.");
 pub(crate) const WORKER_NEVER_RETURNS: Code =
-    Code::failure("worker-never-returns", "JobEnds", "The worker process would keep running forever after the job.");
+    Code::failure("worker-never-returns", "JobEnds", "The worker process may keep running forever after the job.");

@@ -243,3 +243,18 @@ impl Worker {
         matches!(self.state, WorkerState::Running | WorkerState::Paused { .. })
     }
 }
+
+#[cfg(test)]
+impl Ledger {
+    /// Creates the ledger of a job with one reduce task, after map has returned the value `map#0` for each of `keys`.
+    pub(crate) fn after_map(keys: &[&'static str]) -> Self {
+        use crate::workload::{Input, Workload};
+
+        let input = Input { name: "in-0".to_owned(), keys: keys.to_vec(), map_time: Duration::ZERO };
+        let workload = Workload { inputs: vec![input], reduces: 1, reduce_times: Vec::new(), value_suffix: "" };
+        let mut ledger = Self::new(Scenario::new(workload, 1));
+        ledger.map_calls.insert("map#0".to_owned(), MapCall { input: 0, at: Duration::ZERO });
+        ledger.mapped.insert(0);
+        ledger
+    }
+}

@@ -44,7 +44,7 @@ impl Ledger {
     /// If the result for a missing key was written to some other file, points `finding` at the last change
     /// to that file.
     fn with_unfinished_file(&self, finding: Finding) -> Finding {
-        let name = self.check_lines().ok().flatten().and_then(|key| self.file_with_result_of(key));
+        let name = self.check_lines().ok().and_then(|missing| self.file_with_result_of(missing.first()?));
         match name.and_then(|name| self.files.history(name).pop()) {
             Some(changed_at) => finding.wrong(WrongFact::File(changed_at)),
             None => finding,
@@ -59,7 +59,7 @@ impl Ledger {
             Some(_) => message,
             None => {
                 evidence.clear();
-                format!("the key {:?} is no longer in any output file", self.check_lines().ok()??)
+                self.describe_missing(&self.check_lines().ok()?)
             }
         };
         let evidence = self.with_incidents(evidence.into_iter().chain([finished_at, at]));
@@ -77,19 +77,20 @@ impl Ledger {
         };
         let call = calls().filter(|call| call.flaw.is_some() && !is_late(call)).min_by_key(|call| call.at)?;
         let flaw = call.flaw.as_ref()?;
-        let finding = WRONG_VALUES_UNUSED.finding(format!("{}; the result did not reach an output file", flaw.message));
+        let finding = WRONG_VALUES_UNUSED.finding(format!("{}; the result is not in the final output", flaw.message));
         Some(with_origin(finding.evidence(flaw.evidence.clone()), Some(flaw)))
     }
 
     pub(crate) fn find_defect(&self) -> Option<Defect> {
         match self.check_lines() {
-            Ok(missing) => missing.map(|key| self.explain_missing(key)),
+            Ok(missing) if missing.is_empty() => None,
+            Ok(missing) => Some(self.explain_missing(&missing)),
             Err(defect) => Some(defect),
         }
     }
 
-    /// Checks every line of every output file. Returns the first key that is missing from the output, if any.
-    fn check_lines(&self) -> Result<Option<&'static str>, Defect> {
+    /// Checks every line of every output file. Returns the keys that are missing from the output.
+    fn check_lines(&self) -> Result<Vec<&'static str>, Defect> {
         let mut file_by_key: BTreeMap<String, String> = BTreeMap::new();
         for name in (0..self.scenario.workload.reduces).map(output_name) {
             let Some(file) = self.files.get(&name) else { continue };
@@ -103,7 +104,8 @@ impl Ledger {
             for (key, value) in pairs {
                 let Some(call) = self.reduce_calls.get(&value).filter(|call| call.key == key) else {
                     let pair = format!("the value {} for the key {}", quoted(&value), quoted(&key));
-                    return Err(wrong(format!("{name} contains {pair}, but reduce never returned that value")));
+                    let message = format!("{name} contains {pair}, but reduce never returned that value for that key");
+                    return Err(wrong(message));
                 };
                 let previous_file = file_by_key.insert(key, name.clone());
                 if let Some(first) = previous_file {
@@ -116,7 +118,7 @@ impl Ledger {
                 self.check_sources(&name, call, &mut attempts)?;
             }
         }
-        Ok(self.scenario.workload.keys().into_iter().find(|key| !file_by_key.contains_key(*key)))
+        Ok(self.scenario.workload.keys().into_iter().filter(|key| !file_by_key.contains_key(*key)).collect())
     }
 
     /// Checks the values passed to `call`, which produced a line of `output`. `attempts` records, for each input, which
@@ -154,8 +156,20 @@ impl Ledger {
         Ok(())
     }
 
-    /// Explains why `key` is missing from the output by finding the last stage of the job that processed it.
-    fn explain_missing(&self, key: &str) -> Defect {
+    /// Says how much of the output is missing. `missing` must not be empty. A key named on its own would look like the
+    /// only one, and would suggest a bug that is specific to that key.
+    fn describe_missing(&self, missing: &[&str]) -> String {
+        let (example, total) = (missing[0], self.scenario.workload.keys().len());
+        match missing.len() {
+            1 => format!("the key {example:?} is missing from the output"),
+            count if count == total => format!("all {total} keys are missing from the output"),
+            count => format!("{count} of {total} keys are missing from the output, such as {example:?}"),
+        }
+    }
+
+    /// Explains an incomplete output by finding the last stage of the job that processed the first `missing` key.
+    fn explain_missing(&self, missing: &[&str]) -> Defect {
+        let key = missing[0];
         let workload = &self.scenario.workload;
         let mut evidence = self.files.history(&output_name(partition(key, workload.reduces)));
         let mut code = None;
@@ -166,9 +180,9 @@ impl Ledger {
                     evidence.extend(self.files.history(name).last());
                     let last = output_name(workload.reduces - 1);
                     let outputs = if workload.reduces == 1 { last } else { format!("out-0 to {last}") };
-                    format!("its result is in {name} instead of {outputs}")
+                    format!("the result for {key:?} is in {name} instead of {outputs}")
                 }
-                None => format!("W{} called reduce for it, but the result is not in any file", call.worker),
+                None => format!("W{} called reduce({key:?}), but no output file contains the result", call.worker),
             }
         } else if let Some(input) = (0..workload.inputs.len())
             .find(|input| !workload.inputs[*input].keys.is_empty() && !self.mapped.contains(input))
@@ -178,14 +192,13 @@ impl Ledger {
             // If all reduce tasks appear to have run, the key was lost between map and reduce.
             let has_all_outputs = (0..workload.reduces).all(|reduce| self.files.get(&output_name(reduce)).is_some());
             code = (has_all_outputs && !self.workers.iter().any(Worker::is_in_function)).then_some(KEY_LOST);
-            "map returned it, but reduce was never called for it".to_owned()
+            if self.reduce_calls.is_empty() {
+                "reduce was never called".to_owned()
+            } else {
+                format!("map returned {key:?}, but reduce was never called for it")
+            }
         };
-        Defect {
-            code,
-            message: format!("the key {key:?} is missing from the output; {progress}"),
-            evidence,
-            flaw: None,
-        }
+        Defect { code, message: format!("{}; {progress}", self.describe_missing(missing)), evidence, flaw: None }
     }
 
     fn file_with_result_of(&self, key: &str) -> Option<&str> {
@@ -213,5 +226,56 @@ pub(crate) fn quoted(text: &str) -> String {
             format!("{:?}..{:?}", &text[..head_end], &text[tail_start..])
         }
         _ => format!("{text:?}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mapreduce_interface::encode;
+
+    use super::*;
+
+    /// Returns the ledger of a job with three keys. For each pair in `output`, reduce has returned the key in capitals.
+    fn with_output(output: &[(&str, &str)]) -> Ledger {
+        let mut ledger = Ledger::after_map(&["a", "b", "c"]);
+        for &(key, _) in output {
+            let call =
+                ReduceCall { worker: 0, key: key.to_owned(), at: Duration::ZERO, sources: [].into(), flaw: None };
+            ledger.reduce_calls.insert(key.to_uppercase(), call);
+        }
+        let pairs = Vec::from_iter(output.iter().map(|&(key, value)| (key.to_owned(), value.to_owned())));
+        let inode = ledger.files.open("out-0");
+        ledger.files.files[inode].bytes = encode(&pairs);
+        ledger
+    }
+
+    fn defect(output: &[(&str, &str)]) -> String {
+        with_output(output).find_defect().unwrap().message
+    }
+
+    #[test]
+    fn an_incomplete_output_is_reported_with_the_number_of_missing_keys() {
+        assert_eq!(defect(&[]), "all 3 keys are missing from the output; reduce was never called");
+
+        assert!(defect(&[("a", "A")]).starts_with(r#"2 of 3 keys are missing from the output, such as "b"; map"#));
+        assert!(defect(&[("a", "A"), ("b", "B")]).starts_with(r#"the key "c" is missing from the output; map"#));
+    }
+
+    #[test]
+    fn an_output_that_is_removed_after_the_job_has_lost_all_of_its_keys() {
+        let outcome = labsim::simulate(labsim::Config::seed(1), || {
+            let mut ledger = with_output(&[("a", "A"), ("b", "B"), ("c", "C")]);
+            ledger.finished_at = Some(Duration::ZERO);
+            ledger.files.unlink("out-0", Duration::ZERO);
+            ledger.check_change("W0 modified out-0", Duration::ZERO).unwrap().sentence()
+        });
+        let sentence = outcome.result.unwrap();
+        assert!(sentence.ends_with("had finished: all 3 keys are missing from the output"), "{sentence}");
+    }
+
+    #[test]
+    fn the_result_of_another_key_is_not_called_a_value_that_reduce_never_returned() {
+        let message = defect(&[("a", "B"), ("b", "A")]);
+        assert!(message.ends_with("but reduce never returned that value for that key"), "{message}");
     }
 }

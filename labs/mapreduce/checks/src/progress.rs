@@ -75,7 +75,7 @@ impl Ledger {
             evidence.extend(&first.evidence);
             if errors.len() > 1 && errors.iter().all(|error| error.follows_read) {
                 let repeats = format!(
-                    "{} after reading a file, and {} more workers also failed after a read",
+                    "{} after a read, and {} more workers also failed after a read",
                     first.text,
                     errors.len() - 1
                 );

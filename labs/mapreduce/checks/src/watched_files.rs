@@ -18,8 +18,8 @@ use crate::file_table::Inode;
 use crate::ledger::{Ledger, Read};
 use crate::machine::{Machine, Place, take_time};
 
-const EMPTIED: &str = "this leaves the file empty, and a reduce task then reads it";
-const INCOMPLETE: &str = "a reduce task reads the file before this write is complete";
+pub(crate) const EMPTIED: &str = "this leaves the file empty, and a reduce task then reads it";
+pub(crate) const INCOMPLETE: &str = "a reduce task reads the file before this write is complete";
 const MIXED: &str = "this appends to data that another worker wrote";
 
 /// The details of a file operation that are recorded in its event.
@@ -41,6 +41,13 @@ enum Write<'a> {
     FirstHalf(&'a [u8]),
     /// The remaining bytes of an append, along with the inode and timestamp from the first half.
     SecondHalf(&'a [u8], Inode, Duration),
+}
+
+impl Read {
+    /// Returns true if the file was half written or had two writers. An empty file may be complete.
+    pub(crate) fn is_torn(&self) -> bool {
+        self.damage.is_some_and(|(_, label)| label != EMPTIED)
+    }
 }
 
 impl Files for Machine {

@@ -13,7 +13,7 @@ use mapreduce_interface::{Job, Pair, partition};
 use crate::codes::{ENDLESS_WORK, TASK_REPEATED, TASKS_IN_TURN, WRONG_MAP_INPUT};
 use crate::faults::{Function, Point, Wake};
 use crate::file_table::{File, Origin};
-use crate::ledger::{Flaw, Ledger, MapCall, ReduceCall};
+use crate::ledger::{Flaw, Ledger, MapCall, Read, ReduceCall};
 use crate::machine::{self, Machine, Place};
 use crate::outputs::quoted;
 use crate::scenario::{Goal, Requirement};
@@ -168,7 +168,7 @@ impl Machine {
         while !self.ledger.lock().overlapped.contains(&call.function) {
             if labsim::elapsed() >= at + OVERLAP_TIMEOUT {
                 let inside = format!("{} ran {} for {OVERLAP_TIMEOUT:?}", self.node.name(), call.text());
-                let message = format!("{inside}, but no other worker started a different {} task", call.function);
+                let message = format!("{inside}, but no other call to {} began in that time", call.function);
                 return testbed::report(TASKS_IN_TURN.finding(message).evidence([at]).waited_since(at));
             }
             thread::sleep(OVERLAP_POLL);
@@ -212,7 +212,9 @@ impl Ledger {
             let message = format!("W{worker} called reduce({}) {words}", quoted(key));
             Some(Flaw { message, evidence, origin, guess })
         };
-        let garbled = Some("the pairs are encoded, read or grouped incorrectly");
+        // A half-written or mixed file garbles the pairs even if the code that encodes and groups them is correct.
+        let has_read_torn_file = self.workers[worker].reads.iter().any(Read::is_torn);
+        let garbled = (!has_read_torn_file).then_some("the pairs are encoded, read or grouped incorrectly");
         let inputs = &self.scenario.workload.inputs;
         if inputs[0].count_of(key) == 0 {
             return flaw("although map never returned that key".to_owned(), Vec::new(), None, garbled);
@@ -237,6 +239,8 @@ impl Ledger {
         // Report the first input that contributed too many or too few values.
         let input = (0..inputs.len()).find(|input| counts[*input] != inputs[*input].count_of(key))?;
         let (evidence, origin, guess) = self.trace_values(worker, input, key);
+        // The guess is that the task skips a file, which any value from that input would disprove.
+        let guess = guess.filter(|_| counts[input] == 0);
         let values = if counts[input] == 1 { "1 value".to_owned() } else { format!("{} values", counts[input]) };
         let input = &inputs[input];
         flaw(
@@ -279,11 +283,53 @@ impl Ledger {
         let changes = &self.files.files[inode].changes;
         evidence.extend(changes);
         if self.files.names.values().any(|named| *named == inode) {
-            return (evidence, None, Some("the reduce task does not read the file with these values"));
+            // After a failed read, the task may have looked for the right file too early.
+            let has_failed_read = reads.iter().any(|read| read.is_missing);
+            let guess = (!has_failed_read).then_some("the reduce task does not read the file with these values");
+            return (evidence, None, guess);
         }
         let failed_read = reads.iter().find(|read| read.is_missing && read.evidence.first() == changes.last());
         evidence.extend(failed_read.and_then(|read| read.evidence.last()));
         let removal = self.files.files[inode].removed_at;
         (evidence, Some((removal, "the file with these values was removed or replaced")), None)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use labsim::node::Node;
+
+    use super::*;
+    use crate::ledger::{Worker, WorkerState};
+    use crate::watched_files::{EMPTIED, INCOMPLETE};
+
+    const READ: Read = Read { input: None, damage: None, is_missing: false, was_removed: false, evidence: Vec::new() };
+
+    /// Returns the guess for a worker that passes `values` to reduce after `read`. Map has written one value to a file.
+    fn guess(read: Read, values: &'static [&str]) -> Option<&'static str> {
+        let outcome = labsim::simulate(labsim::Config::seed(1), move || {
+            let mut ledger = Ledger::after_map(&["a"]);
+            let inode = ledger.files.open("map-0-0");
+            let bytes = mapreduce_interface::encode(&[("a".to_owned(), "map#0".to_owned())]);
+            ledger.files.files[inode] = File { bytes, input: Some(0), ..File::default() };
+            ledger.workers.push(Worker { reads: vec![read], ..Worker::new(Node::new("W0"), WorkerState::Running) });
+            let values = Vec::from_iter(values.iter().map(|value| (*value).to_owned()));
+            ledger.find_flaw(0, "a", &values, Duration::ZERO).unwrap().guess
+        });
+        outcome.result.unwrap()
+    }
+
+    #[test]
+    fn the_encoding_is_not_suspected_after_a_read_of_a_half_written_file() {
+        let after = |label| guess(Read { damage: Some((None, label)), ..READ }, &["ma"]);
+        assert!(after(EMPTIED).is_some());
+        assert_eq!(after(INCOMPLETE), None);
+    }
+
+    #[test]
+    fn a_task_is_suspected_of_skipping_a_file_only_if_it_has_no_value_from_it_and_no_read_failed() {
+        assert!(guess(READ, &[]).is_some());
+        assert_eq!(guess(READ, &["map#0", "map#0"]), None);
+        assert_eq!(guess(Read { is_missing: true, ..READ }, &[]), None);
     }
 }
