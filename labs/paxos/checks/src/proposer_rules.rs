@@ -96,7 +96,12 @@ impl ProposerRules {
         let promisers = count_acceptors(promises.iter());
         if !self.is_majority(promisers) {
             let message = format!("{} with promises from only {promisers} of {} acceptors", proposes(), self.acceptors);
-            let finding = TOO_FEW_PROMISES.finding(message).origin(None, "the bug is in how the clerk counts promises");
+            let finding = TOO_FEW_PROMISES.finding(message);
+            if !self.is_latest_round(request) {
+                let guess = "the clerk proposes in a ballot other than the one it last prepared";
+                return Some(finding.origin(None, guess).evidence(evidence()));
+            }
+            let finding = finding.origin(None, "the bug is in how the clerk counts promises");
             let completes_majority = self.is_majority(promisers + self.late_promises.len());
             let Some((earlier, late)) = self.late_promises.last().filter(|_| completes_majority) else {
                 return Some(finding.evidence(evidence()));
@@ -124,7 +129,9 @@ impl ProposerRules {
         let finding = WRONG_PROPOSAL
             .finding(format!("{}, but the latest proposal reported in its promises was {highest}", proposes()));
         Some(
-            finding.evidence(evidence()).notes(Vec::from_iter(call.map(|call| format!("{name} was executing {call}")))),
+            finding
+                .evidence(evidence())
+                .notes(Vec::from_iter(call.map(|call| format!("{name}'s latest call was {call}")))),
         )
     }
 
@@ -193,6 +200,10 @@ impl ProposerRules {
         self.promises_for(request).iter().rev().take(2).map(|promise| promise.at)
     }
 
+    fn is_latest_round(&self, request: &Request) -> bool {
+        self.round.as_ref().is_some_and(|(key, ballot)| *key == request.key && *ballot == request.ballot)
+    }
+
     fn promises_for(&self, request: &Request) -> &[Vote] {
         self.promises.get(&(request.key.clone(), request.ballot)).map_or(&[], Vec::as_slice)
     }
@@ -225,5 +236,38 @@ fn explains(state: &State, call: &Call, answer: &Answer) -> bool {
         (Answer::Stored, _) => is_written_by(state, call),
         (Answer::WrongVersion, Some(found)) => matches!(call, Call::Put { version, .. } if *version != found.version),
         _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Judges a proposal in round `proposed`, after the clerk has prepared rounds 1 and 2 and then received a promise
+    /// for round 1 from two of three acceptors.
+    fn proposal_in(proposed: u64) -> Finding {
+        let outcome = labsim::simulate(labsim::Config::seed(1), move || {
+            let request = |round| Request { key: String::new(), ballot: Ballot::new(round, 0), proposed: None };
+            let mut rules = ProposerRules::new(3);
+            (1..=2).for_each(|round| rules.begin_round(&request(round)));
+            for acceptor in 0..2 {
+                let vote = Vote { acceptor, proposal: crate::events::reported(None), at: Duration::ZERO };
+                rules.note_vote(&request(1), vote);
+            }
+            rules.check_proposal("C0", &request(proposed), &None, Duration::ZERO).unwrap()
+        });
+        outcome.result.unwrap()
+    }
+
+    #[test]
+    fn a_clerk_that_has_not_prepared_its_ballot_is_not_suspected_of_miscounting() {
+        assert_eq!(proposal_in(2).guess.unwrap(), "the clerk counts late promises for an earlier round");
+
+        let unprepared = proposal_in(3);
+        assert_eq!((unprepared.guess, unprepared.notes), (None, Vec::new()));
+        assert_eq!(
+            unprepared.blame.unwrap().label,
+            "the clerk proposes in a ballot other than the one it last prepared"
+        );
     }
 }

@@ -4,7 +4,7 @@
 //! The tests send only message sequences that a correct proposer could produce on a network that loses and
 //! delays messages.
 
-use labrpc::Message;
+use labrpc::{CallError, Message};
 use labsim::node::Node;
 use linear::versioned::{Answer, Call};
 use paxos_interface::{ACCEPT, Accept, Ballot, PREPARE, Prepare, Promise, Refusal, State, Versioned};
@@ -70,11 +70,15 @@ impl Rival {
                 UNCONTENDED_TIMEOUT,
             )
         });
-        let Ok(reply) = self.store.join_client(task) else {
-            let message = format!("S{acceptor} did not reply to a {method:?} request, although no message was lost");
-            self.store.end(UNEXPECTED_REPLY.finding(message))
+        let message = match self.store.join_client(task) {
+            Ok(reply) => return reply.err(),
+            Err(CallError::Refused) => format!("S{acceptor} does not provide the method {method:?}"),
+            Err(_) => format!(
+                "S{acceptor} did not reply to a {method:?} request within {} s, although no message was lost",
+                UNCONTENDED_TIMEOUT.as_secs()
+            ),
         };
-        reply.err()
+        self.store.end(UNEXPECTED_REPLY.finding(message))
     }
 }
 

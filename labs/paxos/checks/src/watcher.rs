@@ -44,7 +44,7 @@ impl Watcher {
     pub(crate) fn check(&mut self, message: &ObservedMessage<'_>) -> Option<Finding> {
         if message.moment == CallPhase::RequestLeaves {
             let Some(request) = request_in(message) else {
-                return Some(unknown(message, "`Prepare` or `Accept` type"));
+                return Some(unknown(message, expected_request(message.method)));
             };
             let finding = self.check_request(message, &request);
             self.requests.insert(message.call, request);
@@ -55,7 +55,7 @@ impl Watcher {
             self.records_of(&request.key)[acceptor_of(message)].note_arrival(&request);
             return None;
         }
-        let Some(reply) = reply_in(message, &request) else { return Some(unknown(message, "reply type")) };
+        let Some(reply) = reply_in(message, &request) else { return Some(unknown(message, "the provided reply type")) };
         if message.moment == CallPhase::ReplyLeaves {
             return self.check_reply(message, &request, reply);
         }
@@ -125,8 +125,9 @@ impl Watcher {
         let proposal = match reply {
             Ok(proposal) => proposal,
             Err(Refusal { promised, .. }) => {
-                let text =
-                    || format!("{name} refuses the {} with {}, having promised {promised}", message.method, subject());
+                let text = || {
+                    format!("{name} refuses the {} with {} and reports promise {promised}", message.method, subject())
+                };
                 self.narrate(request, "refuse", text);
                 return None;
             }
@@ -193,10 +194,30 @@ fn reply_in(message: &ObservedMessage<'_>, request: &Request) -> Option<Reply> {
     })
 }
 
+/// Returns what a request to `method` lacks if the watcher cannot read it.
+fn expected_request(method: &str) -> &'static str {
+    match method {
+        PREPARE => "the provided `Prepare` type",
+        ACCEPT => "the provided `Accept` type",
+        _ => "a provided method name",
+    }
+}
+
 fn unknown(message: &ObservedMessage<'_>, expected: &str) -> Finding {
     let call = format!("{}'s call to the method {:?}", message.caller.name(), message.method);
     let advice =
         "send the provided types without an `Arc` or `Box`, and use `PREPARE` and `ACCEPT` as the method names";
-    let finding = UNKNOWN_MESSAGE.finding(format!("{call} did not use the provided {expected}"));
+    let finding = UNKNOWN_MESSAGE.finding(format!("{call} did not use {expected}"));
     finding.notes(vec![advice.to_owned()])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_misspelled_method_is_not_reported_as_a_wrong_type() {
+        assert_eq!(expected_request("prepar"), "a provided method name");
+        assert_eq!(expected_request(ACCEPT), "the provided `Accept` type");
+    }
 }
