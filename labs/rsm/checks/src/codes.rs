@@ -24,8 +24,11 @@ pub(crate) const WRONG_RESULT: Code = Code::safety(
 );
 pub(crate) const RESULT_LOST: Code =
     Code::failure("result-lost", "OwnResult", "The caller cannot tell whether its command took effect.");
-pub(crate) const SUBMIT_NEVER_RETURNS: Code =
-    Code::failure("submit-never-returns", "SubmitReturns", "A client that is stuck here never tries another server.");
+pub(crate) const SUBMIT_NEVER_RETURNS: Code = Code::failure(
+    "submit-never-returns",
+    "SubmitReturns",
+    "A client without its own timeout is stuck here and never tries another server.",
+);
 pub(crate) const NO_SUBMIT_SUCCEEDS: Code = Code::failure(
     "no-submit-succeeds",
     "SubmitReturns",
@@ -34,7 +37,7 @@ pub(crate) const NO_SUBMIT_SUCCEEDS: Code = Code::failure(
 pub(crate) const WRONG_STATE_RESTORED: Code = Code::safety(
     "wrong-state-restored",
     "TrueSnapshot",
-    "A server that restores this snapshot misses commands or applies them twice.",
+    "A server that restores this snapshot may miss commands or apply them twice.",
 );
 pub(crate) const STORE_NOT_LINEARIZABLE: Code =
     Code::safety("store-not-linearizable", "OneStore", "A client received an incorrect result.");

@@ -1,6 +1,6 @@
 //! Runs a student's `Rsm` on each server, calls `submit`, and checks that the calls return (SubmitReturns).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Deref;
 use std::sync::{Arc, Weak};
 
@@ -33,6 +33,9 @@ const SUBMIT_UNLOCKS: u64 = 4;
 /// The time in which a new thread reaches its first unlocks, even if it starts late.
 const THREAD_START_MAX: Duration = Duration::from_millis(15);
 
+/// How long [`Cluster::commit`] waits for one call before it makes another.
+const ATTEMPT_TIME: Duration = Duration::from_secs(2);
+
 /// The servers of one run. Every applied command and every result of `submit` is checked. Clones refer to the same
 /// servers.
 #[derive(Clone)]
@@ -53,8 +56,22 @@ struct State {
     committed_term: Option<u64>,
     /// For calls that start before this time, a leader may return `NoResult` for no apparent reason.
     may_give_up_until: Duration,
-    /// The time at which the test last killed each server.
+    /// The time at which the test killed each server's current incarnation, if it has.
     killed_at: BTreeMap<usize, Duration>,
+    /// The servers that the test has killed in any incarnation.
+    ever_killed: BTreeSet<usize>,
+}
+
+impl State {
+    fn note_start(&mut self, server: usize, rsm: Weak<Rsm<Counter>>) {
+        self.servers.insert(server, rsm);
+        self.killed_at.remove(&server);
+    }
+
+    fn note_kill(&mut self, server: usize, now: Duration) {
+        self.killed_at.insert(server, now);
+        self.ever_killed.insert(server);
+    }
 }
 
 struct Submission {
@@ -100,7 +117,7 @@ impl Cluster {
             move |host, start| {
                 let (raft, apply) = start_raft(start);
                 let rsm = Rsm::new(raft, apply, Counter::new(host.number(), &ledger), max_raft_state);
-                state.lock().servers.insert(host.number(), Arc::downgrade(&rsm));
+                state.lock().note_start(host.number(), Arc::downgrade(&rsm));
                 grading::server_on_raft!(Server(rsm))
             }
         });
@@ -196,7 +213,7 @@ impl Cluster {
             attempts.push(number);
             // Limit the wait: the leader may be deposed, and `submit` may not notice until another command
             // is committed.
-            wait_until(2 * SECOND, || self.is_over(&self.state.lock().submissions[number]));
+            wait_until(ATTEMPT_TIME, || self.is_over(&self.state.lock().submissions[number]));
             if self.state.lock().submissions[number].has_result == Some(true) {
                 return;
             }
@@ -206,7 +223,11 @@ impl Cluster {
         // No attempt succeeded. If the first call is still blocked, report that as the more specific problem.
         self.check_calls_returned(attempts[..1].iter().copied(), begun, "its server could reach a majority");
         let last_call = attempts.iter().rev().find_map(|number| self.state.lock().submissions[*number].call);
-        let message = format!("none of {} calls to `submit` on a leader returned a result", attempts.len());
+        let message = format!(
+            "none of {} calls to `submit` on a leader returned a result within {} s",
+            attempts.len(),
+            ATTEMPT_TIME.as_secs()
+        );
         self.end(NO_SUBMIT_SUCCEEDS.finding(message).evidence(last_call.map(|call| call.at)).waited_since(begun));
     }
 
@@ -224,20 +245,22 @@ impl Cluster {
         let mut open = numbers.map(|number| &state.submissions[number]).filter(|submission| !self.is_over(submission));
         let Some(call) = open.find_map(|submission| submission.call) else { return };
         let killed_at = state.killed_at.get(&call.server).copied();
+        let was_ever_killed = state.ever_killed.contains(&call.server);
         drop(state);
 
         let Call { server, label, at, .. } = call;
         let applied_at = self.ledger.lock().applied_at(&call);
         let reason = if applied_at.is_some() { "its server had applied the command" } else { reason };
-        let message = format!(
-            "submit({label}) on S{server} did not return within {} s, although {reason}",
-            call_timeout().as_secs()
-        );
+        // The call may have begun after the test's wait did, for example because there was no leader at first.
+        let seconds = call_timeout().min(labsim::elapsed() - at).as_secs();
+        let message = format!("submit({label}) on S{server} did not return within {seconds} s, although {reason}");
         let finding =
             SUBMIT_NEVER_RETURNS.finding(message).evidence([at].into_iter().chain(applied_at).chain(killed_at));
         let mut finding = finding.waited_since(begun).on_node(Some(self.node(server).id()));
         // Check whether the killed Raft still accepts commands. The run is about to end, so the probe is never applied.
-        if killed_at.is_some() && self.group.start(server, "probe").is_some() {
+        // A restarted Raft may accept commands. It is probed too, because the probe is part of a saved run's hash.
+        let accepts_commands = was_ever_killed && self.group.start(server, "probe").is_some();
+        if accepts_commands && killed_at.is_some() {
             let note = "Raft's `start` still accepts commands; after `kill`, it must return `StartError::Killed`";
             finding = finding.notes(vec![note.to_owned()]);
         }
@@ -258,10 +281,14 @@ impl Cluster {
             }
             lagging().is_none()
         });
-        let Some((server, (label, applied_at))) = lagging() else { return };
-        let message =
-            format!("S{server} did not apply {label} within {} s, although it was committed", call_timeout().as_secs());
-        let finding = REPLICA_BEHIND.finding(message).evidence([applied_at]).waited_since(begun);
+        let Some((server, next)) = lagging() else { return };
+        let seconds = call_timeout().as_secs();
+        let message = format!(
+            "S{server} did not apply {} within {seconds} s, although {}",
+            next.label,
+            next.as_seen_from(server)
+        );
+        let finding = REPLICA_BEHIND.finding(message).evidence([next.at]).waited_since(begun);
         self.end(finding.on_node(Some(self.node(server).id())));
     }
 
@@ -275,7 +302,7 @@ impl Cluster {
     /// faults before calling this.
     pub fn settle(&self) {
         self.commit();
-        self.finish_calls("the network had healed and a later command was committed");
+        self.finish_calls("its server could reach a majority and a later command was committed");
         self.catch_up();
     }
 
@@ -300,7 +327,7 @@ impl Cluster {
             let cluster = self.clone();
             self.node(server).spawn(KILL_THREAD, move || {
                 let now = narrate(|| format!("the test calls `kill` on S{server}"));
-                cluster.state.lock().killed_at.insert(server, now);
+                cluster.state.lock().note_kill(server, now);
                 cluster.rsm_of(server).kill();
             });
         }
@@ -310,5 +337,18 @@ impl Cluster {
         thread::sleep(50 * MS);
         (0..self.count()).for_each(|server| self.start_calls(server, 1));
         self.finish_calls("its server was killed");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_restarted_server_does_not_count_as_killed() {
+        let mut state = State::default();
+        (0..2).for_each(|server| state.note_kill(server, SECOND));
+        state.note_start(0, Weak::new());
+        assert_eq!(state.killed_at, [(1, SECOND)].into());
     }
 }

@@ -184,7 +184,7 @@ impl Workload for AdversaryCalls {
     fn act_out(&mut self, history: &TermHistory) {
         let cluster = self.cluster.clone();
         if cluster.act_out(history, &mut |cue| _ = cluster.start_call(cue.server(), self.next_label())) {
-            cluster.finish_calls("every server had received the log of the latest leader");
+            cluster.finish_calls("its server could reach a majority");
         }
     }
 

@@ -66,10 +66,21 @@ pub(super) struct Ledger {
 }
 
 #[derive(Clone, Copy)]
-struct Applied {
-    label: Label,
+pub(super) struct Applied {
+    pub(super) label: Label,
     server: usize,
-    at: Duration,
+    pub(super) at: Duration,
+}
+
+impl Applied {
+    /// Says who applied this command, for a message about the server `lagging`, whose machine lacks it. The ledger
+    /// cannot tell whether Raft committed the command.
+    pub(super) fn as_seen_from(self, lagging: usize) -> String {
+        if self.server == lagging {
+            return "it had applied that command before it restarted".to_owned();
+        }
+        format!("S{} had applied it", self.server)
+    }
 }
 
 #[derive(Default)]
@@ -97,10 +108,9 @@ impl Ledger {
         self.machines[&server].value
     }
 
-    /// Returns the label of the first command that `server` has yet to apply, and the time at which it was
-    /// first applied.
-    pub(super) fn next_for(&self, server: usize) -> Option<(Label, Duration)> {
-        self.order.get(self.value_of(server)).map(|next| (next.label, next.at))
+    /// Returns the first command that `server` has yet to apply.
+    pub(super) fn next_for(&self, server: usize) -> Option<Applied> {
+        self.order.get(self.value_of(server)).copied()
     }
 
     pub(super) fn snapshots_taken(&self) -> usize {
@@ -304,6 +314,13 @@ fn narrate_at(place: &'static Location<'static>, text: impl FnOnce() -> String) 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_missing_command_is_described_by_who_applied_it() {
+        let applied = Applied { label: Label(1), server: 0, at: Duration::ZERO };
+        assert_eq!(applied.as_seen_from(1), "S0 had applied it");
+        assert_eq!(applied.as_seen_from(0), "it had applied that command before it restarted");
+    }
 
     #[test]
     fn a_lost_result_cites_what_its_server_applied_during_the_call() {

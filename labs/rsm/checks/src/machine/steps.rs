@@ -152,7 +152,7 @@ fn replaced(testbed: &Testbed) {
         cluster.start_call(old, lost);
         cluster.commit_labeled(|| committed);
         heal_from_successor(&cluster, old);
-        cluster.finish_calls("another leader's command was committed at its index");
+        cluster.finish_calls("another leader had committed a command and the network had healed");
     }
 }
 
@@ -163,7 +163,7 @@ fn deposed(testbed: &Testbed) {
     cluster.start_calls(old, 3);
     stable_leader(&cluster);
     cluster.heal();
-    cluster.finish_calls("its server was no longer the leader");
+    cluster.finish_calls("another leader had been elected and the network had healed");
 }
 
 fn kill(testbed: &Testbed) {

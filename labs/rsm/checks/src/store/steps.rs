@@ -143,7 +143,7 @@ fn remember(testbed: &Testbed) {
         clerk.cluster.traffic.lock().requests_of(clerk.calls.number()) - before
     });
     cluster.check(requests < 2 * CALLS, || {
-        format!("the clerk sent {requests} requests for {CALLS} calls, although S{leader} was the leader throughout")
+        format!("the clerk sent {requests} requests for {CALLS} calls, although the test injected no faults")
     });
 }
 
