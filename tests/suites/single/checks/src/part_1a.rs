@@ -58,7 +58,7 @@ pub(crate) fn versions(lab: &Lab) {
 
         // An empty value is a value like any other.
         clerk.expect_put("k", "", 1, &Stored, "the key has version 1");
-        clerk.expect_put("k", "", 1, &WrongVersion, "the key has version 2");
+        clerk.expect_put("k", "", 1, &WrongVersion, "a put with version 1 has already succeeded");
         clerk.expect_get("k", Some(("", 2)));
 
         clerk.expect_put("other", "one", 1, &NoKey, "the key does not exist");
@@ -101,8 +101,9 @@ fn memory(lab: &Lab) {
     client.run(move |client| create(&mut client.clerk(), "k", &value(0)));
     let before = server.state_size();
     if before < empty + VALUE_BYTES {
-        let message =
-            format!("the server stored a {VALUE_BYTES}-byte value, but its `Debug` output did not grow by that much");
+        let message = format!(
+            "a put of {VALUE_BYTES} bytes returned Ok, but the server's `Debug` output did not grow by that much"
+        );
         server.end(Finding::quoting(Code::ServerStateHidden, message));
     }
 
@@ -116,8 +117,8 @@ fn memory(lab: &Lab) {
         let growth = server.state_size().saturating_sub(before);
         if growth > GROWTH_BYTES_MAX {
             let message = format!(
-                "the server's state grew by {growth} bytes while {version} clerks overwrote one key; the limit is \
-                 {GROWTH_BYTES_MAX}"
+                "the server's `Debug` output grew by {growth} bytes while {version} clerks overwrote one key; the \
+                 limit is {GROWTH_BYTES_MAX}"
             );
             server.end(Finding::quoting(Code::ServerGrows, message));
         }
@@ -200,9 +201,9 @@ pub(crate) fn lost_replies(client: &Client, clerk: &mut RecordedClerk) {
 /// lost a reply.
 pub(crate) fn definite_rejections(client: &Client, clerk: &mut RecordedClerk) {
     client.disturb_next_put(lose_first(Leg::Reply));
-    clerk.expect_put("c", "one", 1, &NoKey, "the key is still missing, so no attempt took effect");
+    clerk.expect_put("c", "one", 1, &NoKey, "the key did not exist, and only version 0 creates a key");
     create(clerk, "c", "one");
-    clerk.expect_put("c", "two", 0, &WrongVersion, "the key has version 1");
+    clerk.expect_put("c", "two", 0, &WrongVersion, "a put with version 0 has already succeeded");
 }
 
 /// Shows that a clerk does not mistake another client's write of the same value for its own.
