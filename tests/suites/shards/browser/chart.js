@@ -29,7 +29,7 @@ const lateStepsHaveTheirOwnSigns = async (page, file, address) => {
   for (const { number, turn, step } of late) {
     await goTo(page, address, `event=${number}`);
     assert.equal(await text(page, `#picture [data-event="${number}"] .letter.${turn}`), step[0]);
-    assert.match(await text(page, "#about"), /(rejects the outdated|answers Ok to a repeated) .*; shard \d+ is served by g2, .* to the end/);
+    assert.match(await text(page, "#about"), /(rejects .* as outdated|answers Ok to a repeated).*; shard \d+ is served by g2, .* to the end/);
   }
 };
 

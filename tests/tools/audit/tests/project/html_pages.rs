@@ -226,7 +226,7 @@ fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
     assert!(lab(&["replay", "step_late_install_4a", "--seed", "0", "--ndjson", &record]).status.success());
     assert!(lab(&["replay", &record, "--html", &page]).status.success());
     let page = fs::read_to_string(page).expect("it was written");
-    assert!(page.contains("rejects the outdated Freeze(shard") && page.contains("makes configuration 2 current"));
+    assert!(page.contains("rejects Freeze(shard") && page.contains("makes configuration 2 current"));
     assert!(page.contains("title: \"shards\""), "a page that is made from a file has the lab's script too");
     assert!(!page.contains("store: All links are up"), "the groups of a configuration are no partition");
 }

@@ -40,7 +40,7 @@ const aboutPeriod = (run, { shard, from, to, holders }) => {
 
 // The words for a step, in the column of its group.
 const stepWords = ({ step, shard, configuration, turn }) => {
-  const before = { repeated: "a repeated ", outdated: "accepts the outdated ", refused: "rejects the outdated " }[turn] ?? "";
+  const before = { repeated: "a repeated ", outdated: "accepts the outdated ", refused: "rejects " }[turn] ?? "";
   return [`${before}${step}(shard ${shard}, number ${configuration})`, `${before}${step}(shard ${shard})`, `${before}${step}`];
 };
 

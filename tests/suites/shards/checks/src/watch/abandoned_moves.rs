@@ -15,7 +15,7 @@ use super::shard_history::{AnsweredStep, ShardHistory};
 pub(crate) const FROZEN_SHARD_LEFT: CodeDefinition = CodeDefinition::warning(
     "frozen-shard-left",
     "CompleteChange",
-    "Clients never see the frozen copy, but no later change deletes it, so the group never reclaims the space.",
+    "Clients never see the frozen copy, but it takes up space unless the shard moves back to this group.",
 );
 
 /// A move that had a Freeze but no Delete when `recover` returned, even though its configuration was already published.

@@ -31,6 +31,16 @@ pub(crate) enum Diagnosis {
     SilentGroup(GroupId, String),
 }
 
+impl Rpc {
+    /// Returns the name of the request in a message.
+    fn name(&self) -> String {
+        match &self.purpose {
+            Purpose::Step(step) => step.to_string(),
+            _ => self.route.method.to_owned(),
+        }
+    }
+}
+
 impl Watcher {
     /// Explains why `caller` is stuck in `call`. `down` lists the groups whose servers are all down. The test waits
     /// only for calls that need none of these groups.
@@ -52,16 +62,18 @@ impl Watcher {
             let (code, text) = match own().next() {
                 _ if recent().next().is_some() => (at_fault, "kept calling only the configuration store".to_owned()),
                 Some(Rpc { route, reply: None, open: (1.., _), .. }) => {
-                    (stuck, format!("kept waiting for {} to answer its {}", route.server, route.method))
+                    (stuck, format!("last sent {} to {}, which never answered", route.method, route.server))
                 }
                 _ => (at_fault, "was not sending any requests".to_owned()),
             };
             return conclude(code, text, Vec::new());
         };
-        let asks = match &last.purpose {
-            Purpose::Step(step) => format!("kept sending {step} to g{group}"),
-            _ => format!("kept sending {} to g{group}", last.route.method),
+        let is_like_last = |rpc: &Rpc| {
+            (rpc.route.group, rpc.route.method, &rpc.purpose) == (Some(group), last.route.method, &last.purpose)
         };
+        let is_repeated = own().filter(|rpc| is_like_last(rpc)).nth(1).is_some();
+        let verb = if is_repeated { "kept sending" } else { "last sent" };
+        let asks = format!("{verb} {} to g{group}", last.name());
         let published = || self.configurations.published.values();
         if down.contains(&group) {
             let without = published().rev().take_while(|(config, _)| !config.groups.contains_key(&group));
@@ -80,7 +92,8 @@ impl Watcher {
             return conclude(Code::CallsFormerOwner, text, vec![*at]);
         }
         let to_group = || recent().filter(|rpc| rpc.route.group == Some(group));
-        let Some(reply) = to_group().find_map(|rpc| rpc.reply.filter(|reply| *reply != Reply::NotLeader)) else {
+        let result_of = |rpc: &Rpc| rpc.reply.filter(|reply| *reply != Reply::NotLeader);
+        let Some((answered, reply)) = to_group().find_map(|rpc| Some((rpc, result_of(rpc)?))) else {
             let asked = BTreeSet::from_iter(to_group().map(|rpc| &*rpc.route.server));
             let asked = Vec::from_iter(asked).join(", ");
             return Diagnosis::SilentGroup(group, format!("{waits}: it {asks} but got no result from {asked}"));
@@ -90,7 +103,10 @@ impl Watcher {
             Reply::Unknown => "with an unrecognized reply".to_owned(),
             rejection => format!("{rejection:?}"),
         };
-        let text = format!("{asks}, which answered {answer}");
+        let mut text = format!("{asks}, which answered {answer}");
+        if !is_like_last(answered) {
+            text += &format!(" to an earlier {}", answered.name());
+        }
         match (call.shard, &last.purpose) {
             (Some(shard), _) if reply == Reply::WrongGroup => {
                 let (code, fact, moments) = self.explain_rejection(caller, call, shard, group);
@@ -118,7 +134,7 @@ impl Watcher {
     ) -> (Code, String, Vec<Duration>) {
         let history = &self.shards[shard];
         if let Some(frozen) = history.frozen_at(owner) {
-            let fact = format!("g{owner} had answered Ok to {}, and has received no Install since", frozen.step);
+            let fact = format!("g{owner} had answered Ok to {}, and has received no newer Install", frozen.step);
             return (Code::ChangeNotRecovered, fact, history.moments_of(frozen.step.number).collect());
         }
         let installed =
@@ -171,16 +187,32 @@ impl Watcher {
         let mut again = steps.clone().filter(|done| done.turn != Turn::First && done.step.kind == StepKind::Install);
         let again = again.rfind(|install| install.at >= begin).filter(|_| finding.code != Code::ExecutedTwice);
 
+        let during_earlier = self.rpcs.values().filter(|rpc| (begin..=earlier_end).contains(&rpc.sent_at));
+        let requests = during_earlier
+            .filter(|rpc| matches!(rpc.purpose, Purpose::Read(own) | Purpose::Write(own) if own == shard));
+        let sent_to = |group| requests.clone().filter(move |rpc| rpc.route.group == Some(group));
+
         let (number, guess) = match (again, overlapping) {
             (Some(again), _) => {
                 finding.moments.push(again.at);
-                (Some(again.step.number), Some("a repeated Install overwrites the shard"))
+                // The data of the Install already contains the effect of a call that returned before the Freeze.
+                let precedes_freeze =
+                    freezes.any(|freeze| freeze.step.number == again.step.number && earlier_end < freeze.at);
+                (Some(again.step.number), (!precedes_freeze).then_some("a repeated Install overwrites the shard"))
             }
             (None, Some(freeze)) if finding.code == Code::ExecutedTwice => {
-                (Some(freeze.step.number), Some("the shard's new owner does not recognize the retry of a write"))
+                // All attempts at a write have the same `begun`.
+                let is_retried_elsewhere = |first: &Rpc| {
+                    requests.clone().any(|retry| retry.begun == first.begun && retry.route.group != first.route.group)
+                };
+                let has_reached_both = sent_to(freeze.group).any(is_retried_elsewhere);
+                let guess = "the shard's new owner does not recognize the retry of a write";
+                (Some(freeze.step.number), has_reached_both.then_some(guess))
             }
             (None, Some(freeze)) => {
-                (Some(freeze.step.number), Some("the group executes commands that follow the Freeze in its log"))
+                let is_served_by_old_owner = sent_to(freeze.group).any(|rpc| rpc.was_done);
+                let guess = "the group executes commands that follow the Freeze in its log";
+                (Some(freeze.step.number), is_served_by_old_owner.then_some(guess))
             }
             (None, None) => (freezes.rfind(|freeze| freeze.at >= begin).map(|freeze| freeze.step.number), None),
         };

@@ -33,7 +33,8 @@ impl Watcher {
     /// was abandoned.
     pub(crate) fn test_ends(&mut self) {
         let has_moved = self.shards.iter().any(|history| history.installed > 0);
-        self.findings.extend(self.missing_step().filter(|_| has_moved).or_else(|| self.abandoned_move()));
+        let missing = self.missing_step("shards changed owners");
+        self.findings.extend(missing.filter(|_| has_moved).or_else(|| self.abandoned_move()));
     }
 
     /// Adds a finding about a move. If a controller has sent requests of unknown types, a phase that seems to be
@@ -45,16 +46,18 @@ impl Watcher {
             Code::InstalledDataDiffers | Code::DeletedBeforeInstalled | Code::PublishedEarly | Code::ForeignShardServed
         );
         let is_unread = |rpc: &super::Rpc| rpc.purpose == Purpose::Other && rpc.route.caller.starts_with("controller");
-        let missing = (lacks_a_step && self.rpcs.values().any(is_unread)).then(|| self.missing_step());
+        let premise = "a controller sent a request that the test cannot read";
+        let missing = (lacks_a_step && self.rpcs.values().any(is_unread)).then(|| self.missing_step(premise));
         self.findings.push(missing.flatten().unwrap_or(finding));
     }
 
-    fn missing_step(&self) -> Option<Finding> {
+    /// Returns a finding about the first phase that no group has answered. `premise` says why that is suspicious.
+    fn missing_step(&self, premise: &str) -> Option<Finding> {
         let answers = || self.shards.iter().flat_map(ShardHistory::first_answers);
         let kinds = [StepKind::Freeze, StepKind::Install, StepKind::Delete];
         let kind = kinds.into_iter().find(|kind| answers().all(|answered| answered.step.kind != *kind))?;
         let reply = if kind == StepKind::Freeze { "FreezeReply" } else { "StepReply" };
-        let text = format!("shards changed owners, but no group answered a `{kind:?}Args` with an Ok `{reply}`");
+        let text = format!("{premise}, but no group answered a `{kind:?}Args` with an Ok `{reply}`");
         Some(
             found(Code::GivenMessageMissing, text, self.moments_of_change(2))
                 .guess_if(self.has_unknown_message(), GUESS),

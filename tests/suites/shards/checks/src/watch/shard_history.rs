@@ -97,7 +97,7 @@ impl ShardHistory {
         let (holder, has_frozen) = (self.holder, self.frozen_data.iter().any(|(number, _)| *number == step.number));
         let flaw = match has_frozen {
             true => format!("with data that differs from g{holder}'s Freeze reply"),
-            false => format!("before the shard's owner, g{holder}, had frozen it"),
+            false => format!("before the shard's owner, g{holder}, had confirmed the Freeze"),
         };
         let text = format!("{caller} sent {step} {flaw}");
         let moments = self.moments_of(self.installed).chain(self.moments_of(step.number));
@@ -190,7 +190,7 @@ impl ShardHistory {
     /// Records a reply other than `Ok` to a phase.
     pub(super) fn step_is_rejected(&mut self, route: &Route, group: GroupId, step: Step, reply: Reply<'_>) {
         if reply == Reply::Outdated {
-            let text = || format!("{} rejects the outdated {step} from {}", route.server, route.caller);
+            let text = || format!("{} rejects {step} from {} as outdated", route.server, route.caller);
             record_step(group, step, "refused", text);
         }
         match (step.kind, reply) {

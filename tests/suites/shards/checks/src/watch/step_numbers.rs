@@ -82,11 +82,12 @@ impl Watcher {
         let history = &self.shards[shard];
         let current = self.current_number();
         let published = self.configurations.published.get(&number);
+        let has_rivals = self.configurations.proposed.get(&number).is_some_and(|rivals| rivals.len() > 1);
 
         let (fact, guess) = match published {
             Some((config, _)) if !self.is_part_of(config, group, step) => (
                 format!("but the published configuration {number} does not require that phase"),
-                Some("the controller moves shards for a configuration whose number is already taken"),
+                has_rivals.then_some("the controller moves shards for a configuration whose number is already taken"),
             ),
             _ if number < current => (format!("but configuration {current} is already current"), None),
             _ if step.kind == StepKind::Freeze && group != history.holder => (

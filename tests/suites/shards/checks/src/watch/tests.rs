@@ -437,3 +437,107 @@ fn a_refusal_of_a_phase_that_is_due_does_not_blame_the_controller() {
     assert!(finding.sentence().ends_with("rejected it as outdated, although g1 had received no later phase"));
     assert_eq!(finding.guess, None);
 }
+
+/// Returns the sentence that explains why a controller's call, which makes the requests of `script`, does not return.
+fn stuck_controller(script: fn(&mut Run)) -> String {
+    let found = stories(move |run| {
+        labsim::thread::sleep(Duration::from_millis(1));
+        let call = OpenCall { since: labsim::elapsed(), method: "change_to", shard: None };
+        script(run);
+        if let Diagnosis::Found(finding) = run.watcher.diagnose("controller0", &call, &BTreeSet::new()) {
+            run.watcher.findings.push(*finding);
+        }
+    });
+    found[0].0.sentence()
+}
+
+#[test]
+fn a_caller_keeps_sending_a_request_only_if_it_has_sent_it_twice() {
+    let once = stuck_controller(|run| run.step(Freeze, 2));
+    assert!(once.contains("it last sent Freeze"), "{once}");
+
+    let twice = stuck_controller(|run| (0..2).for_each(|_| run.step(Freeze, 2)));
+    assert!(twice.contains("it kept sending Freeze") && twice.ends_with("which answered Ok"), "{twice}");
+}
+
+#[test]
+fn the_answer_to_an_earlier_request_is_not_attributed_to_the_last_one() {
+    let sentence = stuck_controller(|run| {
+        [Freeze, Install].into_iter().for_each(|kind| run.step(kind, 2));
+        (0..2).for_each(|_| run.step_with(1, (Delete, 2), &[], Reply::NotLeader));
+    });
+    let freeze = Step::new(Freeze, shard_of(KEY), 2);
+    assert!(sentence.ends_with(&format!("which answered Ok to an earlier {freeze}")), "{sentence}");
+}
+
+#[test]
+fn shards_are_not_said_to_have_changed_owners_before_any_install() {
+    let found = stories(|run| {
+        run.send(Some(1), None);
+        run.step_with(2, (Install, 2), DATA, Reply::NotLeader);
+    });
+    let sentence = found[0].0.sentence();
+    assert!(sentence.starts_with("a controller sent a request that the test cannot read"), "{sentence}");
+}
+
+#[test]
+fn a_number_without_a_rival_is_not_suspected_of_being_taken() {
+    let found = stories(|run| {
+        run.change(2);
+        run.step_with(3, (Install, 2), DATA, Reply::Outdated);
+    });
+    assert_eq!((found[0].0.code, &found[0].0.guess), (NewStepRefused, &None));
+}
+
+/// Returns the guess for a finding with this code, in which a get contradicts a write that lasts as long as `during`.
+/// The get follows `after`.
+fn guess_about_write(code: Code, during: fn(&mut Run), after: fn(&mut Run)) -> Option<String> {
+    let mut found = stories(move |run| {
+        let mut operation = |script: fn(&mut Run)| {
+            let now = || labsim::elapsed().as_nanos() as u64;
+            let called_at = now();
+            script(run);
+            let call = linear::Call::Get { key: KEY.into() };
+            linear::Operation { client: 0, call, called_at, outcome: linear::Outcome::Done, returned_at: now() }
+        };
+        let [write, get] = [during, after].map(&mut operation);
+        let finding = run.watcher.add_move(Finding::new(code), &[get, write]);
+        run.watcher.findings.push(finding);
+    });
+    found.pop().unwrap().0.guess
+}
+
+const WRITE: Request<'static> = Request::Write { key: KEY, value: "value" };
+
+#[test]
+fn a_move_is_suspected_only_if_the_old_owner_has_seen_the_write() {
+    let only_at_new_owner: fn(&mut Run) = |run| {
+        run.change(2);
+        run.call(2, WRITE, OK);
+    };
+    let at_both: fn(&mut Run) = |run| {
+        run.call(1, WRITE, OK);
+        run.change(2);
+        run.call(2, WRITE, OK);
+    };
+    for code in [NotLinearizable, ExecutedTwice] {
+        assert_eq!(guess_about_write(code, only_at_new_owner, |_| ()), None);
+        assert!(guess_about_write(code, at_both, |_| ()).is_some());
+    }
+}
+
+#[test]
+fn a_repeated_install_is_not_suspected_of_losing_a_write_that_preceded_the_freeze() {
+    let repeated_move = |run: &mut Run| {
+        run.change(2);
+        run.step(Install, 2);
+    };
+    assert_eq!(guess_about_write(NotLinearizable, |run| run.call(1, WRITE, OK), repeated_move), None);
+
+    let write_after_move = |run: &mut Run| {
+        run.change(2);
+        run.call(2, WRITE, OK);
+    };
+    let guess = guess_about_write(NotLinearizable, write_after_move, |run| run.step(Install, 2));
+    assert_eq!(guess.unwrap(), "a repeated Install overwrites the shard");
+}
