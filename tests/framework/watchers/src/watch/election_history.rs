@@ -19,6 +19,8 @@ const REPLY_TIME: Duration = Duration::from_millis(250);
 #[derive(Debug, Default)]
 pub(super) struct Candidacies {
     all: Vec<Candidacy>,
+    /// For each server, the length of `all` when it last started. A restarted server may repeat a term.
+    starts: ServerMap<usize>,
     /// When each server last received something from a leader.
     heard: ServerMap<Duration>,
 }
@@ -29,7 +31,8 @@ struct Candidacy {
     at: Duration,
     server: ServerId,
     term: Term,
-    /// How long the server had not heard from a leader when it started this election.
+    /// How long the server had not heard from a leader when it started this election. `None` if it had heard from
+    /// none since it started.
     silence: Option<Duration>,
     /// The votes that have reached the candidate, and the rejections that were sent.
     ballots: BTreeMap<Ballot, BTreeSet<ServerId>>,
@@ -50,12 +53,13 @@ enum Ballot {
 impl Candidacies {
     pub(super) fn begin_life(&mut self, server: ServerId) {
         self.heard.remove(server);
+        self.starts.insert(server, self.all.len());
     }
 
     pub(super) fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let MessageEvent { at, from, to, leaves, .. } = *event;
         match event.payload {
-            RaftMessage::RequestVote(args) if leaves && self.recent(model, from, args.term).is_none() => {
+            RaftMessage::RequestVote(args) if leaves && self.is_new(from, args.term) => {
                 let silence = self.heard.get(from).map(|heard| at.saturating_sub(*heard));
                 self.all.push(Candidacy { at, server: from, term: args.term, silence, ballots: BTreeMap::new() });
             }
@@ -71,7 +75,7 @@ impl Candidacies {
                     None if voter.log.last() > last => Ballot::NewerLog,
                     None => Ballot::Rejected,
                 };
-                if let Some(candidacy) = self.recent(model, to, term) {
+                if let Some(candidacy) = find(&mut self.all, to, term) {
                     candidacy.ballots.entry(ballot).or_default().insert(from);
                 }
             }
@@ -82,14 +86,16 @@ impl Candidacies {
         }
     }
 
-    fn recent(&mut self, model: &ClusterModel, server: ServerId, term: Term) -> Option<&mut Candidacy> {
-        self.all.iter_mut().rev().take(2 * model.count()).find(|one| (one.server, one.term) == (server, term))
+    fn is_new(&mut self, server: ServerId, term: Term) -> bool {
+        let start = self.starts.get(server).copied().unwrap_or(0);
+        find(&mut self.all[start..], server, term).is_none()
     }
 
     /// Summarises the elections that the servers in `among` started between `since` and `now`, to explain why a test's
     /// wait timed out. `has_leaders` is true if some of them were won.
     pub(super) fn diagnose(
         &self,
+        model: &ClusterModel,
         (since, now): (Duration, Duration),
         among: &[ServerId],
         has_leaders: bool,
@@ -98,23 +104,26 @@ impl Candidacies {
         let late = &meant[meant.partition_point(|one| one.at < since)..];
         let is_last_of_another = self.all.last().is_some_and(|last| !among.contains(&last.server));
         let nobody = if is_last_of_another { "none of these servers" } else { "no server" };
+        let omits_others = self.all.iter().any(|one| one.at >= since && !among.contains(&one.server));
+        let servers = if omits_others { "these servers" } else { "servers" };
+        let has_unread_calls = model.has_pre_votes || model.other_calls.iter().next().is_some();
         let count = match (late, &meant[..]) {
+            ([only], _) if omits_others => format!("{servers} started only one election, in term {}", only.term),
             ([only], _) => format!("only one election was started, in term {}", only.term),
-            ([first, .., last], _) => {
-                let (first, last) = (first.term, last.term);
+            ([_, ..], _) => {
+                let (first, last) = bounds(late.iter().map(|one| one.term)).unwrap_or_default();
                 let terms = if first == last { format!("term {last}") } else { format!("terms {first} to {last}") };
-                format!("servers started {} elections, in {terms}", late.len())
+                format!("{servers} started {} elections, in {terms}", late.len())
             }
-            (_, [.., last]) => format!("{nobody} has requested votes since {}", at(last.at)),
+            (_, [.., last]) => format!("{nobody} has started an election since {}", at(last.at)),
+            _ if has_unread_calls => {
+                format!("{nobody} ever requested votes, except perhaps in pre-votes or custom RPCs")
+            }
             _ => format!("{nobody} ever requested votes"),
         };
         let mut found = Diagnosis { facts: vec![count], is_idle: late.is_empty(), ..Diagnosis::default() };
         if has_leaders {
-            let silences = || late.iter().filter_map(|one| Some(one.silence?.as_millis()));
-            let range = silences().min().zip(silences().max());
-            found.facts.extend(
-                range.map(|(least, most)| format!("candidates had not heard from a leader for {least} to {most} ms")),
-            );
+            found.facts.extend(describe_silences(late));
             return found;
         }
         found.facts.extend(late.iter().rfind(|one| one.at + REPLY_TIME <= now).map(|one| one.words()));
@@ -127,6 +136,29 @@ impl Candidacies {
         }
         found
     }
+}
+
+/// Finds a server's election for `term`. Its terms rise, so the search ends at its first election of an earlier term.
+fn find(all: &mut [Candidacy], server: ServerId, term: Term) -> Option<&mut Candidacy> {
+    all.iter_mut().rfind(|one| one.server == server && one.term <= term).filter(|one| one.term == term)
+}
+
+/// Returns the smallest and the largest of `values`.
+fn bounds<T: Ord>(values: impl Iterator<Item = T> + Clone) -> Option<(T, T)> {
+    values.clone().min().zip(values.max())
+}
+
+/// Describes how long the candidates of these elections had not heard from a leader, unless none had heard from any.
+fn describe_silences(all: &[&Candidacy]) -> Option<String> {
+    let silences = all.iter().filter_map(|one| Some(one.silence?.as_millis()));
+    let measured = silences.clone().count();
+    let (least, most) = bounds(silences)?;
+    let silence = format!("had not heard from a leader for {least} to {most} ms");
+    if measured == all.len() {
+        return Some(format!("candidates {silence}"));
+    }
+    let share = format!("{measured} of {} elections", all.len());
+    Some(format!("in {share}, the candidate {silence}; in the rest, it had heard from none since it started"))
 }
 
 /// Returns the interval between a server's elections, rounded to milliseconds, if there are several and they are evenly

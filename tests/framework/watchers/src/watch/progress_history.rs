@@ -60,16 +60,20 @@ pub(super) struct CatchUp {
     /// and false if it has accepted them.
     pub(super) rejected: bool,
     pub(super) times: u32,
-    /// The `prev` entry of the first of these consecutive AppendEntries, which is where the follower's catching up
-    /// began.
+    /// The `prev` entry of the first rejected request, or the lowest `prev` of the accepted requests.
     pub(super) first: EntryId,
+    /// The `prev` entry of the last rejected request, or the highest entry of the accepted requests.
     pub(super) last: EntryId,
+    /// True if all these requests had the same `prev` entry.
+    pub(super) has_one_prev: bool,
     /// The time at which the leader received the reply to the first of these consecutive AppendEntries.
     pub(super) since: Duration,
     pub(super) until: Duration,
     /// The longest time that the leader has let pass between a reply of this lagging follower and its next request to
     /// it.
     pub(super) pause: Duration,
+    /// True if the leader has sent this follower a request since the last reply, which arrived at `until`.
+    pub(super) has_next_request: bool,
 }
 
 impl Liveness {
@@ -102,7 +106,8 @@ impl Liveness {
             RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) if event.leaves => {
                 self.led.entry(event.term()).or_insert((at, from));
                 self.sent.insert((from, to), at);
-                if let Some(catch_up) = self.catch_ups.get_mut((from, to)) {
+                if let Some(catch_up) = self.catch_ups.get_mut((from, to)).filter(|it| !it.has_next_request) {
+                    catch_up.has_next_request = true;
                     catch_up.pause = catch_up.pause.max(at.saturating_sub(catch_up.until));
                 }
                 if let Some(RequestSummary::Append { term, prev, last }) = model.asked(call)
@@ -147,15 +152,32 @@ impl Liveness {
             self.catch_ups.remove(both);
             return;
         }
-        let new =
-            CatchUp { term, rejected, times: 0, first: prev, last: prev, since: at, until: at, pause: Duration::ZERO };
+        let new = CatchUp {
+            term,
+            rejected,
+            times: 0,
+            first: prev,
+            last: prev,
+            has_one_prev: true,
+            since: at,
+            until: at,
+            pause: Duration::ZERO,
+            has_next_request: false,
+        };
         let catch_up = self.catch_ups.or_insert_with(both, || new);
         if catch_up.term < term || (catch_up.term == term && catch_up.rejected != rejected) {
             *catch_up = new;
         }
         if catch_up.term == term {
             catch_up.times += 1;
-            (catch_up.last, catch_up.until) = (if rejected { prev } else { last }, at);
+            catch_up.has_one_prev &= prev == catch_up.first;
+            (catch_up.until, catch_up.has_next_request) = (at, false);
+            if rejected {
+                catch_up.last = prev;
+            } else {
+                // Replies may arrive in any order.
+                (catch_up.first, catch_up.last) = (catch_up.first.min(prev), catch_up.last.max(last));
+            }
         }
     }
 }

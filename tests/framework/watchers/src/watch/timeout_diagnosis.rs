@@ -76,7 +76,7 @@ impl Liveness {
     /// Returns a sentence for the report if the leader has sent nothing to any server for too long (Leaders.1).
     pub fn why_silent(&self, leader: ServerId, now: Duration) -> Option<String> {
         let last = self.sent.iter().filter(|((from, _), _)| *from == leader).map(|(_, when)| *when).max()?;
-        (now >= last + SILENT).then(|| format!("it has sent no messages since {}, not even heartbeats", at(last)))
+        (now >= last + SILENT).then(|| format!("it has sent no AppendEntries since {}, not even heartbeats", at(last)))
     }
 
     /// Finds a server in `among` that claims to have applied an entry that its service never received. `received` is
@@ -125,7 +125,7 @@ impl Liveness {
             Some(leader) if led.len() < LEADERS_MANY || self.has_had_time(leader, now) => {
                 self.about_leader(model, leader, now, among)
             }
-            leader => self.about_elections(model, &led, leader.is_some(), (since, now), among),
+            _ => self.about_elections(model, &led, (since, now), among),
         }
     }
 
@@ -155,15 +155,15 @@ impl Liveness {
         &self,
         model: &ClusterModel,
         led: &[(Term, Duration)],
-        leads_now: bool,
         (since, now): (Duration, Duration),
         among: &[ServerId],
     ) -> Diagnosis {
-        let mut diagnosis = self.candidacies.diagnose((since, now), among, !led.is_empty());
+        let mut diagnosis = self.candidacies.diagnose(model, (since, now), among, !led.is_empty());
         if let [.., (term, when)] = led {
             let leaders =
                 if led.len() == 1 { "1 leader was".to_owned() } else { format!("{} leaders were", led.len()) };
-            let now = if leads_now { "" } else { ", but there is no leader now" };
+            let everyone = Vec::from_iter(model.servers().map(|(id, _)| id));
+            let now = if self.leads_now(model, &everyone).is_some() { "" } else { ", but there is no leader now" };
             diagnosis
                 .facts
                 .insert(1, format!("{leaders} elected, most recently at {} for term {term}{now}", at(*when)));
@@ -214,7 +214,7 @@ impl Liveness {
                 found.add(peer, format!("{lost}, and {leader} never resent that entry"), Some(sent));
                 (found.peer, found.index) = (Some(peer), Some(index));
             } else if let Some(catch_up) = catch_up {
-                found.add(peer, catch_up.words(model, leader, peer), Some(catch_up.until));
+                found.add(peer, catch_up.words(model, leader, peer, now), Some(catch_up.until));
             } else {
                 found.add(
                     peer,
@@ -322,8 +322,9 @@ fn silent_timers(model: &ClusterModel, now: Duration, among: &[ServerId]) -> Vec
 }
 
 impl CatchUp {
-    fn words(&self, model: &ClusterModel, leader: ServerId, peer: ServerId) -> String {
-        let Self { rejected, times, first, last, since, pause, .. } = *self;
+    fn words(&self, model: &ClusterModel, leader: ServerId, peer: ServerId, now: Duration) -> String {
+        let Self { rejected, times, first, last, has_one_prev, since, until, pause, .. } = *self;
+        let pause = if self.has_next_request { pause } else { pause.max(now.saturating_sub(until)) };
         let (log, other, since) = (&model.server(leader).log, &model.server(peer).log, at(since));
         let next = format!("the leader waited up to {} ms after each reply", pause.as_millis());
         if !rejected {
@@ -343,7 +344,7 @@ impl CatchUp {
             let common = (0..last.index).rev().find(is_common);
             let left = common.map_or(String::new(), |common| format!(", with {} more to go", last.index - common));
             format!("as prev moved back entry by entry from {} to {}{left}", first.index, last.index)
-        } else if first == last {
+        } else if has_one_prev {
             format!("each with entry {} as prev", of_term(last))
         } else {
             let (first, last) = (of_term(first), of_term(last));
@@ -353,7 +354,9 @@ impl CatchUp {
         let lacks_snapshot = last.index > 0 && last == log.base && !other.contains(last);
         let helps = if lacks_snapshot {
             format!("{peer} needs entries that exist only in {leader}'s snapshot, which requires an InstallSnapshot")
-        } else if first == last {
+        } else if has_one_prev && other.contains(last) {
+            format!("{peer}'s log contains that entry")
+        } else if has_one_prev {
             "the leader must retry with an earlier entry (Leaders.3)".to_owned()
         } else {
             format!("{next} (Leaders.3)")
@@ -437,7 +440,7 @@ mod tests {
         );
         run.expect_reason("NoLeader", &[count, last, "S0 and S1 both requested votes every 100 ms"]);
         let reason = run.liveness.why(&run.cluster.model, run.cluster.moment, run.cluster.moment, &ALL);
-        assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has requested votes since 0.303s", true));
+        assert_eq!((reason.text.as_str(), reason.is_idle), ("no server has started an election since 0.303s", true));
     }
 
     /// Shows that the diagnosis names a follower whose election timer is off, or has expired without effect.
@@ -487,7 +490,8 @@ mod tests {
             &[
                 "servers started 3 elections, in terms 1 to 3",
                 "3 leaders were elected, most recently at 0.603s for term 3, but there is no leader now",
-                "candidates had not heard from a leader for 50 to 150 ms",
+                "in 2 of 3 elections, the candidate had not heard from a leader for 50 to 150 ms; in the rest, it had \
+                 heard from none since it started",
             ],
         );
         run.shows(&view(S0, 3, &[]).leads());
@@ -630,7 +634,7 @@ mod tests {
         assert_eq!(run.liveness.why_silent(S0, run.cluster.moment), None);
         run.cluster.moment += Duration::from_secs(1);
         let silent = run.liveness.why_silent(S0, run.cluster.moment);
-        assert_eq!(silent.as_deref(), Some("it has sent no messages since 0.054s, not even heartbeats"));
+        assert_eq!(silent.as_deref(), Some("it has sent no AppendEntries since 0.054s, not even heartbeats"));
         assert!(run.why().1.starts_with("S0 leads term 1\nit has sent nothing to S1 since 0.054s"), "{}", run.why().1);
         run.liveness.begin_life(S0);
         assert_eq!(run.liveness.why_silent(S0, run.cluster.moment), None, "it has restarted");
@@ -659,5 +663,71 @@ mod tests {
         run.cluster.moment -= Duration::from_millis(51); // As on OS threads.
         run.replicates(11, id(1, 7), &[1], false);
         assert!(run.why().1.contains("waited up to 0 ms after each reply"), "{}", run.why().1);
+    }
+
+    #[test]
+    fn elections_of_other_servers_do_not_hide_a_candidacy_2a() {
+        let mut run = Run::new();
+        run.campaigns(S0, 20);
+        (1..=8).for_each(|term| run.campaigns(S1, term));
+        run.campaigns(S0, 20);
+        assert!(run.why().1.starts_with("servers started 9 elections, in terms 1 to 20"), "{}", run.why().1);
+        let of_one = run.liveness.why(&run.cluster.model, Duration::ZERO, run.cluster.moment, &[S0, S2]).text;
+        assert!(of_one.starts_with("these servers started only one election, in term 20"), "{of_one}");
+    }
+
+    #[test]
+    fn a_custom_rpc_may_be_a_request_for_votes_2a() {
+        let mut run = Run::new();
+        run.cluster.model.other_calls.insert((S0, S1), Duration::ZERO);
+        run.expect_reason("NoLeader", &["no server ever requested votes, except perhaps in pre-votes or custom RPCs"]);
+    }
+
+    #[test]
+    fn a_leader_outside_the_awaited_servers_is_not_denied_2b() {
+        let mut run = Run::new();
+        run.says(1, S0, S1, true, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])));
+        run.shows(&view(S2, 2, &[]).leads());
+        let text = run.liveness.why(&run.cluster.model, Duration::ZERO, run.cluster.moment, &[S0, S1]).text;
+        assert!(text.ends_with("for term 1"), "{text}");
+    }
+
+    #[test]
+    fn the_wait_after_a_reply_lasts_until_the_next_request_or_until_now_2b() {
+        let mut run = Run::new();
+        run.shows(&view(S0, 1, &[1; 9]).leads());
+        run.replicates(10, id(0, 0), &[1], true);
+        let lost = append(1, S0, id(1, 1), &[1]);
+        (11..15).for_each(|call| run.says(call, S0, S2, true, RaftMessage::AppendEntries(&lost)));
+        assert!(run.why().1.contains("waited up to 50 ms"), "{}", run.why().1);
+        run.replicates(15, id(1, 1), &[1], true);
+        run.cluster.moment += Duration::from_millis(200);
+        assert!(run.why().1.contains("waited up to 200 ms"), "{}", run.why().1);
+    }
+
+    #[test]
+    fn accepted_entries_are_counted_in_any_order_of_replies_2b() {
+        let mut run = Run::new();
+        run.shows(&view(S0, 1, &[1; 9]).leads());
+        run.replicates(10, id(1, 2), &[1, 1], true);
+        run.replicates(11, id(0, 0), &[1, 1], true);
+        let text = run.why().1;
+        assert!(text.contains("accepted 4 entries") && text.contains("with 5 remaining"), "{text}");
+    }
+
+    #[test]
+    fn a_leader_is_told_to_back_up_only_if_it_never_has_and_prev_is_missing_2b() {
+        let text = |log: &[Term], prevs: [Index; 3]| {
+            let mut run = Run::new();
+            run.shows(&view(S0, 1, &[1; 9]).leads());
+            run.shows(&view(S2, 1, log));
+            (10..).zip(prevs).for_each(|(call, prev)| run.replicates(call, id(1, prev), &[1], false));
+            run.why().1
+        };
+        assert!(text(&[], [8, 8, 8]).contains("must retry"));
+        let has_prev = text(&[1; 8], [8, 8, 8]);
+        assert!(has_prev.contains("each with") && !has_prev.contains("must retry"), "{has_prev}");
+        let returns = text(&[], [8, 5, 8]);
+        assert!(!returns.contains("each with") && !returns.contains("must retry"), "{returns}");
     }
 }
