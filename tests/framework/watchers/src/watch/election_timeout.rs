@@ -20,6 +20,7 @@
 //! named TimeoutNow (§3.10) permits one early election.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use labsim::sync::last_section;
@@ -38,6 +39,8 @@ use testbed::check::{Code, Finding};
 const EARLY: Duration = Duration::from_millis(5);
 /// The tolerance for an election that starts too late, because a thread may wait to be scheduled, or for a lock.
 const LATE: Duration = Duration::from_millis(60);
+/// The most events that a guess lists as possible resets of the timer. A longer list would not narrow the search.
+const SUSPECTS_MAX: usize = 3;
 
 /// A check that reports an election that starts before the server's election timeout has passed, or long after it.
 #[derive(Debug, Default)]
@@ -85,6 +88,8 @@ struct ServerState {
     /// When the server last rejected a request from the leader of an earlier term, and where it took the lock for that.
     /// A late election may be blamed on a timer reset there too.
     rejected_leader: Option<(Duration, Section)>,
+    /// The events since the server's last election at which it must not reset its timer, oldest first.
+    non_reasons: Vec<(Duration, &'static str)>,
     /// The highest term in any message that the server has received.
     received: Term,
     /// The highest term in any message that the server has sent or received.
@@ -139,6 +144,7 @@ impl Watcher for ElectionTimeout {
         state.shows_deadline(moment, view);
         if view.role == RoleName::Follower && diff.before.is_some_and(|before| before.term < view.term) {
             state.adopted = Some((moment, last_section()));
+            state.non_reasons.push((moment, "adopted a higher term"));
         }
         if diff.before.is_none() {
             // A crash undoes the candidacies that were not saved, and their terms come again.
@@ -160,6 +166,9 @@ impl Watcher for ElectionTimeout {
             state.received = state.received.max(event.term());
             if RequestSummary::read(&event.payload).is_some() {
                 self.arrived.insert(event.call, (event.at, event.term()));
+            } else if !state.reasons.is_empty() {
+                // A leader has no reasons to wait, so its many replies are not stored.
+                state.non_reasons.push((event.at, "received a reply"));
             }
             return Ok(());
         }
@@ -172,6 +181,7 @@ impl Watcher for ElectionTimeout {
             }
             RaftMessage::Vote(reply) if !reply.granted => {
                 self.arrived.remove(&event.call);
+                state.non_reasons.push((event.at, "denied a vote"));
                 return Ok(());
             }
             RaftMessage::Vote(_) => ("it granted a vote", model.vote(event)),
@@ -184,6 +194,8 @@ impl Watcher for ElectionTimeout {
         // A reply in a higher term goes to a leader that has been deposed. A vote was given in the term of its request.
         let Some((since, _)) = arrived.filter(|(_, term)| vote.is_some() || *term >= event.term()) else {
             state.rejected_leader = Some((event.at, last_section()));
+            // The second reply to a duplicated request has no arrival, and may go to the current leader.
+            state.non_reasons.extend(arrived.map(|_| (event.at, "rejected a leader from an earlier term")));
             return Ok(());
         };
         match state.reasons.back_mut() {
@@ -273,16 +285,10 @@ impl ServerState {
     }
 
     /// Looks for an event after `since` at which a server that shows no timer may have restarted it without a reason, so
-    /// that its election began at `moment`. Returns a guess for the report, and the source line of that event.
-    fn suspected_reset(&self, since: Duration, moment: Duration) -> Option<(String, Section)> {
-        // A timer that was restarted later than this would not have expired yet.
-        let latest = (moment + EARLY).saturating_sub(student().election_timeout().start);
-        let suspects =
-            [(self.adopted, "adopted a higher term"), (self.rejected_leader, "rejected a leader from an earlier term")];
-        let suspects = suspects.into_iter().filter_map(|(reset, what)| Some((reset?, what)));
-        let suspects = suspects.filter(|((when, _), _)| since < *when && *when <= latest);
-        let ((when, place), what) = suspects.max_by_key(|((when, _), _)| *when)?;
-        Some((format!("the server reset its timer when it {what} at {}, which is no reason to do so", at(when)), place))
+    /// that its election began at `moment`.
+    fn suspected_reset(&self, since: Duration, moment: Duration) -> Option<Reset> {
+        let suspects = [self.adopted, self.rejected_leader].into_iter().flatten();
+        suspects.filter(|(when, _)| since < *when && *when <= latest_reset(moment)).max_by_key(|(when, _)| *when)
     }
 
     #[cold]
@@ -303,6 +309,7 @@ impl ServerState {
         let last_moved = self.moved.take();
         let moved = before_candidacy.map_or(last_moved, |(_, moved)| moved);
         let due = self.due.take().and_then(Instant::since_start);
+        let non_reasons = std::mem::take(&mut self.non_reasons);
         let decided = moment.saturating_sub(EARLY + slack);
         let last = self.reasons.iter().rfind(|reason| reason.since <= decided).copied();
         let latest = self.reasons.iter().rfind(|reason| reason.at <= began).copied();
@@ -342,19 +349,36 @@ impl ServerState {
             }
             (None, Some(_)) => (String::new(), moved.and_then(|(_, place)| place)),
             (None, None) if is_late => {
-                let (suspicion, place) = self.suspected_reset(until + EARLY, moment).unzip();
-                guess = suspicion;
+                let (suspect, place) = self.suspected_reset(until + EARLY, moment).unzip();
+                let earliest = moment.saturating_sub(timeout.end + LATE + slack);
+                guess = suspect.and_then(|suspect| guess_reset(&non_reasons, suspect, earliest..=latest_reset(moment)));
                 (String::new(), place.flatten())
             }
             (None, None) => (String::new(), section),
         };
         let (start, end) = (timeout.start.as_millis(), timeout.end.as_millis());
         let finding = Finding::of(code, me, moment).term(term).actual(millis(waited)).expected(millis(limit));
-        let mut finding =
-            finding.subject(what).since(last.since).place(place.or(candidacy)).evidence(again.map(|(moved, _)| moved));
+        let cited = if code == Code::ElectionTooEarly { Some(reported.at) } else { again.map(|(moved, _)| moved) };
+        let mut finding = finding.subject(what).since(last.since).place(place.or(candidacy)).evidence(cited);
         finding.guess = guess;
         Err(finding.detail(format!(" (raft::ELECTION_TIMEOUT is {start} to {end} ms){seen}")))
     }
+}
+
+/// Returns the latest time at which a timer can have been reset, if it has expired by `moment`.
+fn latest_reset(moment: Duration) -> Duration {
+    (moment + EARLY).saturating_sub(student().election_timeout().start)
+}
+
+/// Lists all `events` in the `period` in which a reset of the timer would explain a late election, since nothing tells
+/// them apart. Returns `None` if they are too many, or do not include the event at `suspect`, which the report marks.
+fn guess_reset(events: &[(Duration, &str)], suspect: Duration, period: RangeInclusive<Duration>) -> Option<String> {
+    let fitting = Vec::from_iter(events.iter().filter(|(when, _)| period.contains(when)));
+    if fitting.len() > SUSPECTS_MAX || fitting.iter().all(|(when, _)| *when != suspect) {
+        return None;
+    }
+    let listed = Vec::from_iter(fitting.iter().map(|(when, what)| format!("{what} at {}", at(*when))));
+    Some(format!("the server reset its timer when it {}, which is no reason to do so", listed.join(", or ")))
 }
 
 #[cfg(test)]
@@ -620,5 +644,39 @@ mod tests {
         };
         assert!(message(400).contains("it rejected a leader from an earlier term at 0.400s"), "{}", message(400));
         assert!(!message(600).contains("rejected"), "{}", message(600));
+    }
+
+    #[test]
+    fn a_late_election_names_all_events_that_fit_or_none_2a() {
+        let message = |others: &[Event]| {
+            let steps = [&[Starts(0), Heard(50, 2, 2), Heard(300, 1, 2)], others, &[Begins(750, 3)]].concat();
+            judged(&steps).expect_err("700 ms are too many").message
+        };
+        let all = message(&[Other(350, 2), Answer(400, 2), Other(600, 2)]);
+        let fitting = "when it rejected a leader from an earlier term at 0.300s, or denied a vote at 0.350s, or \
+             received a reply at 0.400s, which";
+        assert!(all.contains(fitting), "{all}");
+        let too_many = message(&[Other(350, 2), Other(360, 2), Other(370, 2)]);
+        assert!(!too_many.contains("guess"), "{too_many}");
+    }
+
+    #[test]
+    fn an_event_more_than_a_timeout_before_a_late_election_is_not_suspected_2a() {
+        let steps = [Starts(0), Heard(50, 2, 2), Heard(300, 1, 2), Begins(2000, 3)];
+        let message = judged(&steps).expect_err("1950 ms are too many").message;
+        assert!(!message.contains("guess"), "{message}");
+    }
+
+    #[test]
+    fn an_early_election_cites_the_event_that_it_is_measured_from_2a() {
+        let rows: [(&[Event], u64); 4] = [
+            (&[Starts(10), Begins(200, 1)], 10),
+            (&[Starts(0), Begins(300, 1), Begins(400, 2)], 300),
+            (&[Starts(0), Asked(200, 1, true), Begins(300, 2)], 200),
+            (&[Starts(0), Heard(197, 1, 1), Heard(297, 1, 1), Begins(300, 2)], 297),
+        ];
+        for (steps, cited) in rows {
+            assert_eq!(judged(steps).expect_err("it is early").moments, [Duration::from_millis(cited)]);
+        }
     }
 }
