@@ -3,8 +3,8 @@
 //!
 //! A vote counts as granted when the reply is sent, even if the reply is then lost. This check therefore detects a
 //! leader that too few servers voted for, but not one that took over before enough votes had reached it. If the
-//! candidate received votes from another term that would complete its majority, the watcher concludes that the
-//! candidate counted them, and reports StaleReply.
+//! candidate received votes from another term that would complete its majority, the candidate may have counted
+//! them, and the watcher reports StaleReply.
 //!
 //! Conversely, a candidate that receives votes from a majority must become the leader. If it times out and starts
 //! another election instead, its vote threshold is too high. This check counts only the votes that the candidate has
@@ -38,11 +38,21 @@ pub struct Quorum {
     received: BTreeMap<(Term, ServerId), BTreeMap<ServerId, Duration>>,
     /// The late votes that are not in `received` yet, because their candidates may have given up those calls.
     doubtful: Vec<DoubtfulVote>,
-    /// For each server, the term of its latest election, and the servers whose votes for another term have reached it
-    /// since. They show whether a leader has won by counting stale votes.
-    late: ServerMap<(Term, BTreeSet<ServerId>)>,
+    /// For each server, the stale votes in its latest election. They show whether it may have won by counting them.
+    late: ServerMap<StaleVotes>,
     /// The term and id of each leader whose votes were already checked, so that each is checked only once.
     leaders: BTreeSet<(Term, ServerId)>,
+}
+
+/// The votes for another term that have reached a candidate since it began an election.
+#[derive(Debug, Default)]
+struct StaleVotes {
+    /// The term of that election.
+    election: Term,
+    /// For each voter, the term of its last stale vote, and when that vote arrived.
+    arrivals: BTreeMap<ServerId, (Term, Duration)>,
+    /// True if the last vote to reach the candidate was stale.
+    is_last: bool,
 }
 
 #[derive(Debug)]
@@ -81,9 +91,9 @@ impl Watcher for Quorum {
             return Ok(());
         }
         if let RaftMessage::RequestVote(args) = event.payload
-            && self.late.get(event.from).is_none_or(|(election, _)| *election < args.term)
+            && self.late.get(event.from).is_none_or(|late| late.election < args.term)
         {
-            self.late.insert(event.from, (args.term, BTreeSet::new()));
+            self.late.insert(event.from, StaleVotes { election: args.term, ..StaleVotes::default() });
         }
         self.count(model, event);
         if !event.is_a_leaders() {
@@ -145,16 +155,22 @@ impl Quorum {
                 .rule(rule)
                 .subject(format!("won the election for term {term} {how}")));
         }
-        if let Some((_, late)) = self.late.get(leader).filter(|(election, _)| *election == term) {
-            voters.extend(late);
-        }
         let count = own.configuration.members().count();
         let finding = |code| finding(code).expected(count as u64 / 2 + 1).subject(count);
-        Err(if own.by_majority(|server| voters.contains(&server)) {
-            finding(Code::StaleVotesCounted).guess("the candidate counts late votes from another term")
-        } else {
-            finding(Code::TooFewVotes)
-        })
+        let completes_majority = |late: &StaleVotes| {
+            own.by_majority(|server| voters.contains(&server) || late.arrivals.contains_key(&server))
+        };
+        let Some(late) = self.late.get(leader).filter(|late| late.election == term && completes_majority(late)) else {
+            return Err(finding(Code::TooFewVotes));
+        };
+        let mut finding = finding(Code::StaleVotesCounted);
+        for (voter, (asked, arrival)) in late.arrivals.iter().filter(|(voter, _)| !voters.contains(voter)) {
+            finding = finding.detail(format!("; {voter}'s vote for term {asked} arrived at {}", at(*arrival)));
+            finding.moments.push(*arrival);
+        }
+        // A stale vote may have been dropped, or left unread in a channel. If a valid vote came after it, a threshold that
+        // is too low explains the win just as well.
+        Err(finding.guess_if(late.is_last, "the candidate counts late votes from another term"))
     }
 
     /// Checks a server that starts an election. Reports it if it already had a majority of votes in its previous
@@ -187,7 +203,9 @@ impl Quorum {
             let subject = format!("started another election despite winning a majority in term {term}");
             return Err(finding.subject(subject).detail(format!("; {why}")));
         }
-        let subject = format!("{count} of {} votes in term {term}, including its own", model.count());
+        // The count omits the votes that the candidate may not have seen.
+        let at_least = if count < model.count() { "at least " } else { "" };
+        let subject = format!("{at_least}{count} of {} votes in term {term}, including its own", model.count());
         let finding = Finding::of(Code::MajorityNotUsed, me, moment).term(next).actual(count as u64).subject(subject);
         let why = format!("; it should have become the leader by {}", at(last));
         Err(finding.since(last).detail(why).evidence([last, moment]))
@@ -206,10 +224,11 @@ impl Quorum {
                 receipt => self.doubtful.push(DoubtfulVote { election, voter: event.from, at: event.at, receipt }),
             }
         }
-        if let Some((election, late)) = self.late.get_mut(event.to)
-            && asked != *election
-        {
-            late.insert(event.from);
+        if let Some(late) = self.late.get_mut(event.to) {
+            late.is_last = asked != late.election;
+            if late.is_last {
+                late.arrivals.insert(event.from, (asked, event.at));
+            }
         }
     }
 }
@@ -277,7 +296,7 @@ mod tests {
         let message = again(3, &[(S1, 5)]).expect("two of three are a majority");
         assert!(
             message.contains(
-                "although it had won 2 of 3 votes in term 3, including its own; it should have become the leader by "
+                "although it had won at least 2 of 3 votes in term 3, including its own; it should have become the leader"
             ),
             "{message}"
         );
@@ -352,5 +371,41 @@ mod tests {
             outcome.result.unwrap()
         };
         assert!(is_reported(true) && !is_reported(false));
+    }
+
+    /// Returns the finding when S0, one of five servers without views, leads term 3 after these votes have reached it,
+    /// 10 ms apart. Each has a voter and the term of the request. All replies carry term 2.
+    fn win_after(votes: &[(ServerId, Term)]) -> Violation {
+        let (mut cluster, mut watcher) = (Cluster::new(5), Quorum::default());
+        (cluster.model, cluster.moment) = (ClusterModel::new(5), Duration::ZERO);
+        let asks = request_vote(3, S0, id(0, 0));
+        watcher.hear(&cluster.model, &message_event(0, 1, true, RaftMessage::RequestVote(&asks))).unwrap();
+        for (voter, term) in votes {
+            let call = cluster.ask(S0, *voter, RaftMessage::RequestVote(&request_vote(*term, S0, id(0, 0))));
+            cluster.moment += Duration::from_millis(10);
+            let granted = test_fixtures::vote(2);
+            for leaves in [true, false] {
+                let reply = cluster.message_event(call, *voter, S0, leaves, RaftMessage::Vote(&granted));
+                watcher.hear(&cluster.model, &reply).unwrap();
+            }
+        }
+        cluster.moment += Duration::from_millis(10);
+        cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap_err()
+    }
+
+    #[test]
+    fn a_vote_belongs_to_the_term_of_its_request_2a() {
+        let broken = win_after(&[(S1, 3)]);
+        assert!(broken.rule == Some("Candidates.2") && broken.message.contains("only 2 of 5"), "{}", broken.message);
+    }
+
+    #[test]
+    fn a_stale_vote_is_suspected_only_if_it_was_the_last_before_the_win_2a() {
+        let stale_last = win_after(&[(S1, 3), (S2, 2)]);
+        assert!(stale_last.message.contains("guess"), "{}", stale_last.message);
+        let valid_last = win_after(&[(S2, 2), (S1, 3)]);
+        let fact = "including its own; S2's vote for term 2 arrived at 0.010s";
+        assert!(valid_last.message.ends_with(fact), "{}", valid_last.message);
+        assert!(valid_last.moments.contains(&Duration::from_millis(10)));
     }
 }
