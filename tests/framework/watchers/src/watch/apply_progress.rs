@@ -33,8 +33,8 @@ struct Handed {
     entries: u32,
     /// The last index in the server's snapshot.
     base: Index,
-    /// The time since which committed entries wait for delivery, and the last applied index at that time.
-    waits: Option<(Duration, Index)>,
+    /// The time since which committed entries wait for delivery, and the last applied and the commit index at that time.
+    waits: Option<(Duration, Index, Index)>,
 }
 
 impl Watcher for ApplyProgress {
@@ -72,8 +72,8 @@ impl ApplyProgress {
             handed.waits = None;
             return Ok(());
         }
-        let Some((since, _)) = handed.waits.filter(|(_, applied)| *applied == last_applied) else {
-            handed.waits = Some((moment, last_applied));
+        let Some((since, _, committed)) = handed.waits.filter(|(_, applied, _)| *applied == last_applied) else {
+            handed.waits = Some((moment, last_applied, commit_index));
             return Ok(());
         };
         if moment < since + PATIENCE + 10 * model.slack() + AN_ENTRY * handed.entries {
@@ -81,7 +81,7 @@ impl ApplyProgress {
         }
         handed.waits = None;
         let finding =
-            Finding::of(Code::ApplyLate, me, moment).index(commit_index).actual(last_applied).expected(commit_index);
+            Finding::of(Code::ApplyLate, me, moment).index(commit_index).actual(last_applied).expected(committed);
         let finding = finding.since(since).place(model.server(me).sections.commit).evidence([since, moment]);
         Err(finding.notes(threads::notes(model.group.node(me))).by_omission())
     }
@@ -157,5 +157,11 @@ mod tests {
         applying.judge(&known(), &view(S1, 1, &[1; 9]).commits(9002), Duration::from_millis(6000)).unwrap();
         applying.begin_life(&ClusterModel::new(2), S1, Duration::ZERO);
         applying.judge(&known(), &view(S1, 1, &[1; 9]).commits(9002), Duration::from_millis(9000)).unwrap();
+    }
+
+    #[test]
+    fn a_late_apply_names_the_commit_index_from_when_the_wait_began_2b() {
+        let broken = judged(&[(100, 4, 3), (600, 7, 3), (1200, 9, 3)]).unwrap_err();
+        assert!(broken.message.starts_with("S1 knew at 0.100s that index 4 was committed"), "{}", broken.message);
     }
 }

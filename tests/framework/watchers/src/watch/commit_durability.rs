@@ -46,7 +46,10 @@ fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Durati
         let is_durable = |own: &ActiveConfiguration| own.by_majority(|server| is_among(&have, server));
         if !is_durable(model.in_force_before(by)) && !is_durable(model.in_force(by)) {
             let colon = if have.is_empty() { "" } else { ": " };
-            let detail = format!("{colon}{} (a majority is {})", names(&have), model.majority());
+            // After a membership change, a majority is no longer one of all the servers.
+            let majority =
+                if model.has_changes() { String::new() } else { format!(" (a majority is {})", model.majority()) };
+            let detail = format!("{colon}{}{majority}", names(&have));
             return Err(finding(Code::CommitNotDurable)
                 .actual(have.len() as u64)
                 .subject(model.count())

@@ -87,12 +87,13 @@ fn differs(
 /// Explains why a follower has committed a wrong entry, from the AppendEntries that it is answering. Returns the most
 /// specific finding code, with the explanation.
 fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
-    for open in model.server(view.server).open.iter().rev().filter(|open| open.asked.term() == view.term) {
+    let server = model.server(view.server);
+    for open in server.open.iter().rev().filter(|open| open.asked.term() == view.term) {
         let RequestSummary::Append { prev, last, .. } = open.asked else { continue };
         let (code, what, lacks) = if !open.could_accept {
             (Code::CommitAfterGap, "follows", prev)
         } else if open.had_last.is_none() {
-            (Code::CommitOfConflict, "ends with", last)
+            (Code::CommitOfConflict, "contains", open.lacks(&server.log).unwrap_or(last))
         } else {
             continue;
         };
@@ -142,18 +143,21 @@ fn judge_by(
         if let Some((rule, how)) = model.miscount(me, members, |member| member == me || stored(member) >= index) {
             return Err(finding(Code::WrongMajority).rule(rule).subject(format!("committed index {index} {how}")));
         }
-        let mut confirmed: Vec<(Index, ServerId)> = model.peers(me).map(|peer| (stored(peer), peer)).collect();
+        let mut confirmed: Vec<(Index, ServerId)> =
+            model.peers(me).map(|peer| (server.confirmed(term, peer), peer)).collect();
         shared_sort::by_key(&mut confirmed, |pair| std::cmp::Reverse(*pair));
         let (code, guess) = why_no_majority(model, me, term, index);
-        let list: Vec<String> = confirmed.iter().map(|(stored, peer)| format!("{peer} up to {stored}")).collect();
-        let copies = 1 + confirmed.iter().filter(|(stored, _)| *stored >= index).count();
+        let list: Vec<String> = confirmed.iter().map(|(last, peer)| format!("{peer} up to {last}")).collect();
+        let copies = 1 + model.peers(me).filter(|peer| stored(*peer) >= index).count();
         let voters = members.configuration.old_and_new().0.len();
         let needed = voters / 2 + 1;
         let is_half = copies * 2 == voters && !model.has_changes();
         let half = if is_half { "; exactly half of the servers is not a majority" } else { "" };
         let detail = format!("; acknowledged in this term: {}{half}", list.join(", "));
         let mut finding = finding(code).actual(copies as u64).expected(needed as u64).detail(detail);
-        finding.guess = guess.map(str::to_owned);
+        // A correct next index may be ahead too, so it is no suspect if a low threshold explains the commit.
+        let is_ambiguous = is_half && code == Code::CommitByNextIndex;
+        finding.guess = guess.filter(|_| !is_ambiguous).map(str::to_owned);
         return Err(finding);
     }
     let majority = majority.min(server.log.last().index);
@@ -167,7 +171,7 @@ fn judge_by(
         let others = model.peers(me).filter(|peer| stored(*peer) >= index).count();
         return Err(finding(Code::OwnUnsavedEntryCounted)
             .actual(others as u64)
-            .detail(": the disk was not synced after the append"));
+            .detail(": no write was synced after the append"));
     }
     Ok(())
 }
@@ -382,5 +386,37 @@ mod tests {
         let mut silent = cluster(3, 0);
         silent.save(&view(S1, 2, &[1, 2, 2]));
         assert_eq!(rule(&mut silent, &view(S0, 2, &[1, 2, 2]).leads().commits(3)), None, "it shows no match index");
+    }
+
+    #[test]
+    fn the_next_index_is_not_suspected_if_exactly_half_explains_the_commit_2b() {
+        let mut cluster = Cluster::new(4);
+        let mut leads = view(S0, 2, &[2]).leads().believes(&[(S1, 1), (S2, 0)]);
+        leads.progress[1].next = 2;
+        cluster.save(&leads);
+        cluster.confirm(S0, S1, 2, id(2, 1));
+        let (_, message) = judged(&mut cluster, &leads.commits(1)).unwrap_err();
+        assert!(message.ends_with("is not a majority"), "{message}");
+    }
+
+    #[test]
+    fn a_copy_without_a_reply_is_not_called_acknowledged_2b() {
+        let mut cluster = Cluster::new(5);
+        let leads = view(S0, 2, &[2]).leads();
+        cluster.save(&leads);
+        cluster.save(&view(S1, 2, &[2]));
+        cluster.confirm(S0, S1, 2, id(0, 0));
+        let (_, message) = judged(&mut cluster, &leads.commits(1)).unwrap_err();
+        assert!(message.contains("S1 up to 0"), "{message}");
+    }
+
+    #[test]
+    fn a_kept_conflict_names_the_entry_that_is_missing_2b() {
+        let mut cluster = cluster(3, 3);
+        judged(&mut cluster, &view(S0, 2, &[1, 2, 2]).leads().commits(3)).unwrap();
+        cluster.publish(&view(S1, 2, &[1, 1]));
+        cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(2, S0, id(1, 1), &[2, 2])));
+        let (_, message) = judged(&mut cluster, &view(S1, 2, &[1, 1, 2]).commits(3)).unwrap_err();
+        assert!(message.ends_with("entry 2 of term 2, which is not in its log"), "{message}");
     }
 }

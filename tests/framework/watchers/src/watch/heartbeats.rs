@@ -54,7 +54,7 @@ fn silent(
     let server = model.server(leader);
     let finding = if model.has_changes() && server.progress.iter().all(|of| of.server != peer) {
         let (rule, why) = model.other_configuration(leader);
-        let subject = format!("is the leader but has sent nothing to {peer}");
+        let subject = format!("is the leader but has sent no AppendEntries to {peer}");
         Finding::of(Code::MemberNeglected, leader, moment)
             .rule(rule)
             .subject(subject)
@@ -179,7 +179,7 @@ mod tests {
         let one: Vec<_> = every(S1, 100).chain([(100, S2)]).collect();
         let (millis, message) = silence(&one, None).expect("S2 hears nothing after 0.1 s");
         assert_eq!(millis, 100 + limit);
-        assert!(message.contains("it sent nothing to S2 from 0.1"), "{message}");
+        assert!(message.contains("it sent no AppendEntries to S2 from 0.1"), "{message}");
         assert_eq!(silence(&one, Some(view(S0, 4, &[]))), None, "it has stepped down");
     }
 

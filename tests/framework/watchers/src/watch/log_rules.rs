@@ -53,18 +53,7 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
         }
         (Code::SuffixDropped, format!("the log contained the snapshot's last entry, {}", base.index))
     } else {
-        let asked = open().rev().find_map(|open| match open.asked {
-            RequestSummary::Append { term, prev, .. } => Some((term, prev.index, open.terms.len())),
-            _ => None,
-        });
-        let why = match asked {
-            Some((term, prev, count)) => format!(
-                "there was no conflict with the AppendEntries it was handling (term {term}, prev {prev}, {count} \
-                 entries)"
-            ),
-            None => "it was not handling an AppendEntries".to_owned(),
-        };
-        (Code::EntriesRemoved, why)
+        (Code::EntriesRemoved, why_not_removable(&model.server(me).open, term, first, removed))
     };
     let entries = if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") };
     Err(Finding::of(code, me, moment)
@@ -73,6 +62,26 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
         .subject(entries)
         .detail(format!(": {why}"))
         .evidence([moment]))
+}
+
+/// Says why the last AppendEntries among the requests `open` does not let a server in `term` remove the entries `removed`,
+/// which begin at `first`.
+fn why_not_removable(open: &[PendingRequest], term: Term, first: Index, removed: &[Shown]) -> String {
+    let request = open.iter().rev().find_map(|open| match open.asked {
+        RequestSummary::Append { term, prev, .. } => Some((open, term, prev)),
+        _ => None,
+    });
+    let Some((open, asked, prev)) = request else { return "it was not handling an AppendEntries".to_owned() };
+    let conflicts = |id: &EntryId| item_after(removed, first - 1, id.index).is_some_and(|entry| entry.term != id.term);
+    let request = "the AppendEntries it was handling";
+    match std::iter::once(prev).chain(open.brought()).find(conflicts) {
+        None => {
+            let (prev, count) = (prev.index, open.terms.len());
+            format!("there was no conflict with {request} (term {asked}, prev {prev}, {count} entries)")
+        }
+        Some(_) if asked != term => format!("{request} was from term {asked}, but its own term was {term}"),
+        Some(conflict) => format!("the first conflict with {request} was at index {}", conflict.index),
+    }
 }
 
 /// Reports a new log entry that no leader has sent, and that the server had no right to create.
@@ -378,6 +387,24 @@ mod tests {
             let diff = cluster.publish(&after);
             let finding = adds(&cluster.model, &diff, &after, cluster.moment).err();
             assert_eq!(finding.and_then(rule_id), rule, "it has sent and heard nothing");
+        }
+    }
+
+    #[test]
+    fn a_conflict_that_does_not_justify_a_removal_is_not_denied_2b() {
+        let rows = [
+            (append(3, S0, id(1, 1), &[1]), "there was no conflict"),
+            (append(3, S0, id(1, 2), &[3]), "the first conflict with the AppendEntries it was handling was at index 3"),
+            (append(2, S0, id(1, 1), &[2]), "was from term 2, but its own term was 3"),
+        ];
+        for (request, why) in rows {
+            let mut cluster = Cluster::new(2);
+            cluster.publish(&view(S1, 2, &[1, 1, 2, 2]));
+            cluster.ask(S0, S1, RaftMessage::AppendEntries(&request));
+            let after = view(S1, 3, &[1]);
+            let diff = cluster.publish(&after);
+            let finding = removes(&cluster.model, &diff, &after, cluster.moment).unwrap_err();
+            assert!(finding.detail.contains(why), "{}", finding.detail);
         }
     }
 }

@@ -84,14 +84,18 @@ fn roles(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> 
     }
     let vote = last_view.voted_for.map_or("had not voted".to_owned(), |candidate| format!("had voted for {candidate}"));
     let own = last_view.term;
-    let guess = if role == RoleName::Candidate {
-        "the request is built outside the critical section that starts the election, or it is a pre-vote, which needs a \
-         separate RPC"
-    } else {
-        "the message is built outside the critical section that checks the role and the term"
-    };
     let finding = finding(code).actual(term).expected(own).detail(format!(": it was in term {own} and {vote}"));
-    Err(finding.guess(guess))
+    Err(if role == RoleName::Candidate {
+        let has_started_election = (own, last_view.voted_for) == (term, Some(me));
+        finding.guess_if(
+            !has_started_election,
+            "the request is built outside the critical section that starts the election, or it is a pre-vote, which \
+             needs a separate RPC",
+        )
+    } else {
+        let has_led = server.roles.values().any(|role| *role == RoleName::Leader);
+        finding.guess_if(has_led, "the message is built outside the critical section that checks the role and the term")
+    })
 }
 
 /// Reports a request that misdescribes its sender's log, such as a RequestVote with a wrong last entry. The check is
@@ -151,7 +155,8 @@ fn logs(model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         |code| Finding::of(code, me, event.at).peer(to).term(open.asked.term()).evidence([open.since, event.at]);
     Err(match (event.payload, open.asked) {
         (RaftMessage::Vote(reply), RequestSummary::Vote { last, .. }) if reply.granted && !open.could_accept => {
-            finding(Code::VoteForShorterLog).seen_entry(last).subject(of_term(log.last()))
+            let own = format!("its own log was more up to date ({})", of_term(log.last()));
+            finding(Code::VoteForShorterLog).seen_entry(last).subject(own)
         }
         (RaftMessage::Appended(reply), RequestSummary::Append { prev, .. }) if reply.success && !open.could_accept => {
             let finding = finding(Code::GapAccepted).due_entry(prev);
@@ -348,5 +353,21 @@ mod tests {
         assert_eq!(asked(id(1, 1), &[3, 3], &[&[1, 2, 3]]), Some("AppendEntries.3"), "it keeps what conflicts");
         assert_eq!(asked(id(1, 1), &[3], &[]), Some("AppendEntries.3"));
         assert_eq!(asked(id(2, 2), &[3], &[&[1, 2, 3], &[1, 2]]), None, "it was there for a moment");
+    }
+
+    #[test]
+    fn a_race_is_guessed_only_if_the_server_could_have_lost_one_2a() {
+        let has_guess = |shown: &[View], payload: RaftMessage<'_>| {
+            let mut cluster = Cluster::new(2);
+            shown.iter().for_each(|view| drop(cluster.publish(view)));
+            roles(&cluster.model, &cluster.message_event(1, S0, S1, true, payload)).unwrap_err().guess.is_some()
+        };
+        let (asks, heartbeat) = (request_vote(3, S0, id(0, 0)), append(3, S0, id(0, 0), &[]));
+        let (asks, heartbeat) = (RaftMessage::RequestVote(&asks), RaftMessage::AppendEntries(&heartbeat));
+        let follows = || view(S0, 3, &[]);
+        assert!(has_guess(&[view(S0, 2, &[]).leads(), follows()], heartbeat));
+        assert!(has_guess(&[follows()], asks));
+        assert!(!has_guess(&[follows()], heartbeat), "it has never led");
+        assert!(!has_guess(&[follows().votes_for(S0)], asks), "it has started this election");
     }
 }

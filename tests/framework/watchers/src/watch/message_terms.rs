@@ -211,9 +211,13 @@ impl Watcher for Terms {
                 return Err(finding(Code::AcceptsInPastTerm, sent).actual(asked));
             }
             let must_adopt = asked > term && (accepts || event.answers_a_leader());
-            if must_adopt && own.is_some_and(|own| own < asked) {
-                let code = if accepts { Code::AppendAcceptedInLowerTerm } else { Code::HigherTermNotAdopted };
-                return Err(finding(code, (asked, moment)).subject(request_of(event)).evidence([moment]));
+            if must_adopt && let Some(own) = own.filter(|own| *own < asked) {
+                let (code, actual) =
+                    if accepts { (Code::AppendAcceptedInLowerTerm, own) } else { (Code::HigherTermNotAdopted, term) };
+                return Err(finding(code, (asked, moment))
+                    .actual(actual)
+                    .subject(request_of(event))
+                    .evidence([moment]));
             }
             let before = model.open(me, event.call).map_or(0, |open| open.term_before);
             if must_adopt || term < before || term < sent.0.max(received.0) && own.is_some_and(|own| own > term) {
@@ -486,5 +490,16 @@ mod tests {
             let broken = watcher.hear(&ClusterModel::new(2), &late).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule);
         }
+    }
+
+    #[test]
+    fn a_server_that_stays_in_a_lower_term_is_reported_with_its_own_term_2a() {
+        let mut cluster = Cluster::new(2);
+        cluster.publish(&view(S0, 2, &[]));
+        let call = cluster.ask(S1, S0, RaftMessage::RequestVote(&request_vote(3, S1, id(0, 0))));
+        let granted = vote(0);
+        let reply = cluster.message_event(call, S0, S1, true, RaftMessage::Vote(&granted));
+        let message = Terms::default().hear(&cluster.model, &reply).unwrap_err().message;
+        assert!(message.ends_with("it stayed in term 2"), "{message}");
     }
 }

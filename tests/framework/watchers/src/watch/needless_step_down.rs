@@ -109,7 +109,9 @@ impl Watcher for RoleTransitions {
             return Err(finding.subject(&own.configuration).evidence([moment]));
         }
         let finding = Finding::of(Code::NeedlessStepDown, me, moment).term(led).subject(becomes).since(last);
-        Err(finding.detail(format!(", and a majority was still replying at {}", at(last))).evidence([moment]))
+        let has_had_replies = last > heard.since;
+        let contact = if has_had_replies { "a majority was still replying" } else { "it had only been elected" };
+        Err(finding.detail(format!(", and {contact} at {}", at(last))).evidence([moment]))
     }
 
     #[inline]
@@ -221,5 +223,13 @@ mod tests {
         let (mut answers, ms) = (Answers::default(), Duration::from_millis);
         [100, 900, 901, 902].into_iter().for_each(|at| answers.add(ms(at), false));
         assert_eq!([903, 911, 950].map(|at| answers.noticed_by(ms(at))), [100, 901, 902].map(|at| Some(ms(at))));
+    }
+
+    #[test]
+    fn a_leader_without_replies_is_not_said_to_have_had_any_2a() {
+        let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
+        cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
+        let message = cluster.show(&mut watcher, &view(S0, 3, &[])).unwrap_err().message;
+        assert!(!message.contains("replying"), "{message}");
     }
 }

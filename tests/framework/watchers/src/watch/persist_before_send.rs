@@ -189,7 +189,7 @@ impl Watcher for Persisted {
                 && !server.is_synced
                 && let Some(knows) = lacks(&server.disk, &server.log, promise)
             {
-                let finding = would_know(event, promise, &knows, "the disk was not synced after the change");
+                let finding = would_know(event, promise, &knows, "no write was synced after the change");
                 match promise {
                     Promise::Entry(id) if is_unpublished => {
                         self.notes.or_default(event.from).unsaved = Some((id, finding))

@@ -156,6 +156,8 @@ impl Watcher for RecoveryCheck {
                     self.asked.or_default(server).clear();
                     return Err(saved_late(event));
                 }
+                // Without a view, the restored vote is unknown.
+                let lacks = if knows.is_shown { lacks } else { format!("term {}", knows.disk.term) };
                 let finding =
                     would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk");
                 return Err(self.with_origin(finding, model, server, promise));

@@ -233,7 +233,7 @@ impl SendDeadline {
             let open =
                 sent.open.back().filter(|_| has_begun && !self.has_overlapped).map_or(String::new(), |(_, when)| {
                     format!(
-                        "; it sent heartbeats to other servers, but its call to {peer} at {} was still pending",
+                        "; it sent heartbeats to other servers, but its call to {peer} at {} had no reply",
                         at(*when)
                     )
                 });
@@ -336,7 +336,7 @@ mod tests {
     fn a_new_leader_sends_heartbeats_immediately_2a() {
         let broken = judged(&[(1, Sends(S1, 0))], 100).expect("S2 was sent nothing");
         assert_eq!(broken.rule, Some("Leaders.1"));
-        assert!(broken.message.contains("it had sent nothing to S2"), "{}", broken.message);
+        assert!(broken.message.contains("it had sent no AppendEntries to S2"), "{}", broken.message);
         assert_eq!(judged(&[(1, Sends(S1, 0))], 50), None, "it may be about to send it");
         assert_eq!(judged(&[(1, Sends(S1, 0)), (30, Sends(S2, 0))], 1000), None);
         assert!(judged(&[(1, Sends(S1, 0)), (90, Sends(S2, 0))], 1000).is_some(), "that was the next heartbeat");
@@ -447,6 +447,6 @@ mod tests {
     #[test]
     fn an_open_call_that_the_leader_does_not_wait_for_is_not_suspected_2a() {
         let late = first_heartbeat_after(90, 0).expect("nothing has delayed its threads");
-        assert!(!late.message.contains("was still pending"), "{}", late.message);
+        assert!(!late.message.contains("had no reply"), "{}", late.message);
     }
 }

@@ -250,7 +250,7 @@ mod tests {
         };
         let keeps = judged(&campaigns(4), false).expect("it is a candidate still");
         assert_eq!(keeps.rule, Some("AllServers.2"));
-        assert!(keeps.message.contains("should have become a follower when it adopted that term"), "{}", keeps.message);
+        assert!(keeps.message.contains("neither voted for itself nor requested votes"), "{}", keeps.message);
         assert_eq!(
             judged(&campaigns(4), true).and_then(|broken| broken.rule),
             Some("Candidates.1"),

@@ -51,7 +51,7 @@ impl Watcher for Monotone {
             let finding =
                 finding(if is_harmless { code } else { Code::OldSnapshotInstalled }).rule(Rule::InstallSnapshot5);
             let why = format!(
-                ": it installed a snapshot up to index {index}, although it had already committed index {known_already}"
+                ": it was handling a snapshot up to index {index}, and had already committed index {known_already}"
             );
             finding.index(index).detail(why).evidence([before.at, moment])
         });

@@ -251,7 +251,7 @@ fn a_vote_with_a_stale_term_is_named_and_is_a_reason_to_wait() {
     let headlines: Vec<_> = warnings.iter().map(Finding::headline).collect();
     assert_eq!(
         (headlines, end),
-        (vec!["S1 replied to a RequestVote from S0 with term 0, but its term was 1".to_owned()], None)
+        (vec!["S1 replied to a RequestVote from S0 with term 0, but it had already seen term 1".to_owned()], None)
     );
 }
 
@@ -520,7 +520,7 @@ fn a_late_election_without_a_deadline_leads_back_to_the_step_down() {
         [S1, S2].into_iter().for_each(|server| play.watchers.crashes(server));
         play.pass(200);
         play.show(view(S0, 1, &[]))?;
-        play.pass(2000);
+        play.pass(450);
         play.show(candidate(S0, 2))?;
         play.travel(1, S0, S1, RaftMessage::RequestVote(&request_vote(2, S0, id(0, 0))))
     });

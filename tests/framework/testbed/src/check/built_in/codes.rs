@@ -163,12 +163,12 @@ codes! {
     CommitOfOtherEntry = "commit-of-other-entry", Some(Rule::AppendEntries5), Safety, Safety,
         OTHER_COMMIT;
     FollowerCommitsFirst = "follower-commits-first", Some(Rule::AppendEntries5), Safety, Safety,
-        "{node} committed index {index}[ at {at}] as a follower|, but |no leader had committed it";
+        "{node} committed index {index}[ at {at}] without being the leader|, but |no leader had committed it";
     StaleVoteGranted = "stale-vote-granted", Some(Rule::RequestVote1), Safety, Safety,
         "{node} voted for {peer} in term {actual}[ at {at}]|, but |its own term was {expected}";
     VoteForShorterLog = "vote-for-shorter-log", Some(Rule::RequestVote2), Safety, Safety,
         "{node} voted in term {term}[ at {at}] for {peer}, whose last entry was {index} of term {actual}|, but \
-         |its own log was more up to date ({subject})";
+         |{subject}";
     VoteRefused = "vote-refused", Some(Rule::RequestVote2), Warning, Liveness,
         "{node} refused to vote for {peer} in term {term}[ at {at} (after another refusal at {since})]|, although \
          |it had not voted in that term";
@@ -192,15 +192,15 @@ codes! {
     AppendAcceptedInLowerTerm = "append-accepted-in-lower-term", Some(Rule::AllServers2), Safety, Safety,
         "{node} accepted {subject} from {peer} for term {expected}[ at {at}]|, but |it stayed in term {actual}";
     ReplyTermStale = "reply-term-stale", Some(Rule::AllServers2), Warning, Safety,
-        "{node} replied to {subject} from {peer}[ at {at}] with term {actual}|, but |its term was {expected}";
+        "{node} replied to {subject} from {peer}[ at {at}] with term {actual}|, but |it had already seen term {expected}";
     HigherTermIgnored = "higher-term-ignored", Some(Rule::AllServers2), Warning, Safety,
         "{node} was still {subject} term {actual}[ at {at}]|, although |{peer} had replied with term {expected}[ \
          at {since}]";
     HigherTermNotAdopted = "higher-term-not-adopted", Some(Rule::AllServers2), Warning, Safety,
         "{node} sent a message in term {actual}[ at {at}]|, although |it had seen term {expected}[ at {since}]";
     RoleKeptInNewTerm = "role-kept-in-new-term", Some(Rule::AllServers2), Warning, Safety,
-        "{node} was {subject} term {term}[ at {since}]|, but |it should have become a follower when it adopted that \
-         term";
+        "{node} was {subject} term {term}[ at {since}]|, but |it neither voted for itself nor requested votes in \
+         that term";
     TermsDisagree = "terms-disagree", Some(Rule::AllServers2), Failure, Liveness,
         "the servers disagree on the term: {node} is in term {actual}, but {peer} is in term {expected}";
     OldLeaderRemains = "old-leader-remains", Some(Rule::AllServers2), Failure, Safety,
@@ -215,7 +215,8 @@ codes! {
     CandidateWithoutOwnVote = "candidate-without-own-vote", Some(Rule::Candidates1), Safety, Safety,
         "{node} was {subject} term {term}[ at {since}]|, but |it did not vote for itself in that term";
     VoteRequestOfFollower = "vote-request-of-follower", Some(Rule::Candidates1), Warning, Safety,
-        "{node} requested votes in term {term}[ at {at}]|, but |it was never a candidate in that term";
+        "{node} requested votes in term {term}[ at {at}]|, but |it had not been a candidate in that term since it \
+         last started";
     VoteRequestWithoutCandidacy = "vote-request-without-candidacy", Some(Rule::Candidates1), Warning, Safety,
         "{node} requested {peer}'s vote for term {actual}[ at {at}]|, but |it was not a candidate in that term \
          (its own term was {expected})";
@@ -237,12 +238,14 @@ codes! {
         "{node}, a candidate in term {term}, did not start another election[ by {at}; its timer should have been \
          running since {subject} at {since}]";
     LeaderMessageOfNonLeader = "leader-message-of-non-leader", Some(Rule::Leaders1), Safety, Safety,
-        "{node} sent a message as the leader of term {term}[ at {at}]|, but |it was never the leader of that term";
+        "{node} sent a message as the leader of term {term}[ at {at}]|, but |it had not been the leader of that \
+         term since it last started";
     FirstHeartbeatLate = "first-heartbeat-late", Some(Rule::Leaders1), Warning, Liveness,
-        "{node} became the leader of term {term}[ at {since}]|, but [by {at} ]|it had sent nothing to {peer}";
+        "{node} became the leader of term {term}[ at {since}]|, but [by {at} ]|it had sent no AppendEntries to \
+         {peer}";
     HeartbeatLate = "heartbeat-late", Some(Rule::Leaders1), Warning, Liveness,
-        "{node} was the leader of term {term}|, but |it sent nothing to {peer}[ from {since} to {at}]< for an \
-         election timeout>";
+        "{node} was the leader of term {term}|, but |it sent no AppendEntries to {peer}[ from {since} to {at}]< for \
+         an election timeout>";
     EntryNotOfLeader = "entry-not-of-leader", Some(Rule::Leaders2), Safety, Safety,
         NEW_ENTRY;
     EntryDiffersFromOwn = "entry-differs-from-own", Some(Rule::Leaders3), Safety, Safety,
@@ -368,7 +371,7 @@ codes! {
     Deadlock = "deadlock", Some(Rule::Deadlock), Failure, Deadlock,
         "at least one thread can never resume";
     ThreadStuck = "thread-stuck", Some(Rule::Stuck), Failure, Stuck,
-        "thread `{thread}` is blocked forever";
+        "thread `{thread}` is stuck";
     MissedNotification = "missed-notification", Some(Rule::Stuck), Warning, Stuck,
         "thread `{thread}` was not notified when its condition became true";
     ApplyLate = "apply-late", Some(Rule::Stuck), Warning, Stuck,
@@ -544,7 +547,8 @@ codes! {
         "{node}'s service received a snapshot up to index {index}[ at {at}]|, but |it had already applied exactly \
          those entries";
     TimeoutNotRedrawn = "timeout-not-redrawn", Some(Rule::Candidates1), Warning, Liveness,
-        "{node} always waited {actual} ms between elections|, and |the other servers also reused their timeouts";
+        "{node} always waited {actual} ms between elections if no message arrived|, and |no other server was seen to \
+         vary its timeout";
     RestartVotesAgain = "restart-votes-again", Some(Rule::OneVotePerTerm), Safety, PromisedBeforePersisted,
         "{node} voted for S{expected} in term {term}[ at {since}]|, but |after a restart[ at {at}] it would also \
          vote for {peer}";

@@ -72,3 +72,14 @@ fn a_panic_after_an_accepted_gap_is_harm_with_a_view_too() {
     let harm = |violation| testbed::check::Harm::after(violation, &Finding::new(Code::Panic));
     assert!(violations.iter().find_map(harm).is_some(), "{violations:?}");
 }
+
+#[test]
+fn a_vote_against_an_acknowledged_entry_claims_nothing_about_the_log() {
+    let (_, end) = findings(Strictness::Lenient, |play| {
+        play.watchers = Watchers::new(3, None, Settings::default(), Arc::default()).without_disks();
+        grant(play, S0, 1, id(0, 0))?;
+        accept(play, S1, 1, id(0, 0), &[1])?;
+        grant(play, S2, 2, id(0, 0))
+    });
+    assert_eq!(end.unwrap().facts().unwrap()[1], "it had acknowledged entry 1 of term 1");
+}

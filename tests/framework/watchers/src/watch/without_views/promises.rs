@@ -66,7 +66,7 @@ impl Watcher for Promises {
             (RaftMessage::Vote(reply), RequestSummary::Vote { term, last, .. }) if reply.granted => {
                 if let Some((entry, since)) = binding.filter(|(entry, _)| last < *entry) {
                     let finding = Finding::of(Code::VoteForShorterLog, event.from, event.at).peer(event.to).term(term);
-                    let acknowledged = format!("acknowledged entry {}", of_term(entry));
+                    let acknowledged = format!("it had acknowledged entry {}", of_term(entry));
                     return Err(finding.seen_entry(last).subject(acknowledged).evidence([since, event.at]));
                 }
                 // A vote in a term that already has its leader decides nothing.
