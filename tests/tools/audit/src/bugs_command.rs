@@ -146,15 +146,17 @@ impl Bugs {
             print(&format!("{}\n", ShownHarm::HEADING));
         }
         let (mut searched, mut shown) = (0, 0);
-        for bug in bugs {
-            let (tests, program) = (tests_of(registry, bug)?, copy.build(bug, self.assertions())?);
-            if run_block(&program, &tests, 0, workers)?.detection.is_none_or(|it| it.finding.class() != Class::Safety) {
-                continue;
+        copy.build_each(bugs, self.assertions(), |bug, program| {
+            let program = program?;
+            let tests = tests_of(registry, bug)?;
+            if run_block(program, &tests, 0, workers)?.detection.is_none_or(|it| it.finding.class() != Class::Safety) {
+                return Ok(());
             }
-            let row = ShownHarm::of(&bug.name, &program, &tests, workers)?;
+            let row = ShownHarm::of(&bug.name, program, &tests, workers)?;
             print(&format!("{}\n", if self.json { serde_json::json!(row).to_string() } else { row.to_string() }));
             (searched, shown) = (searched + 1, shown + usize::from(row.harm.is_some()));
-        }
+            Ok(())
+        })?;
         if !self.json {
             print(&format!("found harm for {shown} of the {searched} bugs that violate a safety rule\n"));
         }
@@ -171,17 +173,18 @@ impl Bugs {
     ) -> Result<ExitCode, String> {
         let (copy, bar) = (ScratchCopy::open(root)?, progress_bar(bugs.len() as u64));
         let mut trials = Vec::new();
-        for bug in bugs {
+        copy.build_each(bugs, self.assertions(), |bug, program| {
             bar.set_message(bug.name.clone());
-            let (tests, program) = (self.chosen_tests(registry, bug)?, copy.build(bug, self.assertions())?);
-            for trial in TestTrial::of_each(bug, &program, &tests, seeds, self.workers())? {
+            let tests = self.chosen_tests(registry, bug)?;
+            for trial in TestTrial::of_each(bug, program?, &tests, seeds, self.workers())? {
                 if self.json {
                     bar.suspend(|| print(&format!("{}\n", serde_json::json!(trial))));
                 }
                 trials.push(trial);
             }
             bar.inc(1);
-        }
+            Ok(())
+        })?;
         bar.finish_and_clear();
         if !self.json {
             let rows = String::from_iter(TestYield::of_each(&trials).iter().map(|row| format!("{row}\n")));
@@ -195,12 +198,9 @@ impl Bugs {
     fn try_steps(&self, registry: &Registry, root: &Path, bugs: &[&Bug]) -> Result<ExitCode, String> {
         let (copy, workers) = (ScratchCopy::open(root)?, self.workers());
         let (mut tried, mut failed, mut warned) = (0, 0, 0);
-        for bug in bugs {
-            let steps = steps_up_to(registry, &bug.part);
-            if steps.is_empty() {
-                continue;
-            }
-            let found = first_finding(&copy.build(bug, self.assertions())?, &steps, workers)?;
+        let bugs = Vec::from_iter(bugs.iter().copied().filter(|bug| !steps_up_to(registry, &bug.part).is_empty()));
+        copy.build_each(&bugs, self.assertions(), |bug, program| {
+            let found = first_finding(program?, &steps_up_to(registry, &bug.part), workers)?;
             let has_failed = found.as_ref().is_some_and(|found| found.finding.class() != Class::Warning);
             (tried, failed, warned) =
                 (tried + 1, failed + usize::from(has_failed), warned + usize::from(found.is_some() && !has_failed));
@@ -212,7 +212,8 @@ impl Bugs {
                 format!("{:<36}{verdict:<9}{:<26}{}", bug.name, step.unwrap_or_default(), code.unwrap_or_default())
             };
             print(&format!("{}\n", line.trim_end()));
-        }
+            Ok(())
+        })?;
         if !self.json {
             print(&format!("tested {tried} bugs: {failed} failed a step, and {warned} more produced a warning\n"));
         }
@@ -243,12 +244,12 @@ impl Bugs {
             print(&format!("{HEADING}\n"));
         }
         let mut rows = Vec::new();
-        for bug in bugs {
-            let row = match self.measure(registry, &copy, bug, &bar) {
+        copy.build_each(bugs, self.assertions(), |bug, program| {
+            let row = match program.and_then(|program| self.measure(registry, &copy, bug, program, &bar)) {
                 Ok(row) => row,
                 Err(error) => {
                     bar.suspend(|| eprintln!("error: {error}"));
-                    continue;
+                    return Ok(());
                 }
             };
             if !self.json {
@@ -257,7 +258,8 @@ impl Bugs {
                 bar.suspend(|| print(&format!("{}\n{}", row.render(), String::from_iter(shrunk.chain(harm)))));
             }
             rows.push(row);
-        }
+            Ok(())
+        })?;
         bar.finish_and_clear();
         Ok(rows)
     }
@@ -267,6 +269,7 @@ impl Bugs {
         registry: &Registry,
         copy: &ScratchCopy,
         bug: &'a Bug,
+        program: &Path,
         bar: &ProgressBar,
     ) -> Result<Row<'a>, String> {
         let tests = self.chosen_tests(registry, bug)?;
@@ -278,22 +281,20 @@ impl Bugs {
                 self.blocks, self.from
             ));
         }
-        let program = bar.suspend(|| copy.build(bug, self.assertions()))?;
         bar.set_message(bug.name.clone());
         let workers = self.workers();
         let mut blocks = Vec::new();
         for first_seed in (0..self.blocks).filter_map(first_seed) {
-            let mut block = run_block(&program, &tests, first_seed, workers)?;
+            let mut block = run_block(program, &tests, first_seed, workers)?;
             if let Some(detection) = &block.detection {
                 let arguments = format!("{} --seed {} --strict", detection.test, detection.seed);
-                block.report = Some(copy.measure_report(&program, &arguments, &bug.edits)?);
+                block.report = Some(copy.measure_report(program, &arguments, &bug.edits)?);
             }
             let detection = block.detection.as_ref().filter(|_| self.shrink);
             block.shrunk = detection.and_then(|detection| {
-                Shrunk::of(&program, Job { test: registry.find(detection.test)?, seed: detection.seed })
+                Shrunk::of(program, Job { test: registry.find(detection.test)?, seed: detection.seed })
             });
-            block.harm =
-                self.harm.then(|| Harm::of(&program, &copy.root(), &tests, first_seed, workers)).transpose()?;
+            block.harm = self.harm.then(|| Harm::of(program, &copy.root(), &tests, first_seed, workers)).transpose()?;
             if self.json {
                 bar.suspend(|| print(&format!("{}\n", block_line(bug, &block))));
             }

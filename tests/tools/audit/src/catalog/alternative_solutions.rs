@@ -20,6 +20,20 @@ pub(super) fn replaced_by(folder: &str) -> Option<&'static str> {
     listed.find(|solution| Path::new(&solution.folder).starts_with(parent)).map(|solution| &*solution.replaces)
 }
 
+/// Returns the folders of the alternative solutions that `edits` change.
+pub(super) fn alternatives_in(edits: &[Edit]) -> BTreeSet<&str> {
+    edited_folders(edits).into_iter().filter(|folder| replaced_by(folder).is_some()).collect()
+}
+
+/// Puts each of `folders` that contains an alternative solution in place of its lab's reference solution.
+pub(super) fn substitute_alternatives<'a>(files: &mut Files, folders: impl IntoIterator<Item = &'a str>) {
+    for folder in BTreeSet::from_iter(folders) {
+        if let Some(replaced) = replaced_by(folder) {
+            substitute(files, folder, replaced);
+        }
+    }
+}
+
 /// Copies the files in `folder` to `replaced`, and removes the files that were there.
 pub(crate) fn substitute(files: &mut Files, folder: &str, replaced: &str) {
     let copies =

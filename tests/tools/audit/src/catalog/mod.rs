@@ -11,10 +11,12 @@
 
 mod alternative_solutions;
 mod bug;
+mod bug_set;
 mod comment_matching;
 mod detection_trial;
 mod edit;
 mod faulty_functions;
+mod function_variants;
 mod harm_measurement;
 pub(crate) mod header_parser;
 mod lost_points;
@@ -23,17 +25,20 @@ mod result_table;
 mod scratch_copy;
 mod shrink_measurement;
 mod story_claims;
+pub mod switch;
 mod test_yield;
 
 pub(crate) use self::alternative_solutions::substitute;
 pub use self::bug::{Bug, load, load_alternative, load_hard};
+pub use self::bug_set::BugSet;
 pub use self::detection_trial::{Block, Detection, block_seeds, first_finding, run_block};
 pub use self::edit::Edit;
+pub use self::function_variants::COPY_MARK;
 pub use self::harm_measurement::ShownHarm;
 pub use self::lost_points::Harm;
-pub use self::report_accuracy::{Accuracy, MeasuredReport};
+pub use self::report_accuracy::{Accuracy, MeasuredReport, false_story_lines};
 pub use self::result_table::{HEADING, Row, block_line};
-pub use self::scratch_copy::{Assertions, ScratchCopy, make_edits};
+pub use self::scratch_copy::{Assertions, ScratchCopy, make_edits, workspace_files};
 pub use self::shrink_measurement::Shrunk;
 pub use self::test_yield::{TestTrial, TestYield};
 

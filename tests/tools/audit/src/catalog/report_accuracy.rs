@@ -107,11 +107,7 @@ impl MeasuredReport {
         edits: &[Edit],
     ) -> Result<Self, String> {
         let text = output_of(lab, copy, &format!("run {arguments}"))?;
-        let again = text.lines().rev().find_map(|line| Some(line.split_once("= again: cargo lab run ")?.1));
-        let false_lines = match again.filter(|_| text.contains("= story: ")) {
-            Some(run) => false_lines(&output_of(lab, copy, &format!("replay {run} --ndjson -"))?)?,
-            None => Vec::new(),
-        };
+        let false_lines = false_story_lines(&text, |arguments| output_of(lab, copy, arguments))?;
 
         // Removing the view is not part of the bug.
         let edits = &Vec::from_iter(edits.iter().filter(|edit| !edit.replace.starts_with("Mutex::observed(")).cloned());
@@ -134,7 +130,15 @@ fn output_of(lab: &Path, folder: &Path, arguments: &str) -> Result<String, Strin
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-fn false_lines(ndjson: &str) -> Result<Vec<String>, String> {
+/// Returns the lines of the story in `report` that the record of its run contradicts. `lab` runs the program with the
+/// given arguments, and returns its standard output.
+pub fn false_story_lines(
+    report: &str,
+    lab: impl FnOnce(&str) -> Result<String, String>,
+) -> Result<Vec<String>, String> {
+    let again = report.lines().rev().find_map(|line| Some(line.split_once("= again: cargo lab run ")?.1));
+    let Some(run) = again.filter(|_| report.contains("= story: ")) else { return Ok(Vec::new()) };
+    let ndjson = lab(&format!("replay {run} --ndjson -"))?;
     let mut run = story::events::read_ndjson(ndjson.as_bytes())?;
     let story = serde_json::from_value::<story::Story>(run.header.remove("story").unwrap_or_default());
     let steps = story.map_err(|error| format!("the record contains no story: {error}"))?.steps;

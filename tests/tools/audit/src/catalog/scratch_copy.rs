@@ -1,7 +1,7 @@
 //! Maintains the copy of the workspace in which bugs are planted and built.
 //!
-//! All bugs share one copy in `target/bank`. Each bug changes only a file or two, and those changes are reverted when
-//! the next bug is planted. Builds are therefore incremental and take only seconds.
+//! All builds share one copy in `target/bank`. Only the files that differ from the previous build are written, so builds
+//! are incremental.
 
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use plumbing::cargo::{self, Program};
 use serde_json::Value;
 
 use super::ASSERTIONS;
-use super::alternative_solutions::{edited_folders, replaced_by, substitute};
+use super::alternative_solutions::{edited_folders, substitute_alternatives};
 use super::bug::Bug;
 use super::edit::Edit;
 use super::report_accuracy::MeasuredReport;
@@ -25,7 +25,7 @@ const ERROR_LINES_SHOWN: usize = 20;
 /// A copy of the workspace in which bugs are planted and built. It is locked, so that only one command changes it.
 #[derive(Debug)]
 pub struct ScratchCopy {
-    workspace: PathBuf,
+    pub(super) workspace: PathBuf,
     /// Settings that every build passes to cargo's `--config`.
     cargo_config: &'static [&'static str],
     _lock: File,
@@ -38,6 +38,17 @@ pub enum Assertions {
     Removed,
     /// The solution's assertions stay, so they may catch a bug before the tests' rule checks do.
     Kept,
+}
+
+impl Assertions {
+    /// Returns the edits that remove the assertions from the solution in `workspace`, or none if they are kept.
+    pub fn edits(self, workspace: &Path) -> Result<Vec<Edit>, String> {
+        if self == Self::Kept {
+            return Ok(Vec::new());
+        }
+        let text = fs::read_to_string(workspace.join(ASSERTIONS)).map_err(|error| error.to_string());
+        text.and_then(|text| Edit::parse(&text, 1)).map_err(|error| format!("{ASSERTIONS}: {error}"))
+    }
 }
 
 impl ScratchCopy {
@@ -68,12 +79,7 @@ impl ScratchCopy {
     /// Plants `bug` in the scratch copy and builds it. Returns the path of its `lab` binary, valid until the next
     /// build.
     pub fn build(&self, bug: &Bug, assertions: Assertions) -> Result<PathBuf, String> {
-        let mut edits = bug.edits.clone();
-        if assertions == Assertions::Removed {
-            let path = self.workspace.join(ASSERTIONS);
-            let text = fs::read_to_string(path).map_err(|error| format!("{ASSERTIONS}: {error}"))?;
-            edits.extend(Edit::parse(&text, 1).map_err(|error| format!("{ASSERTIONS}: {error}"))?);
-        }
+        let edits = [bug.edits.clone(), assertions.edits(&self.workspace)?].concat();
         let made = self.copy_with(&edits);
         made.map_err(|error| format!("cannot apply {} (its edits require the reference solution): {error}", bug.name))?;
         self.compile().map_err(|output| format!("{} does not compile:\n{output}", bug.name))
@@ -88,11 +94,7 @@ impl ScratchCopy {
     fn copy_with(&self, edits: &[Edit]) -> Result<(), String> {
         self.copy_changed(|files| {
             make_edits(files, edits)?;
-            for folder in edited_folders(edits) {
-                if let Some(replaced) = replaced_by(folder) {
-                    substitute(files, folder, replaced);
-                }
-            }
+            substitute_alternatives(files, edited_folders(edits));
             Ok(())
         })
     }
@@ -100,14 +102,10 @@ impl ScratchCopy {
     /// Updates the scratch copy to the workspace's files with `change` applied. Files that are already up to date are
     /// not rewritten, so that cargo rebuilds only what changed.
     fn copy_changed(&self, change: impl FnOnce(&mut Files) -> Result<(), String>) -> Result<(), String> {
-        // These are the files of starters, so a starter at the same path reuses the build.
-        let copied = course_config::Course::read(&self.workspace)?.starter.copied;
-        let files_in =
-            |root: &Path| collect(root, copied.iter().map(String::as_str).filter(|name| root.join(name).exists()));
-        let mut wanted = files_in(&self.workspace)?;
+        let mut wanted = workspace_files(&self.workspace)?;
         change(&mut wanted)?;
         let root = self.root();
-        let there = files_in(&root)?;
+        let there = copied_files(&self.workspace, &root)?;
         for path in there.keys().filter(|path| !wanted.contains_key(*path)) {
             fs::remove_file(root.join(path)).map_err(|error| format!("{}: {error}", path.display()))?;
             // Cargo would take an empty folder in `labs` for a package.
@@ -148,6 +146,17 @@ impl ScratchCopy {
     }
 }
 
+/// Reads the files of `workspace` that its scratch copy contains.
+pub fn workspace_files(workspace: &Path) -> Result<Files, String> {
+    copied_files(workspace, workspace)
+}
+
+/// Reads the files below `root` that starters contain too, so that a starter at the same path reuses the build.
+fn copied_files(workspace: &Path, root: &Path) -> Result<Files, String> {
+    let copied = course_config::Course::read(workspace)?.starter.copied;
+    collect(root, copied.iter().map(String::as_str).filter(|name| root.join(name).exists()))
+}
+
 /// Applies `edits` in order to the file contents in `files`.
 pub fn make_edits(files: &mut Files, edits: &[Edit]) -> Result<(), String> {
     for edit in edits {
@@ -182,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_differs_by_the_edits_and_comes_back() {
+    fn a_copy_contains_only_the_latest_edits() {
         let root = workspace("copies");
         let copy = ScratchCopy::open(&root).unwrap();
         let copied = |path: &str| fs::read_to_string(root.join("target/bank/tree").join(path)).unwrap();
@@ -199,9 +208,13 @@ mod tests {
         fs::remove_file(root.join("labsim/src/lib.rs")).unwrap();
         copy.copy_with(&[]).unwrap();
         assert_eq!((copied("raft/src/lib.rs"), copied("raft/src/new.rs")), ("this is raft".into(), "new".into()));
-        assert!(!root.join("target/bank/tree/labsim").exists(), "what is gone is gone");
-        assert_eq!(touched("Cargo.toml"), before, "what is right is left alone");
-        assert_eq!(fs::read_to_string(root.join("raft/src/lib.rs")).unwrap(), "this is raft", "the workspace stays");
+        assert!(!root.join("target/bank/tree/labsim").exists(), "a removed file is removed from the copy");
+        assert_eq!(touched("Cargo.toml"), before, "an unchanged file is not written");
+        assert_eq!(
+            fs::read_to_string(root.join("raft/src/lib.rs")).unwrap(),
+            "this is raft",
+            "the workspace is unchanged"
+        );
 
         let missing = Edit::parse("in raft/src/old.rs\nreplace  a\nwith  b", 1).unwrap();
         assert!(copy.copy_with(&missing).unwrap_err().contains("raft/src/old.rs does not exist"));
@@ -214,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn the_program_is_where_cargo_says() {
+    fn the_path_of_the_program_is_read_from_cargos_messages() {
         let messages = r#"{"reason":"compiler-artifact","target":{"name":"tests"},"executable":null}
 {"reason":"compiler-artifact","target":{"name":"lab"},"executable":"some/where/lab"}
 {"reason":"build-finished","success":true}"#;

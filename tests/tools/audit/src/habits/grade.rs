@@ -15,7 +15,7 @@ use serde::Deserialize;
 use ::tests::check::CodeDefinition;
 use ::tests::suites::Weights;
 
-use super::sample_programs::VARIABLE;
+use crate::catalog::switch::VARIABLE;
 
 /// Grades a student-like program by running the `lab` binary that was built from it. All habits are compiled into that
 /// binary, and an environment variable selects those that are switched on.

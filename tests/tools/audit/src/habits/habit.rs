@@ -32,7 +32,7 @@ use ::tests::check::{Class, CodeDefinition};
 use course_config::layout::HABITS;
 
 use super::{Program, programs};
-use crate::catalog::{Edit, header_parser};
+use crate::catalog::{Edit, header_parser, switch};
 
 /// What an edit does to its program. The extension of its file says so.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -146,7 +146,7 @@ pub(super) fn add_switch(edits: &mut [Edit], name: &str) -> Result<(), String> {
         return Err("no edit checks `HABIT`, so the habit cannot be disabled".to_owned());
     }
     for edit in edits {
-        edit.with = edit.with.replace("HABIT", &format!("crate::has_habit({name:?})"));
+        edit.with = edit.with.replace("HABIT", &switch::condition(name));
     }
     Ok(())
 }

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use course_config::OtherSolution;
 
 use super::Habit;
-use crate::catalog::{make_edits, substitute};
+use crate::catalog::{make_edits, substitute, switch};
 use starter::Files;
 
 /// A correct program that was written from the handouts, and can stand in for a crate of the solution.
@@ -37,10 +37,6 @@ pub fn programs() -> &'static [Program] {
     &PROGRAMS
 }
 
-/// The name of the environment variable that tells the graded program which habits to switch on. Its value is a
-/// comma-separated list of their names.
-pub(super) const VARIABLE: &str = "RAFTLAB_HABITS";
-
 impl Program {
     /// Returns the program of the `[[solution]]` table with this name.
     ///
@@ -61,23 +57,6 @@ impl Program {
             make_edits(files, &habit.edits).map_err(|error| format!("cannot apply {}: {error}", habit.name))?;
         }
         substitute(files, self.folder, self.replaces);
-        let lib = files.get_mut(&Path::new(self.replaces).join("lib.rs"));
-        lib.ok_or_else(|| format!("{}/lib.rs does not exist", self.folder))?.extend(switch().bytes());
-        Ok(())
+        switch::define_in(files, &Path::new(self.replaces).join("lib.rs"))
     }
-}
-
-/// Returns the source code of the function `has_habit`, which is appended to the graded program and tells it whether a
-/// habit is switched on. That function does not call labsim, so checking a habit adds no operation to a run.
-fn switch() -> String {
-    format!(
-        "
-fn has_habit(name: &str) -> bool {{
-    static ON: std::sync::LazyLock<std::collections::BTreeSet<String>> = std::sync::LazyLock::new(|| {{
-        std::env::var({VARIABLE:?}).unwrap_or_default().split(',').map(str::to_owned).collect()
-    }});
-    ON.contains(name)
-}}
-"
-    )
 }
