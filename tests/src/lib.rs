@@ -89,6 +89,8 @@ pub mod watch {
 
 #[doc(hidden)]
 pub use self::compat::{events, report, story};
+#[doc(hidden)]
+pub use self::student_adapter::hide_views;
 
 // A student's HashMap, `rand::rng()`, and std clocks obey the seed too.
 labsim::interpose!();

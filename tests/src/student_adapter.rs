@@ -6,6 +6,7 @@
 use std::any::Any;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use labrpc::{ClientEnd, Message, Service};
@@ -23,6 +24,13 @@ use crate::raft_calls::{raft_settings, started};
 static OWN: &'static dyn Student = &Own;
 
 struct Own;
+
+static ARE_VIEWS_HIDDEN: AtomicBool = AtomicBool::new(false);
+
+/// Sets whether the later runs of this process treat Raft as if it published no view.
+pub fn hide_views(are_hidden: bool) {
+    ARE_VIEWS_HIDDEN.store(are_hidden, Ordering::Relaxed);
+}
 
 impl Student for Own {
     fn election_timeout(&self) -> Range<Duration> {
@@ -62,6 +70,9 @@ impl Student for Own {
     }
 
     fn subscribe(&self, mut listener: Listener) {
+        if ARE_VIEWS_HIDDEN.load(Ordering::Relaxed) {
+            return;
+        }
         let mut buffers = Default::default();
         watch::subscribe_with_owner(move |seen, owner, view: &raft::View| {
             let view = published(view, std::mem::take(&mut buffers));

@@ -46,3 +46,5 @@ pub use self::overview::fault_summary::{between_faults, repairs};
 pub use self::overview::run_divergence::{diff, first_effect};
 use self::story::step;
 pub use self::story::{Fact, Field, LockOrder, NamedLock, Relation, Step, Story, stepped};
+#[doc(hidden)]
+pub use self::walk::Judgments;

@@ -11,7 +11,7 @@ use labsim::time::Duration;
 use parking_lot::Mutex;
 use raft::Raft;
 use rsm::Rsm;
-use testbed::{Testbed, narrate};
+use testbed::{Testbed, narrate, narrate_as};
 
 use super::counter::{Counter, Increment, end_run};
 use super::ledger::{Call, Label, Ledger};
@@ -326,7 +326,8 @@ impl Cluster {
         for server in 0..self.count() {
             let cluster = self.clone();
             self.node(server).spawn(KILL_THREAD, move || {
-                let now = narrate(|| format!("the test calls `kill` on S{server}"));
+                // This kind of event tells a story that the server's threads should exit.
+                let now = narrate_as("kill", || format!("the test calls `kill` on S{server}"), Vec::new);
                 cluster.state.lock().note_kill(server, now);
                 cluster.rsm_of(server).kill();
             });

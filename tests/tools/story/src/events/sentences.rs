@@ -27,6 +27,8 @@ impl<'a> Trace<'a> {
             Invoke { client, what } => return Some(format!("C{client} calls {}", quote(what, None))),
             Call { server, command } => return Some(format!("A client submits `{command}` to {}", self.name(*server))),
             Kill => return Some(format!("The test calls `kill` on {}", self.actor(event))),
+            Stall => return Some(format!("The test stalls {} after this critical section", self.own_thread(event))),
+            StallEnd => return Some(format!("The test resumes {}{}", self.own_thread(event), self.meanwhile(event)?)),
             Send(message) => return Some(self.sending(event, *message)),
             Deliver(message) => return Some(self.arrival(event, *message)),
             Crash if self.unsynced_files(event).is_empty() => " crashes".to_owned(),
@@ -71,11 +73,13 @@ impl<'a> Trace<'a> {
             Timer { waited } => {
                 format!("'s thread `{}` wakes after {} ms", self.thread_name(event), waited.as_millis())
             }
-            Stall => format!("'s thread `{}` stalls after this critical section", self.thread_name(event)),
-            StallEnd => format!("'s thread `{}` resumes{}", self.thread_name(event), self.meanwhile(event)?),
             _ => return None,
         };
         Some(self.name(event.node?) + &words)
+    }
+
+    fn own_thread(&self, event: Event<'_>) -> String {
+        format!("{}'s thread `{}`", self.actor(event), self.thread_name(event))
     }
 
     fn sending(&'a self, send: Event<'a>, message: Message<'_>) -> String {
@@ -85,8 +89,12 @@ impl<'a> Trace<'a> {
             Body::VoteRequest { last } => {
                 format!("{from} asks {to} for its vote in term {term}, reporting {}", log(last))
             }
-            Body::VoteReply { granted: true } => format!("{from} grants {to} its vote in term {term}"),
-            Body::VoteReply { .. } => format!("{from} denies {to} its vote in term {term}"),
+            Body::VoteReply { granted } => {
+                let asked = self.term_asked(message);
+                let verb = if granted { "grants" } else { "denies" };
+                let other_term = if asked == term { String::new() } else { format!("; the reply has term {term}") };
+                format!("{from} {verb} {to} its vote in term {asked}{other_term}")
+            }
             Body::AppendReply { success: true } => format!("{from} accepts a request from {to} in term {term}"),
             Body::AppendReply { .. } => format!("{from} rejects a request from {to} in term {term}"),
             Body::SnapshotReply => format!("{from} replies to {to}'s snapshot in term {term}"),

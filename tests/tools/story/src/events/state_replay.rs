@@ -105,6 +105,16 @@ impl ClusterState {
         (!self.has_hidden_configuration).then(|| quorum::by_majority(&self.configuration(server), counts))
     }
 
+    /// Returns true unless replaying `event` makes no difference to [`is_majority`](Self::is_majority).
+    pub(crate) fn affects_majorities(event: &TypedEvent<'_>) -> bool {
+        match event.what {
+            What::Boot(_) | What::State(_) | What::Crash | What::Restart => true,
+            What::Membership { .. } | What::Members { .. } => true,
+            What::Send(_) => event.sends_configuration(),
+            _ => false,
+        }
+    }
+
     /// Returns the cluster configuration in which a server has to count its majorities.
     pub(crate) fn configuration(&self, server: ServerId) -> Cow<'_, Configuration> {
         let first = || Configuration::Stable(quorum::servers_of(0..self.first_members.unwrap_or(self.servers.len())));

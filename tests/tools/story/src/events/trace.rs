@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use grading::check::Finding;
 use labsim::record::Record;
-use raft_interface::ServerId;
+use raft_interface::{ServerId, Term};
 
 use super::{Key, Message, TypedEvent, What, cause_chains, descriptions, links};
 
@@ -16,6 +16,8 @@ pub(crate) struct Trace<'a> {
     pub(crate) events: Vec<TypedEvent<'a>>,
     /// The positions of the messages and losses of each RPC, by its ID.
     calls: BTreeMap<u64, Vec<usize>>,
+    /// The positions of the events on each node.
+    nodes: BTreeMap<Option<ServerId>, Vec<usize>>,
 }
 
 impl<'a> Trace<'a> {
@@ -24,14 +26,16 @@ impl<'a> Trace<'a> {
         links::elections::mark(&mut events);
         links::disk_owners::mark(&mut events);
         let mut calls = BTreeMap::<_, Vec<_>>::new();
+        let mut nodes = BTreeMap::<_, Vec<_>>::new();
         for (position, event) in events.iter().enumerate() {
+            nodes.entry(event.node).or_default().push(position);
             if let What::Send(Message { call, .. }) | What::Deliver(Message { call, .. }) | What::Loss { call, .. } =
                 event.what
             {
                 calls.entry(call).or_default().push(position);
             }
         }
-        Self { record, events, calls }
+        Self { record, events, calls, nodes }
     }
 
     /// Returns false if the recorder has dropped events. The absence of an event then proves nothing.
@@ -54,14 +58,31 @@ impl<'a> Trace<'a> {
         self.events[self.events.partition_point(|other| other.number <= event.number)..].iter()
     }
 
+    /// Returns the events on `node` whose numbers are below `end`, in order.
+    pub(crate) fn on_node_until(
+        &'a self,
+        node: Option<ServerId>,
+        end: u64,
+    ) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+        let own = self.positions_on(node);
+        let earlier = &own[..own.partition_point(|position| self.events[*position].number < end)];
+        earlier.iter().map(|position| &self.events[*position])
+    }
+
     /// Returns the earlier events on the node of `event`, the latest first.
     pub(crate) fn on_node_before(&'a self, event: Event<'a>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone {
-        self.before(event).filter(move |other| other.node == event.node)
+        self.on_node_until(event.node, event.number).rev()
     }
 
     /// Returns the later events on the node of `event`, in order.
     pub(crate) fn on_node_after(&'a self, event: Event<'a>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone {
-        self.after(event).filter(move |other| other.node == event.node)
+        let own = self.positions_on(event.node);
+        let later = &own[own.partition_point(|position| self.events[*position].number <= event.number)..];
+        later.iter().map(|position| &self.events[*position])
+    }
+
+    fn positions_on(&self, node: Option<ServerId>) -> &[usize] {
+        self.nodes.get(&node).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the earlier events on the node of `event` since its last restart, the latest first.
@@ -104,6 +125,11 @@ impl<'a> Trace<'a> {
     /// Returns the event that sends the request to which `message` belongs.
     pub(crate) fn sending_of(&self, message: Message<'_>) -> Option<&TypedEvent<'a>> {
         self.of_call(message.call).find(|event| event.sent().is_some_and(|sent| sent.is_request))
+    }
+
+    /// Returns the term of the request that `reply` answers, whichever term the reply has.
+    pub(crate) fn term_asked(&self, reply: Message<'_>) -> Term {
+        self.sending_of(reply).and_then(|send| send.sent()).map_or(reply.term, |request| request.term)
     }
 
     /// Returns the arrival of the request that is answered in the event `reply`.

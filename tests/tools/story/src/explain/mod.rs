@@ -68,7 +68,7 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
     }
 }
 
-/// Returns the line of a call that cannot succeed, or of a thread that panics.
+/// Returns the line of a call that cannot succeed or is made too often, or of a thread that panics.
 pub(crate) fn origin(run: &Run<'_>) -> Option<Origin> {
     let finding = run.finding;
     let mark = |event: Event<'_>, place: &str, label| {
@@ -82,6 +82,10 @@ pub(crate) fn origin(run: &Run<'_>) -> Option<Origin> {
     }
     if let Some(send) = mistyped_calls::request(run.trace) {
         return mark(send, send.site()?, "the types of this call do not match those of the method's handler");
+    }
+    if finding.code == Code::MessageStorm {
+        let send = traffic::most_frequent_call(run)?;
+        return mark(send, send.site()?, "this line makes more calls than any other");
     }
     if finding.code == Code::Panic && !finding.place.as_deref().is_some_and(|place| run.is_own(place)) {
         return run.end.stack().iter().rev().find_map(|line| mark(run.end, line, "this call panics"));

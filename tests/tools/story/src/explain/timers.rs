@@ -3,7 +3,7 @@
 use grading::check::Code;
 use raft_interface::ServerId;
 
-use crate::events::What::{Boot, Deadline, Timer};
+use crate::events::What::{Boot, Deadline, Restart, Timer};
 use crate::events::descriptions::seconds;
 use crate::events::{Body, Event, Message};
 use crate::facts::Run;
@@ -16,13 +16,19 @@ const SETTINGS_SHOWN: usize = 3;
 /// recorded.
 pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
     let (server, code) = (run.server()?, run.finding.code);
-    let started = run.last(server, is!(Boot(_)))?;
+    let started = run.last(server, is!(Boot(_) | Restart)).or_else(|| run.events_of(server).next())?;
     // The candidacy that is too early or too late has set the timer once more.
     let candidacy = run.last(server, |event| event.candidacy().is_some() && event.candidacy() == run.finding.term);
     let until = candidacy.filter(|_| !run.finding.is_omission).unwrap_or(run.end);
     let events = run.events_of(server).filter(|event| event.number >= started.number && event.at < until.at);
     let settings: Vec<Event<'_>> = events.clone().filter(is!(Boot(_) | Deadline(_))).collect();
-    let reason = events.clone().rfind(|event| is_reason_to_wait(run, event) == Some(true));
+    // An early election is measured from the event that the finding cites, which need not be the last reason.
+    let mut cited =
+        events.clone().filter(|event| code == Code::ElectionTooEarly && run.finding.moments.contains(&event.at));
+    let is_reason = |event: &Event<'_>| is_reason_to_wait(run, event) == Some(true);
+    let measured_from = cited.clone().map(|event| run.trace.request_for(event).unwrap_or(event)).find(is_reason);
+    let reason =
+        measured_from.or_else(|| cited.find(is!(Boot(_) | Restart))).or_else(|| events.clone().rfind(is_reason));
     let since = reason.unwrap_or(started).number;
 
     let shown: Vec<Event<'_>> = settings.iter().rev().copied().filter(is!(Deadline(_))).take(SETTINGS_SHOWN).collect();
@@ -32,12 +38,11 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
     };
     let mut reason_step = reason.filter(|reason| !is_shown(reason)).and_then(|reason| run.described(reason));
 
-    let last = *settings.last()?;
-    // A long record drops its settings from the first one on.
-    let is_last = run.trace.is_complete() || matches!(last.what, Deadline(Some(_)));
-    let unheeded = reason
-        .and_then(|reason| reason.arrived())
-        .filter(|_| is_last && last.number < since && last.deadline().is_some());
+    // A server without a view has no settings, and a long record drops its settings from the first one on.
+    let last = settings.last().filter(|last| run.trace.is_complete() || matches!(last.what, Deadline(Some(_))));
+    let due = last.and_then(|last| last.deadline());
+    let is_set_before_reason = due.is_some() && last.is_some_and(|last| last.number < since);
+    let unheeded = reason.and_then(|reason| reason.arrived()).filter(|_| is_set_before_reason);
     let postponed_by = |pair: &[Event<'_>]| {
         let is_later = pair[0].deadline().is_some() && pair[1].deadline() > pair[0].deadline();
         let by = run.trace.trigger(pair[1]).filter(|_| is_later && pair[1].at > reason.unwrap_or(started).at)?;
@@ -62,7 +67,7 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
         };
         hint = Some(format!("the election timer is reset by any {any}, but only {only} should reset it"));
         facts = Some([format!("{server} {does}"), "it resets its election timer".to_owned()]);
-    } else if let Some(due) = last.deadline().filter(|due| is_last && run.finding.is_omission && *due < until.at) {
+    } else if let Some(due) = due.filter(|due| run.finding.is_omission && *due < until.at) {
         let expiry = format!("{server}'s timer should expire at {} s", seconds(due));
         facts = Some([expiry, format!("at {} s it has not started an election", seconds(until.at))]);
     } else if shown.is_empty() {

@@ -38,6 +38,15 @@ pub(super) fn storm<'a>(run: &'a Run<'a>) -> Option<Story> {
     summed_up(run, begun..begun + WINDOW).filter(|_| most.len() >= STORM)
 }
 
+/// Returns the last request from the student's line that has sent the most recorded requests.
+pub(super) fn most_frequent_call<'a>(run: &Run<'a>) -> Option<Event<'a>> {
+    let mut by_line = BTreeMap::<_, Vec<_>>::new();
+    for (send, _) in requests(run).filter(|(send, _)| send.site().is_some_and(|site| run.is_own(site))) {
+        by_line.entry(send.site()).or_default().push(send);
+    }
+    by_line.into_values().max_by_key(Vec::len)?.pop()
+}
+
 /// Explains why a follower does not catch up with its leader. It shows whether the last request with the missing entry
 /// was answered or lost, or else how the leader began to replicate. It ends with the last request and reply between the
 /// two.

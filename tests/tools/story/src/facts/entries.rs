@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use raft_interface::{Index, ServerId, Shown};
+use raft_interface::{EntryId, Index, ServerId, Shown};
 
 use super::{Run, Verdict};
-use crate::events::What::{Append, Apply, Call, Deliver, Flow, Restart, Return, Send};
+use crate::events::What::{Append, Apply, Call, Deliver, Flow, Invoke, Members, Membership, Restart, Return, Send};
 use crate::events::{Body, Event, Message};
 
 impl<'a> Run<'a> {
@@ -27,7 +27,7 @@ impl<'a> Run<'a> {
         let request = own.find(|event| {
             is_it(self.entry_in(event, index).map(|entry| entry.digest)) && self.is_taken_in(event, until)
         });
-        let start = self.starts(server, index, until).find(|call| is_it(call.digest()));
+        let start = self.starts(server, index, until).map(|(call, _)| call).find(|call| is_it(call.digest()));
         request.into_iter().chain(start).max_by_key(|source| source.number)
     }
 
@@ -70,9 +70,21 @@ impl<'a> Run<'a> {
             Return { call, entry } => entry == Some(last) && self.trace.event(call).filter(is_call_on(from)).is_some(),
             _ => false,
         };
-        // A service's calls of `start` are not recorded.
-        let is_known = self.trace.is_complete() && self.before.iter().any(is!(Call { .. }));
+        // A leader creates some configuration entries without a call.
+        let has_own_entries = self.membership.iter().any(is!(Membership { .. } | Members { .. } | Send(_)));
+        let is_known = self.trace.is_complete() && !has_own_entries && self.records_starts();
         is_known.then(|| last.index == 0 || self.trace.before(send).any(brings)).into()
+    }
+
+    /// Returns true if the test itself calls `start`. A service's calls are not recorded.
+    pub(crate) fn records_starts(&self) -> bool {
+        self.before.iter().find(is!(Call { .. } | Invoke { .. })).is_some_and(is!(Call { .. }))
+    }
+
+    /// Returns true if the server of `event` had accepted a command at `index`, which `start` has also given to another.
+    pub(crate) fn is_contested(&self, event: Event<'a>, index: Index) -> bool {
+        let mut entries = self.accepted_commands.iter().filter(|(_, entry)| entry.index == index);
+        entries.nth(1).is_some() && self.start_of(event, index).is_some()
     }
 
     /// Returns the text of the command with this digest, if the test has submitted or applied it.
@@ -85,16 +97,22 @@ impl<'a> Run<'a> {
 
     /// Returns the last call of `start` that returned `index` on the server of `event`, before that event.
     pub(crate) fn start_of(&self, event: Event<'a>, index: Index) -> Option<Event<'a>> {
-        self.starts(event.node?, index, event).next()
+        self.starts(event.node?, index, event).next().map(|(call, _)| call)
     }
 
-    fn starts(&self, on: ServerId, index: Index, until: Event<'a>) -> impl Iterator<Item = Event<'a>> + use<'a> {
-        let trace = self.trace;
-        let calls = trace.before(until).filter_map(move |event| match event.what {
-            Return { call, entry: Some(entry) } if entry.index == index => trace.event(call),
+    /// Returns the calls of `start` before `until` that returned `index` on a server, each with its entry, the latest first.
+    pub(super) fn starts(
+        &self,
+        on: ServerId,
+        index: Index,
+        until: Event<'a>,
+    ) -> impl Iterator<Item = (Event<'a>, EntryId)> + use<'a, '_> {
+        let earlier = self.accepted_commands.iter().rev().filter(move |(end, _)| end.number < until.number);
+        let calls = earlier.filter(move |(_, entry)| entry.index == index).filter_map(|(end, entry)| match end.what {
+            Return { call, .. } => Some((self.trace.event(call)?, *entry)),
             _ => None,
         });
-        calls.filter(is_call_on(on))
+        calls.filter(move |(call, _)| is_call_on(on)(call))
     }
 
     /// Returns the first request that has a command at another index than the one that `start` gave it on the sender, along
@@ -117,7 +135,8 @@ impl<'a> Run<'a> {
             started.entry(call.digest()?).or_default().push((call, index));
         }
         let (send, call, index) = self.before.iter().find_map(|send| {
-            let (sent_as, _) = send.sent()?.entries().next()?;
+            // A new leader may append a configuration again, without a call.
+            let (sent_as, _) = send.sent().filter(|_| !send.sends_configuration())?.entries().next()?;
             let calls = started.get(&send.digest()?)?;
             let &(call, index) = calls.iter().rfind(|(call, _)| call.number < send.number)?;
             let is_misplaced = calls.iter().all(|(_, index)| index.is_some_and(|index| index != sent_as));

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raft_interface::{Index, ServerId, Term};
+use raft_interface::{EntryId, Index, ServerId, Term};
 
 use super::{Run, Verdict};
 use crate::events::What::{self, Deliver};
-use crate::events::{Body, Event, Message};
+use crate::events::{Body, ClusterState, Event, Message};
 
 /// A server's attempt to win a term.
 pub(crate) struct Election<'a> {
@@ -34,7 +34,8 @@ impl<'a> Run<'a> {
     /// Checks whether `servers` are a majority in the configuration that the server of `event` has at that time.
     pub(crate) fn is_majority(&self, event: Event<'_>, servers: &BTreeSet<ServerId>) -> Verdict {
         let Some(server) = event.node else { return Verdict::Unknown };
-        let cluster = self.cluster_after(|other| other.number <= event.number);
+        let mut cluster = ClusterState::new(self.group.servers as usize);
+        self.membership.iter().take_while(|other| other.number <= event.number).for_each(|other| cluster.step(other));
         cluster.is_majority(server, |member| servers.contains(&member)).into()
     }
 
@@ -49,7 +50,7 @@ impl<'a> Run<'a> {
 
         let votes = BTreeMap::from_iter(replies.iter().rev().filter_map(|arrival| {
             let reply = arrival.arrived().filter(|reply| !reply.is_rejection() && reply.from != server)?;
-            (self.term_asked(reply) == term).then_some((reply.from, *arrival))
+            (self.trace.term_asked(reply) == term).then_some((reply.from, *arrival))
         }));
         let voters = votes.keys().copied().chain([server]).collect();
         let verdict = match won.or(replies.last().copied()).or(begun) {
@@ -59,9 +60,22 @@ impl<'a> Run<'a> {
         Election { candidacy, won, replies, votes, verdict }
     }
 
-    /// Returns the term of the request that `reply` answers, whichever term the reply has.
-    pub(crate) fn term_asked(&self, reply: Message<'_>) -> Term {
-        self.trace.sending_of(reply).and_then(|send| send.sent()).map_or(reply.term, |request| request.term)
+    /// Returns the last reply to `server` whose term is above that of its request, but which the server had already reached.
+    /// A server that compares the reply with its request would enter that term again.
+    pub(crate) fn reply_of_passed_term(&self, server: ServerId) -> Option<Event<'a>> {
+        let mut reached = 0;
+        let mut found = None;
+        for event in self.events_of(server) {
+            match event.what {
+                What::Restart => found = None,
+                What::Send(sent) => reached = reached.max(sent.term).max(self.trace.term_asked(sent)),
+                Deliver(reply) if (self.trace.term_asked(reply) + 1..=reached).contains(&reply.term) => {
+                    found = Some(event)
+                }
+                _ => {}
+            }
+        }
+        found
     }
 
     /// Returns what the server of `shown` knew at that time about the copies of `index`.
@@ -72,16 +86,17 @@ impl<'a> Run<'a> {
         });
         let acknowledgments = Vec::from_iter(replies.filter(|(_, request)| request.end().index >= index));
 
-        // A copy in memory is as good as any until a crash destroys it. Nothing needs saving before part 2C.
-        let own_copy_lost = self.start_of(shown, index).and_then(|call| self.crash_undoing(call, shown.node?));
-        let own_copy = shown.node.filter(|_| own_copy_lost.is_none());
+        let lost_in = |term| self.own_copy_lost(shown, EntryId { index, term });
+        let own_copy_in = |term| BTreeSet::from_iter(shown.node.filter(|_| lost_in(term).is_none()));
         let mut holders = BTreeMap::<Term, (Event<'a>, BTreeSet<ServerId>)>::new();
         for (arrival, request) in acknowledgments.iter().filter(|(_, request)| request.end().term == request.term) {
-            holders.entry(request.term).or_insert((arrival, BTreeSet::from_iter(own_copy))).1.insert(request.to);
+            holders.entry(request.term).or_insert_with(|| (arrival, own_copy_in(request.term))).1.insert(request.to);
         }
+        let last_term = self.trace.on_node_before(shown).find_map(|event| event.won_term()).unwrap_or_default();
+        let own_copy_lost = lost_in(holders.keys().next_back().copied().unwrap_or(last_term));
 
         // A cluster of one server needs no replies.
-        let alone = (shown, BTreeSet::from_iter(own_copy));
+        let alone = (shown, own_copy_in(last_term));
         let verdicts = Vec::from_iter(holders.into_values().chain([alone]).map(|(at, all)| self.is_majority(at, &all)));
         let verdict = match () {
             () if verdicts.contains(&Verdict::Right) => Verdict::Right,
@@ -89,5 +104,15 @@ impl<'a> Run<'a> {
             () => Verdict::Wrong(()),
         };
         Support { acknowledgments, own_copy_lost, verdict }
+    }
+
+    /// Returns the crash in which the server of `shown` lost `entry`, which its own `start` had returned. A copy in memory
+    /// is as good as any until a crash destroys it, and nothing needs saving before part 2C.
+    ///
+    /// The term matters: after such a crash, the server may store and commit another entry at the same index.
+    fn own_copy_lost(&self, shown: Event<'a>, entry: EntryId) -> Option<Event<'a>> {
+        let server = shown.node?;
+        let (call, _) = self.starts(server, entry.index, shown).find(|(_, returned)| *returned == entry)?;
+        self.crash_undoing(call, server)
     }
 }

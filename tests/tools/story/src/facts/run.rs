@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use grading::check::Finding;
 use grading::topology::{GroupLayout, Topology};
 use labsim::node::NodeId;
-use raft_interface::{Index, ServerId};
+use raft_interface::{EntryId, Index, ServerId};
 
 use crate::events::What::{Boot, Crash, End, Flow, Other, Restart, Role, Waits, Warning};
 use crate::events::{ClusterState, Event, ServerState, Trace, TypedEvent};
@@ -30,6 +30,10 @@ pub(crate) struct Run<'a> {
     provided: Option<Vec<&'a str>>,
     /// The events in which the students' services receive each index, in order.
     pub(super) receipts: BTreeMap<Index, Vec<Event<'a>>>,
+    /// The events in which `start` returns an entry, each with that entry.
+    pub(super) accepted_commands: Vec<(Event<'a>, EntryId)>,
+    /// The events before the finding that determine which configuration each server has.
+    pub(super) membership: Vec<Event<'a>>,
 }
 
 impl<'a> Run<'a> {
@@ -59,7 +63,15 @@ impl<'a> Run<'a> {
             end: &events[position],
             provided: events.iter().filter(is!(End)).find_map(TypedEvent::provided_files),
             receipts,
+            accepted_commands: events.iter().filter_map(|event| Some((event, event.returned_entry()?))).collect(),
+            membership: before.iter().filter(|event| ClusterState::affects_majorities(event)).collect(),
         })
+    }
+
+    /// Creates the run of a record that has no finding, and therefore no list of provided files. `end` stands in for that
+    /// finding.
+    pub(crate) fn passed(trace: &'a Trace<'a>, topology: Topology, end: &'a Finding) -> Option<Self> {
+        Some(Self { provided: Some(Vec::new()), ..Self::new(trace, topology, end)? })
     }
 
     /// Returns true if the record has every event that is needed to follow a value through the student's code.
@@ -122,7 +134,7 @@ impl<'a> Run<'a> {
 
     /// Returns the events of a server before the finding, in order.
     pub(crate) fn events_of(&self, server: ServerId) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
-        self.before.iter().filter(move |event| event.node == Some(server))
+        self.trace.on_node_until(Some(server), self.end.number)
     }
 
     /// Returns the last event of `server` before the finding that `is_it` accepts.

@@ -29,6 +29,15 @@ impl<'a> Run<'a> {
         })
     }
 
+    /// Returns the critical section from which a thread has come to `section` without waiting for input. For a new thread,
+    /// that is the last one of its parent.
+    pub(crate) fn section_leading_to(&self, section: Event<'a>) -> Option<Event<'a>> {
+        match self.trace.in_thread_before(section).find(|event| event.does(Lock) || event.is_input()) {
+            Some(previous) => previous.does(Lock).then_some(previous),
+            None => self.section_before(section),
+        }
+    }
+
     /// Returns the input that the thread of `event` is handling and its critical section, if it has entered exactly one
     /// since that input. No other code can then have read or changed the guarded state on behalf of that input.
     pub(crate) fn sole_section(&self, event: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {

@@ -14,6 +14,8 @@ pub(crate) struct Lineage<'a> {
     pub(crate) for_index: Option<Event<'a>>,
     /// The last snapshot that the server got with that data, whatever its index.
     pub(crate) with_data: Option<Event<'a>>,
+    /// True if a request for that index has data that no service made. It may be a chunk, whose digest proves nothing.
+    pub(crate) has_chunks: bool,
 }
 
 impl<'a> Run<'a> {
@@ -22,7 +24,13 @@ impl<'a> Run<'a> {
         let mut incoming = self.trace.on_node_before(shown).filter(|event| incoming_snapshot(event).is_some());
         let mut for_index = incoming.clone().filter(|event| incoming_snapshot(event) == Some(index));
         let has_data = |event: &Event<'_>| event.digest().is_some() && event.digest() == shown.digest();
+        let is_made = |arrival: Event<'a>| {
+            self.trace
+                .before(arrival)
+                .any(|made| matches!(made.what, Compact { .. }) && made.digest() == arrival.digest())
+        };
         Lineage {
+            has_chunks: for_index.clone().any(|event| event.arrived().is_some() && !is_made(event)),
             copy: for_index.clone().rfind(|event| event.arrived().is_some() && has_data(event)),
             for_index: for_index.next_back(),
             with_data: incoming.find(has_data),
@@ -43,6 +51,13 @@ impl<'a> Run<'a> {
     pub(crate) fn making_of(&self, restore: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {
         let [section, encoding] = [Key::MADE_IN, Key::ENCODED_IN].map(|key| self.trace.linked(restore, key));
         section.or(encoding).zip(encoding.or(section))
+    }
+
+    /// Returns true if a service had handled the message for `index` when it made a snapshot in these two steps.
+    pub(crate) fn is_made_after(&self, (section, encoding): (Event<'a>, Event<'a>), index: Index) -> bool {
+        let receipt = self.received_before(encoding).find(|receipt| receipt.received_index() == Some(index));
+        let handled = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HANDLED_IN));
+        receipt.is_some() && handled.is_none_or(|handled| handled.number <= section.number)
     }
 
     /// Returns the student's critical section that follows a message from Raft, or else the line that decoded it.

@@ -198,7 +198,17 @@ impl<'a> Faults<'a> {
             let details = detailed.filter(|_| self.is_own(event)).and_then(|event| self.trace.sentence(event));
             Some(self.fault(event, details.map_or(verb, Words::Sentence)))
         };
-        self.events.iter().filter_map(describe).collect()
+        let mut faults: Vec<_> = self.events.iter().filter_map(describe).collect();
+
+        // A line that names only some of the servers that crash together would make an outage look like a small fault.
+        let is_together = |one: &Fault<'_>, next: &Fault<'_>| {
+            one.words == next.words && next.event.at.saturating_sub(one.event.at) <= MERGE_WINDOW
+        };
+        for together in faults.chunk_by_mut(is_together) {
+            let weight = together.iter().map(|fault| fault.weight).max().unwrap_or(Weight::OtherFault);
+            together.iter_mut().for_each(|fault| fault.weight = weight);
+        }
+        faults
     }
 
     /// Returns the events that `is_it` accepts, each with its usual sentence.

@@ -70,7 +70,7 @@ fn an_answer_to_a_call_whose_entry_was_replaced_is_found() {
     run.written.appends(0, 0, 1, &[2]);
     run.answer(0, arrival, "done");
     let (story, _) = explain(run, Code::NotLinearizable);
-    assert_says(&story, "appends it as entry 1 of term 1 (later replaced)");
+    assert_says(&story, "appends it as entry 1 of term 1 (another entry takes that index)");
     assert_says(&story, "S0 answers Ok to C0, although no service has received the call's entry 1 of term 1");
     assert_eq!(story.mistake.as_deref(), Some("Replaced"));
 }

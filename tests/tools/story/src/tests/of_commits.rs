@@ -130,6 +130,27 @@ fn a_leaders_own_copy_counts_unless_a_crash_destroys_it() {
 }
 
 #[test]
+fn an_entry_that_a_crash_has_destroyed_says_nothing_about_a_later_one_at_its_index() {
+    let mut run = Run::default();
+    run.elects(0, 1, 1);
+    run.starts(0, 1, 6);
+    ["crash", "restart"].into_iter().for_each(|kind| _ = run.0.add(0, kind, 0, &[]));
+    // S0 receives another entry 1, and commits it with an entry of its own term.
+    run.starts(2, 2, 7);
+    run.sends((2, 0), 2, (2, 7), true);
+    run.elects(0, 2, 3);
+    run.starts(0, 3, 9);
+    run.0.0.last_mut().unwrap().fields[1] = ("index", 2_u64.into());
+    let request = [("term", 3_u64.into()), ("terms", vec![2, 3].into()), ("digests", vec![7, 9].into())];
+    run.exchange((0, 2), "AppendEntries", &request, true);
+    run.applies(0, 7);
+    run.starts(1, 4, 8);
+    run.applies(1, 8);
+    let notes = run.explain(3, 1).0.beside;
+    assert!(notes.len() == 1 && notes[0].contains("S1 treated entry 1 as committed"), "{notes:?}");
+}
+
+#[test]
 fn a_majority_of_copies_is_that_of_the_members() {
     let three_members =
         |run: &mut Run| _ = run.0.add(0, "membership", 0, &numbers([("server", 0), ("first_members", 3)]));

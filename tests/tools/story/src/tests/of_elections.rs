@@ -83,3 +83,21 @@ fn a_majority_of_votes_is_that_of_the_members() {
     assert_eq!(origin_among_members(&[1]).place, None);
     assert!(origin_among_members(&[]).place.is_some());
 }
+
+#[test]
+fn a_vote_is_shown_however_many_refusals_follow_it() {
+    let mut written = begun();
+    campaigns(&mut written, 0, 2);
+    for (call, is_granted) in [true, false, false, false, false].into_iter().enumerate() {
+        let reply = [("term", 2_u64.into()), ("granted", is_granted.into())];
+        written.message(
+            "deliver",
+            (if is_granted { 1 } else { 2 }, 0),
+            ("RequestVote", "reply", call as u64),
+            0,
+            &reply,
+        );
+    }
+    let story = end(written, 0, 0, &finding(Code::TooFewVotes, 0).term(2));
+    assert!(texts(&story).iter().any(|text| text.contains("S1's vote")), "{story:?}");
+}

@@ -274,9 +274,12 @@ fn a_stall_is_told_with_its_line_and_with_the_changes_of_its_own_server() {
     written.add(1, "violation", 0, &[]);
     let story = Story::of_finding(&written.record(), 3, Some(&Finding::of(Code::TestFails, 1_u32, Duration::ZERO)));
     let step = |words: &str| story.steps.iter().find(|step| step.text.ends_with(words)).cloned();
-    let place = step("stalls after this critical section").and_then(|step| step.place);
+    let place = step("after this critical section").and_then(|step| step.place);
     assert!(place.is_some_and(|place| place.ends_with("lib.rs:7")), "{story:?}");
-    assert!(step("resumes; meanwhile S1 has entered term 2 and become follower").is_some(), "{story:?}");
+    assert!(
+        step("resumes S1's thread `work`; meanwhile S1 has entered term 2 and become follower").is_some(),
+        "{story:?}"
+    );
 }
 
 #[test]

@@ -162,3 +162,14 @@ fn an_installed_snapshot_is_not_called_a_commit() {
     let story = end(written, 1, 0, &finding(Code::AppliedPastCommit, 1));
     assert_eq!(lead_up(&story), ["S1 installs a snapshot, which raises its commit index to 9"]);
 }
+
+#[test]
+fn a_message_storm_is_marked_at_the_line_that_sends_the_most() {
+    let mut written = begun();
+    for (call, line) in [(1, "raft/src/a.rs:1:1"), (2, "raft/src/a.rs:1:1"), (3, "raft/src/b.rs:1:1")] {
+        written.message("send", (0, 1), ("AppendEntries", "request", call), 0, &[("site", line.into())]);
+    }
+    written.add(0, "violation", 0, &[("provided", Value::List(Vec::new()))]);
+    let origin = Origin::of(&written.record(), 3, &Finding::new(Code::MessageStorm));
+    assert_eq!(origin.and_then(|origin| origin.place).as_deref(), Some("raft/src/a.rs:1:1"));
+}

@@ -240,7 +240,7 @@ fn a_stale_term_in_a_reply_has_the_request_and_the_adopted_term() {
         "S0 receives and denies S1's vote request for term 4, which reports an empty log",
         "S0 is a follower in term 4",
     ];
-    check(written, &found, &steps, &["S0 replied to a RequestVote from S1 with term 0", "its term was 4"]);
+    check(written, &found, &steps, &["S0 replied to a RequestVote from S1 with term 0", "it had already seen term 4"]);
 }
 
 #[test]

@@ -103,7 +103,7 @@ impl<'a> Walk<'a> {
         let reply = self.trace.reply_to(arrival);
         let mut open =
             self.trace.on_node_after(arrival).take_while(|event| reply.is_none_or(|it| event.number < it.number));
-        let fate = if self.run.is_replaced(arrival) { " (later replaced)" } else { "" };
+        let fate = if self.run.is_replaced(arrival) { " (another entry takes that index)" } else { "" };
         let mut deeds = Vec::from_iter(arrival.entry().map(|own| format!("appends it as {}{fate}", entry(own))));
         match (reply, open.clone().find(is!(Crash))) {
             (Some(reply), _) => {

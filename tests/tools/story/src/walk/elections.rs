@@ -23,18 +23,35 @@ impl<'a> Walk<'a> {
         let election = self.run.election(leader, term);
         let won = election.won.unwrap_or(self.run.end);
         if election.candidacy.is_none() {
-            let arrival = self.run.events_of(leader).find(is!(Deliver(message) if message.term == term))?;
-            return self.mark_handler(
-                arrival,
-                &format!("the server learns of term {term} here, and then leads it without an election"),
-            );
+            return self.behind_unelected_request(won, leader, term);
         }
         if election.verdict != Verdict::Wrong(()) {
-            return None;
+            return None; // This leader may have had its majority.
         }
         let (reply, section) = self.last_handled(&election.replies, won)?;
         self.show(Weight::Path, reply);
         self.mark(section, "the candidate handles a reply here, and then acts as the leader")
+    }
+
+    /// Examines `send`, a leader's request in a term for which `leader` has asked for no votes. Either the server has kept
+    /// its role when it learned of the term, or a sender has read the term after checking the role.
+    fn behind_unelected_request(&mut self, send: Event<'a>, leader: ServerId, term: Term) -> Option<Hop<'a>> {
+        let run = self.run;
+        let arrival = run.events_of(leader).find(is!(Deliver(message) if message.term == term))?;
+        let spans_the_change = |last: &Event<'a>| {
+            let change = run.section_handling(arrival).unwrap_or(arrival);
+            run.section_leading_to(last).is_some_and(|first| (first.number..last.number).contains(&change.number))
+        };
+        let Some(last) = run.section_before(send).filter(spans_the_change) else {
+            let label =
+                format!("the server learns of term {term} here, and later sends a leader's request in that term");
+            return self.mark_handler(arrival, &label);
+        };
+        self.show(Weight::Path, arrival);
+        self.mark(
+            last,
+            format!("the server learns of term {term} between the sender's previous critical section and this one"),
+        )
     }
 
     /// Returns the last of `replies` that a critical section has handled before `until`, and that section.

@@ -52,7 +52,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Compares an applied command with what the server's leader has sent and committed.
-    fn check_apply(&mut self, apply: Event<'a>, index: Index) -> Verdict<Hop<'a>> {
+    pub(super) fn check_apply(&mut self, apply: Event<'a>, index: Index) -> Verdict<Hop<'a>> {
         let run = self.run;
         let restart = self.trace.on_node_before(apply).find(is!(Restart));
         let is_current = |event: Event<'_>| restart.is_none_or(|restart| restart.number < event.number);
@@ -101,7 +101,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Checks that a leader which treats `index` as committed in `shown` had the right to.
-    fn check_commit(&mut self, shown: Event<'a>, index: Index) -> Verdict<Hop<'a>> {
+    pub(super) fn check_commit(&mut self, shown: Event<'a>, index: Index) -> Verdict<Hop<'a>> {
         let run = self.run;
         if let Some((_, learned)) =
             run.accepted_before(shown).into_iter().rfind(|(_, request)| request.commit() >= index)
@@ -166,34 +166,62 @@ impl<'a> Walk<'a> {
         self.mark(section, format!("the leader handles a reply here, and then treats entry {index} as committed"))
     }
 
-    /// Stops at the section that won the leader's election, if only acknowledgments from before it complete a majority.
+    /// Examines a commit for which only replies to requests of earlier terms complete a majority. Returns `None` for any
+    /// other commit.
     fn behind_old_acknowledgments(&mut self, shown: Event<'a>, index: Index) -> Option<Hop<'a>> {
         let run = self.run;
         let leader = shown.node?;
         let mut incarnation = self.trace.since_restart(shown);
         let won = incarnation.clone().find(|event| event.won_term().is_some())?;
+        let term = won.won_term()?;
+        // A restart erases the match indexes.
         let first = incarnation.by_ref().last()?;
         let mut acknowledgments = run.support(shown, index).acknowledgments;
         acknowledgments.retain(|(arrival, _)| arrival.number > first.number);
-        let (old, new): (Vec<_>, Vec<_>) = acknowledgments.iter().partition(|(arrival, _)| arrival.number < won.number);
-        let holders =
-            |all: &[&(Event<'a>, Message<'a>)]| BTreeSet::from_iter(all.iter().map(|(_, it)| it.to).chain([leader]));
-        let current = holders(&new);
-        if run.is_majority(shown, &current) != Verdict::Wrong(())
-            || run.is_majority(shown, &(&current | &holders(&old))) != Verdict::Right
-        {
+
+        let (current, mut stale): (Vec<_>, Vec<_>) = acknowledgments.into_iter().partition(|(_, it)| it.term == term);
+        let holders = BTreeSet::from_iter(current.iter().map(|(_, request)| request.to).chain([leader]));
+        stale.retain(|(_, request)| !holders.contains(&request.to));
+        let with = |others: &[(Event<'a>, Message<'a>)]| {
+            run.is_majority(shown, &holders.iter().copied().chain(others.iter().map(|(_, it)| it.to)).collect())
+        };
+        let is_due_to_stale_replies = with(&[]) == Verdict::Wrong(()) && with(&stale) == Verdict::Right;
+        if !is_due_to_stale_replies {
             return None;
         }
 
-        let term = won.won_term()?;
+        // The latest come first.
+        let late = &stale[..stale.partition_point(|(arrival, _)| arrival.number > won.number)];
+        if with(late) == Verdict::Right {
+            return self.behind_late_acknowledgments(late, won);
+        }
         let (_, section) = self.last_handled(&run.election(leader, term).replies, won)?;
-        let (stale, _) = old.iter().find(|(_, request)| !current.contains(&request.to))?;
-        self.show(Weight::Path, *stale);
+        self.show(Weight::Path, stale[late.len()].0);
         self.show(Weight::Path, won);
         self.guess(
             "the leader keeps its match indexes from an earlier term, instead of resetting them when it is elected",
         );
         self.mark(section, format!("the server wins term {term} here, after an acknowledgment from an earlier term"))
+    }
+
+    /// Stops where a leader handles the last of these replies to earlier terms, which have arrived since it `won`.
+    fn behind_late_acknowledgments(&mut self, late: &[(Event<'a>, Message<'a>)], won: Event<'a>) -> Option<Hop<'a>> {
+        self.show(Weight::Path, won);
+        let mut peers = BTreeSet::new();
+        for (arrival, _) in late.iter().filter(|(_, request)| peers.insert(request.to)) {
+            self.show(Weight::Path, *arrival);
+        }
+        self.guess("the leader counts replies to requests of an earlier term");
+
+        // A reply that passes through a channel has no critical section in its own thread.
+        let (arrival, request) = late.first()?;
+        let label = format!(
+            "the leader of term {} handles a reply to its request of term {} here",
+            won.won_term()?,
+            request.term
+        );
+        let stop = self.run.section_handling(arrival).and_then(|section| self.mark(section, label));
+        stop.or(Some(Hop::Stop(Origin::unknown(None))))
     }
 
     /// Returns the last request from a leader before the server applied an entry, unless it led a later term itself.

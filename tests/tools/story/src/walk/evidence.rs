@@ -82,6 +82,7 @@ impl<'a> Walk<'a> {
                 let mut in_time = own.filter(|event| finding.since.is_none_or(|since| event.at <= since));
                 self.show(Evidence, in_time.rfind(is!(Deliver(message) if Some(message.term) == term)));
             }
+            Subject::LowerTerm => self.show(Evidence, run.reply_of_passed_term(server).filter(|_| !run.has_views())),
             Subject::Author => {
                 let index = run.finding.index?;
                 let entry = run.now(server)?.log.at(index)?;
@@ -172,7 +173,7 @@ impl<'a> Walk<'a> {
         let is_stale = |reply: Message<'_>| {
             let is_meant =
                 !reply.is_request && !reply.is_rejection() && run.peer().is_none_or(|peer| reply.from == peer);
-            is_meant && (1..term).contains(&run.term_asked(reply))
+            is_meant && (1..term).contains(&run.trace.term_asked(reply))
         };
         // Of several such replies, the one that has changed the leader's progress matters.
         let inputs = run.events_of(server).rev().filter(is!(Progress(_))).filter_map(|it| self.trace.trigger(it));
@@ -209,13 +210,16 @@ impl<'a> Walk<'a> {
         // A candidate that has not used its majority is found out by its next candidacy.
         let term = term.checked_sub((run.finding.code == Code::MajorityNotUsed).into())?;
         let election = run.election(server, term);
-        match election.candidacy {
-            Some(candidacy) => self.show(Evidence, candidacy),
-            None => _ = self.show_subject_of(server, Subject::OfficeChange),
-        }
-        for reply in election.replies.iter().rev().take(EVENTS_MAX + 1) {
-            let is_vote = reply.arrived().is_some_and(|reply| !reply.is_rejection());
-            self.show(if is_vote { Evidence } else { Context }, *reply);
+        if let Some(candidacy) = election.candidacy {
+            self.show(Evidence, candidacy);
+            // The votes come first, however many refusals follow them.
+            let mut replies = Vec::from_iter(election.replies.iter().rev().copied());
+            replies.sort_by_key(|reply| !is_granted(reply));
+            for reply in replies.into_iter().take(EVENTS_MAX + 1) {
+                self.show(if is_granted(reply) { Evidence } else { Context }, reply);
+            }
+        } else {
+            self.show_subject_of(server, Subject::OfficeChange);
         }
 
         let won = election.won?;
@@ -449,4 +453,8 @@ impl<'a> Walk<'a> {
     fn fact(&self, event: Event<'a>, field: Field) -> Option<Fact> {
         Some(Fact::about(event.node?, event, field, self.trace.sentence(event)?))
     }
+}
+
+fn is_granted(arrival: Event<'_>) -> bool {
+    arrival.arrived().is_some_and(|reply| !reply.is_rejection())
 }

@@ -20,6 +20,7 @@
 //! | `subjects.rs`, `evidence.rs` | List the state that each of Raft's rules reads, and show where that state came from |
 //! | `cited.rs` | Shows the calls and narrated events that a lab's check cites |
 //! | `lines.rs` | Collects the lines of the story |
+//! | `oracle.rs` | Checks the walk itself, by judging the steps of a correct program |
 //!
 //! Lines, notes and labels state what happened in the run. Only the guess says what the student's code probably does.
 //!
@@ -32,6 +33,7 @@ mod elections;
 mod entries;
 mod evidence;
 mod lines;
+mod oracle;
 mod proof;
 mod replies;
 mod saves;
@@ -44,6 +46,7 @@ use grading::check::Class;
 use raft_interface::{Index, ServerId};
 
 use self::lines::{Line, Weight};
+pub use self::oracle::Judgments;
 use self::service_state::ServiceState;
 pub(crate) use self::subjects::{Subject, is_about_raft};
 use crate::events::{Event, Trace};

@@ -16,7 +16,7 @@ use crate::facts::ClientCall;
 const BEFORE_REPLY: &str = "the last recorded step before the wrong reply";
 
 /// A reply, with the arrivals of the requests that it may answer for.
-struct Answer<'a> {
+pub(super) struct Answer<'a> {
     reply: Event<'a>,
     /// The arrivals of the answered request and of its identical copies.
     copies: Vec<Event<'a>>,
@@ -171,7 +171,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Returns true if a call needs a log entry, and was answered before any of its entries was applied anywhere.
-    fn is_premature(&self, answer: &Answer<'a>) -> bool {
+    pub(super) fn is_premature(&self, answer: &Answer<'a>) -> bool {
         let has_entry = self.trace.request_for(answer.reply).is_some_and(|request| request.entry().is_some());
         let is_applied =
             |arrival| self.run.first_receipt(arrival).is_some_and(|receipt| receipt.number < answer.reply.number);
@@ -225,7 +225,7 @@ impl<'a> Walk<'a> {
 }
 
 impl<'a> Answer<'a> {
-    fn of(call: &ClientCall<'a>) -> Option<Self> {
+    pub(super) fn of(call: &ClientCall<'a>) -> Option<Self> {
         let variants = call.variants().flat_map(|it| it.arrivals.iter().map(|arrival| (*arrival, it.is_answered)));
         let is_write = call.result?.1 == Ending::Done;
         Some(Self { reply: call.reply?, copies: call.copies(), variants: variants.collect(), is_write })

@@ -49,9 +49,7 @@ impl<'a> Walk<'a> {
         }
 
         // The maker has executed the entry itself, but perhaps only after it copied its state.
-        let receipt = run.received_before(encoding).find(|receipt| receipt.received_index() == Some(index));
-        let handled = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HANDLED_IN));
-        let is_too_early = receipt.is_none() || handled.is_some_and(|handled| handled.number > section.number);
+        let is_too_early = !run.is_made_after((section, encoding), index);
         let is_ignored = self.trace.linked(restore, Key::DECODED_IN).is_none() && encoding.does(Encode);
         if !is_ignored && repeated.is_none() && (is_too_early || index == last) {
             let label = match index == last {

@@ -4,8 +4,10 @@
 //! which may in turn have received it from another leader. The harness's service produces identical snapshot bytes on
 //! every server, so comparing digests shows which copies are correct.
 
+use std::collections::BTreeSet;
+
 use super::{Hop, Walk, Weight, Wrong, back};
-use crate::events::Action::{Load, Put, Spawn};
+use crate::events::Action::{Load, Put, Spawn, Take};
 use crate::events::Event;
 use crate::events::What::{Apply, Boot, Crash, Flow, Installed, Restart, Snapshot, Sync};
 use crate::facts::incoming_snapshot;
@@ -34,8 +36,12 @@ impl<'a> Walk<'a> {
             }
         }
 
-        // Two threads that send on the channel can overtake each other. The constructor finishes first.
-        let mut puts = incarnation.clone().filter(|event| event.does(Put) && event.is_apply_message());
+        // Two threads that send on the service's channel can overtake each other. The constructor finishes first. Raft may
+        // also pass these messages through a queue of its own.
+        let forwarded = incarnation.clone().filter(|event| event.does(Take) && event.thread != delivery.thread);
+        let queues = BTreeSet::from_iter(forwarded.map(|take| take.channel()));
+        let is_for_service = |put: &Event<'a>| put.is_apply_message() && !queues.contains(&put.channel());
+        let mut puts = incarnation.clone().filter(is!(Flow(Put))).filter(is_for_service);
         let put = puts.next()?;
         let is_rival =
             |other: &Event<'a>| other.thread != put.thread && !trace.in_thread_before(other).any(is!(Flow(Load)));
@@ -81,6 +87,9 @@ impl<'a> Walk<'a> {
         if let Some(arrival) = lineage.copy {
             self.show(Weight::Path, arrival);
             return back(Wrong::Snapshot(self.trace.cause(arrival)?));
+        }
+        if lineage.has_chunks {
+            return None; // The record cannot tell what the chunks add up to.
         }
 
         // The server was given the right data, if any. It may have mixed it up with that of another snapshot.

@@ -36,6 +36,8 @@ pub(crate) enum Subject {
     StaleReply,
     /// The message that has told the server of a higher term, or of its term's leader.
     HigherTerm,
+    /// A reply with a term that the server had already reached. Without a view, nothing shows whether it adopted that term.
+    LowerTerm,
     /// The leader that has created the entry at the finding's index.
     Author,
     /// The leader's match index for the peer.
@@ -77,7 +79,8 @@ fn of_code(code: Code) -> &'static [Subject] {
     use Subject::*;
     match code {
         // A server has answered a request wrongly.
-        StaleAppendAccepted | StaleVoteGranted | StaleSnapshotInstalled | AcceptsInPastTerm => &[Sender, Input, Office, Cited],
+        StaleAppendAccepted | StaleVoteGranted | StaleSnapshotInstalled => &[Sender, Input, Office, Cited],
+        AcceptsInPastTerm => &[Sender, Input, Office, Cited, LowerTerm],
         AppendAcceptedInLowerTerm | ReplyTermStale => &[Sender, Input, OfficeChange],
         GapAccepted | AppendRefused | ConflictKept | EntriesNotAppended | CommandStoredDiffers => &[Sender, Input, Entry],
         CommitPastLog | FollowerCommitsFirst => &[Sender, Input, LastEntry],
@@ -104,13 +107,13 @@ fn of_code(code: Code) -> &'static [Subject] {
 
         // A server has the wrong role, term or vote.
         HigherTermIgnored | HigherTermNotAdopted | CandidateIgnoresLeader => &[Office, HigherTerm, Output],
-        MessageOfPastTerm => &[Office, Cited, Output],
+        MessageOfPastTerm => &[Office, Cited, LowerTerm, Output],
         RoleKeptInNewTerm | TermsDisagree | OldLeaderRemains | LeaderWithoutQuorum => &[OfficeChange],
         CandidateWithoutOwnVote | CandidateInOldTerm | NeedlessStepDown => &[OfficeChange],
         VoteRequestOfFollower | VoteRequestWithoutCandidacy | LeaderMessageOfNonLeader => &[OfficeChange, Output],
         LastEntryOverstated | LastEntryUnderstated => &[Office, LastEntry, Output],
         EntryDiffersFromOwn | SnapshotSentWithOtherTerm => &[Office, Entry, Output],
-        SecondVote | SpareVoteChanged | VoteTakenBack | VoteLeftOver => &[Votes, Input],
+        SecondVote | SpareVoteChanged | VoteTakenBack | VoteLeftOver => &[Votes, LowerTerm, Input],
         TermFalls | CommitIndexFalls | AppliedIndexFalls | SnapshotIndexFalls | OldSnapshotInstalled => &[Decrease, Input],
 
         // A service has received the wrong message.

@@ -233,6 +233,11 @@ impl<'a> TypedEvent<'a> {
         }
     }
 
+    /// Returns the entry that `start` returns in this event.
+    pub(crate) fn returned_entry(&self) -> Option<EntryId> {
+        if let What::Return { entry, .. } = self.what { entry } else { None }
+    }
+
     /// Returns the deadline to which this event sets the election timer, if it sets one.
     pub(crate) fn deadline(&self) -> Option<Duration> {
         match &self.what {
@@ -263,6 +268,10 @@ impl<'a> Message<'a> {
     /// True for the requests that only a leader sends.
     pub(crate) fn is_of_leader(&self) -> bool {
         matches!(self.body, Body::AppendRequest { .. } | Body::SnapshotRequest { .. })
+    }
+
+    pub(crate) fn asks_for_vote(&self) -> bool {
+        matches!(self.body, Body::VoteRequest { .. })
     }
 
     pub(crate) fn is_of_raft(&self) -> bool {

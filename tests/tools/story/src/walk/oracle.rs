@@ -1,0 +1,144 @@
+//! Asks the walk's questions about every step of a run that has passed.
+//!
+//! A report relies on these answers to blame a step. In a correct program no step is wrong, so any such verdict is a bug
+//! in this crate, which would put a false sentence into some student's report.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use grading::check::{Code, Finding};
+use labsim::record::Record;
+use raft_interface::Index;
+
+use super::Walk;
+use super::replies::Answer;
+use crate::events::What::{Apply, Deliver, Installed};
+use crate::events::descriptions::seconds;
+use crate::events::{Event, GroupRecord, Trace, topology};
+use crate::facts::{Run, Verdict};
+
+/// The verdicts on the steps of one or more runs.
+#[derive(Default, Debug)]
+#[non_exhaustive]
+pub struct Judgments {
+    /// How many steps of each kind were judged to be right. Steps about which the record cannot tell are not counted.
+    pub right: BTreeMap<&'static str, u64>,
+    /// A description of each step that was judged to be wrong.
+    pub wrong: Vec<String>,
+}
+
+impl Judgments {
+    /// Judges the steps in a completed record. `servers` is the number of servers that the test starts with.
+    pub fn add(&mut self, record: &Record, servers: usize) {
+        let no_finding = Finding::new(Code::TestFails);
+        for group in GroupRecord::all(record, servers).iter().filter(|group| group.layout.is_raft) {
+            let trace = Trace::new(&group.record);
+            if let Some(run) = Run::passed(&trace, group.topology(), &no_finding) {
+                self.judge_elections(&run);
+                self.judge_commits(&run);
+                self.judge_log(&run);
+            }
+        }
+        // A call may pass through several groups.
+        let trace = Trace::new(record);
+        if let Some(run) = Run::passed(&trace, topology(record, servers), &no_finding) {
+            self.judge_calls(&run);
+            self.judge_snapshots(&run);
+        }
+    }
+
+    fn judge_elections(&mut self, run: &Run<'_>) {
+        let mut requests = BTreeSet::new();
+        for event in run.before {
+            if let Some((leader, term)) = event.node.zip(event.won_term()) {
+                let election = run.election(leader, term);
+                self.note(run, "election", event, election.verdict);
+                for vote in election.votes.values() {
+                    let is_asked = election.candidacy.map(|candidacy| candidacy.number < vote.number);
+                    self.note(run, "vote", vote, run.trace.is_complete().then_some(is_asked == Some(true)).into());
+                }
+            }
+            // A candidate sends the same request to each peer.
+            if event.sent().is_some_and(|sent| sent.asks_for_vote() && requests.insert((sent.from, sent.term))) {
+                self.note(run, "vote request", event, run.check_last_entry(event));
+            }
+        }
+    }
+
+    fn judge_commits<'a>(&mut self, run: &'a Run<'a>) {
+        // A report follows commits only in Raft's own tests, whose calls of `start` are recorded.
+        if !run.records_starts() {
+            return;
+        }
+        let mut announced = BTreeSet::new();
+        for event in run.before {
+            let mut walk = Walk::new(run);
+            if let Apply { index, .. } = event.what
+                && (ends_batch(run, event) || run.is_contested(event, index))
+            {
+                self.note(run, "applied entry", event, walk.check_apply(event, index));
+            }
+            if let Some(request) = event.sent().filter(|request| request.commit() > 0)
+                && announced.insert((request.term, request.commit()))
+            {
+                self.note(run, "commit", event, walk.check_commit(event, request.commit()));
+            }
+        }
+    }
+
+    /// Checks the notes that any report may add about the run as a whole.
+    fn judge_log(&mut self, run: &Run<'_>) {
+        if let Some((event, _)) = run.first_no_op() {
+            self.note(run, "no-op", event, Verdict::Wrong(()));
+        }
+        if let Some((send, _)) = run.misplaced_entry(Index::MAX) {
+            self.note(run, "position of an entry", send, Verdict::Wrong(()));
+        }
+    }
+
+    fn judge_calls<'a>(&mut self, run: &'a Run<'a>) {
+        if !run.follows_services(run.end) {
+            return;
+        }
+        let walk = Walk::new(run);
+        for call in run.before.iter().filter_map(|event| run.call(event)) {
+            let is_replicated = call.reply.and_then(|reply| run.group_of(reply)).is_some_and(|group| group.is_raft);
+            if let Some(answer) = Answer::of(&call).filter(|_| is_replicated) {
+                self.note(run, "reply", call.invoke, Some(!walk.is_premature(&answer)).into());
+            }
+        }
+    }
+
+    fn judge_snapshots(&mut self, run: &Run<'_>) {
+        for event in run.before {
+            if let Installed { index } = event.what {
+                // The test's service produces the same bytes on every server.
+                let lineage = run.lineage(event, index);
+                let has_its_data = lineage.for_index.is_some_and(|source| source.digest() == event.digest());
+                let is_known = run.trace.is_complete() && !lineage.has_chunks;
+                self.note(run, "snapshot", event, is_known.then_some(has_its_data).into());
+            }
+            if let Some(last) = event.received_index().filter(|_| event.is_snapshot_message()) {
+                let is_complete = run.making_of(event).map(|making| run.is_made_after(making, last));
+                self.note(run, "snapshot of a service", event, is_complete.into());
+            }
+        }
+    }
+
+    fn note<T>(&mut self, run: &Run<'_>, kind: &'static str, event: Event<'_>, verdict: Verdict<T>) {
+        match verdict {
+            Verdict::Right => *self.right.entry(kind).or_default() += 1,
+            Verdict::Wrong(_) => {
+                let step = format!("{} {}", run.trace.actor(event), run.trace.words(event));
+                self.wrong.push(format!("{kind} at {} s, event {}: {step}", seconds(event.at), event.number));
+            }
+            Verdict::Unknown => {}
+        }
+    }
+}
+
+/// Returns true if `apply` is the last entry that its server applies before the next message arrives. One commit covers the
+/// whole batch, so the earlier entries differ only if another entry has had their index.
+fn ends_batch<'a>(run: &Run<'a>, apply: Event<'a>) -> bool {
+    let next = run.trace.on_node_after(apply).find(is!(Apply { .. } | Deliver(_)));
+    !next.is_some_and(is!(Apply { .. }))
+}
