@@ -106,7 +106,11 @@ impl ProposerRules {
             let Some((earlier, late)) = self.late_promises.last().filter(|_| completes_majority) else {
                 return Some(finding.evidence(evidence()));
             };
-            let note = format!("S{}'s promise for {} arrived during this round", late.acceptor, earlier.ballot_text());
+            let mut note =
+                format!("S{}'s promise for {} arrived during this round", late.acceptor, earlier.ballot_text());
+            if self.late_promises.len() > 1 {
+                note += &format!(", as the last of {} promises for earlier rounds", self.late_promises.len());
+            }
             let finding = finding.guess("the clerk counts late promises for an earlier round");
             return Some(finding.evidence(evidence().chain([late.at])).notes(vec![note]));
         }

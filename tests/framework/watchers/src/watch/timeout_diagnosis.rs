@@ -193,7 +193,7 @@ impl Liveness {
         for peer in followers() {
             let last = self.sent.get((leader, peer)).max(model.other_calls.get((leader, peer)));
             if let Some(last) = last.filter(|last| now >= **last + SILENT) {
-                found.add(peer, format!("it has sent nothing to {peer} since {}", at(*last)), Some(*last));
+                found.add(peer, format!("it has sent no AppendEntries to {peer} since {}", at(*last)), Some(*last));
             }
         }
         let Some((LastView { commit_index, .. }, own)) = server.last_view.zip(self.indexes.get(leader)) else {
@@ -635,7 +635,11 @@ mod tests {
         run.cluster.moment += Duration::from_secs(1);
         let silent = run.liveness.why_silent(S0, run.cluster.moment);
         assert_eq!(silent.as_deref(), Some("it has sent no AppendEntries since 0.054s, not even heartbeats"));
-        assert!(run.why().1.starts_with("S0 leads term 1\nit has sent nothing to S1 since 0.054s"), "{}", run.why().1);
+        assert!(
+            run.why().1.starts_with("S0 leads term 1\nit has sent no AppendEntries to S1 since 0.054s"),
+            "{}",
+            run.why().1
+        );
         run.liveness.begin_life(S0);
         assert_eq!(run.liveness.why_silent(S0, run.cluster.moment), None, "it has restarted");
     }

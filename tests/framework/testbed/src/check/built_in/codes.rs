@@ -550,10 +550,10 @@ codes! {
         "{node} always waited {actual} ms between elections if no message arrived|, and |no other server was seen to \
          vary its timeout";
     RestartVotesAgain = "restart-votes-again", Some(Rule::OneVotePerTerm), Safety, PromisedBeforePersisted,
-        "{node} voted for S{expected} in term {term}[ at {since}]|, but |after a restart[ at {at}] it would also \
+        "{node} voted for S{expected} in term {term}[ at {since}]|, but |if restarted[ at {at}], it would also \
          vote for {peer}";
     RestartVotesForShorterLog = "restart-votes-for-shorter-log", Some(Rule::LeaderCompleteness), Safety, PromisedBeforePersisted,
-        "{node} {subject} entry {index} of term {expected}[ at {since}]|, but |after a restart[ at {at}] it would \
+        "{node} {subject} entry {index} of term {expected}[ at {since}]|, but |if restarted[ at {at}], it would \
          vote for a candidate that lacks this entry";
     CommitUnjustified = "commit-unjustified", Some(Rule::Leaders4), Safety, Safety,
         "{node} treated index {index} as committed[ at {at}]|, but |no entry at or after that index had reached a \
