@@ -1,4 +1,4 @@
-//! Holds student-defined state behind every kind of lock guard, then panics. `../debugger.rs` adds this file to `raft`.
+//! Holds student-defined state behind every kind of lock guard, then panics. The planted bug `guards` calls it.
 
 #![allow(dead_code, unused_variables)]
 

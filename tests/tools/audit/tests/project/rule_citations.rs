@@ -69,3 +69,12 @@ fn no_rule_is_cited_that_the_paper_does_not_have() {
         }
     }
 }
+
+/// A majority already stores the entries in a snapshot, so no follower can lose them.
+#[test]
+fn an_unsaved_snapshot_is_not_said_to_lose_entries() {
+    let output = super::lab_command::solution().run("explain snapshot-not-saved").exits(0);
+    let (reason, _) = output.stdout.split_once("PersistedBeforePromised\n").unwrap_or((&output.stdout, ""));
+    let words = Vec::from_iter(reason.split_whitespace()).join(" ");
+    assert!(words.contains("behind the leader's match index") && !words.contains("could be lost"), "{output}");
+}

@@ -1,0 +1,65 @@
+//! Tests that `story` finds nothing wrong in the runs of this workspace's programs, with and without their views.
+//!
+//! By default, it records a few runs. `LAB_SEEDS=N` or `LAB_SEEDS=A..B` records each generated test with those seeds,
+//! and `LAB_PARTS=2a,2b` limits the tests to those parts. `.ci/rafts` does this for the other correct Rafts.
+
+use std::collections::BTreeSet;
+use std::env;
+
+use story::Judgments;
+use tests::run::{Job, Run, SeedRange};
+use tests::suites::{self, LabTest};
+use tests::watch::Strictness;
+
+/// The parts that use Raft.
+const PARTS: &str = "2a,2b,2c,2d,2e,3a,3b,4a,4b,4c,rsm,vkv";
+/// The default runs. In the first, a leader commits an entry at an index where a crash had destroyed one of its own.
+const FEW_RUNS: [(&str, u64); 3] = [("adversary_2c", 4), ("swarm_2d", 0), ("adversary_vkv", 0)];
+/// The kinds of steps that the default runs must contain. Without them, the test would prove nothing.
+const KINDS: [&str; 8] =
+    ["election", "vote", "vote request", "commit", "applied entry", "snapshot", "reply", "snapshot of a service"];
+
+fn generated_runs(seeds: SeedRange) -> Vec<Job> {
+    let parts = env::var("LAB_PARTS").ok().filter(|parts| !parts.is_empty()).unwrap_or_else(|| PARTS.to_owned());
+    let is_chosen = |test: &&LabTest| parts.split(',').any(|part| part == test.part.name);
+    let is_generated = |test: &&LabTest| test.name.starts_with("adversary_") || test.name.starts_with("swarm_");
+    let tests = suites::all().filter(is_chosen).filter(is_generated);
+    tests.flat_map(|test| seeds.iter().map(move |seed| Job { test, seed })).collect()
+}
+
+fn judge(jobs: &[Job]) -> Judgments {
+    let mut judgments = Judgments::default();
+    for &job in jobs {
+        let name = format!("{} --seed {}", job.test.name, job.seed);
+        let (run, record) = Run::recorded(job, Strictness::Lenient);
+        assert!(run.finding.is_none(), "{name} fails: {:?}", run.finding);
+
+        let known = judgments.wrong.len();
+        judgments.add(&record, run.result.servers);
+        // One false fact often repeats throughout a run.
+        judgments.wrong.truncate(known + 1);
+        judgments.wrong[known..].iter_mut().for_each(|step| step.insert_str(0, &format!("{name}: ")));
+    }
+    judgments
+}
+
+#[test]
+fn no_step_of_a_correct_program_is_judged_wrong() {
+    let seeds = env::var("LAB_SEEDS").ok().map(|seeds| seeds.parse().expect("LAB_SEEDS"));
+    let few_runs = || FEW_RUNS.map(|(name, seed)| Job { test: suites::find(name).unwrap(), seed }).to_vec();
+    let jobs = seeds.map_or_else(few_runs, generated_runs);
+
+    let mut wrong = Vec::new();
+    let mut kinds = BTreeSet::new();
+    for (are_hidden, mode) in [(false, "with views"), (true, "without views")] {
+        tests::hide_views(are_hidden);
+        let judgments = judge(&jobs);
+        println!("{} runs {mode}, judged right: {:?}", jobs.len(), judgments.right);
+        wrong.extend(judgments.wrong.iter().map(|step| format!("{mode}, {step}")));
+
+        kinds.extend(judgments.right.into_keys());
+    }
+    let required = if seeds.is_some() { &KINDS[..1] } else { &KINDS[..] };
+    assert!(required.iter().all(|kind| kinds.contains(kind)), "only these steps were judged: {kinds:?}");
+    assert!(wrong.is_empty(), "these steps were judged wrong:\n{}", wrong.join("\n"));
+}
