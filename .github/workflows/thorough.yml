@@ -1,4 +1,4 @@
-# Runs every stage of .ci/run once a week, including the slow stages that a change does not wait for.
+# Runs `.ci/run thorough` once a week. A change waits only for the stages that its files need.
 name: thorough
 
 on:
@@ -25,7 +25,7 @@ jobs:
         - /usr/local/lib/android:/unused/android
         - /usr/share/dotnet:/unused/dotnet
     steps:
-      # The stages need 16 GB of disk space, but GitHub guarantees only 14 GB.
+      # The stages need more disk space than the 14 GB that GitHub guarantees; see tests/docs/architecture.md.
       - name: Free disk space by removing the runner's unused SDKs
         if: runner.environment == 'github-hosted'
         run: |

@@ -5,6 +5,7 @@ mod adversary_with_cluster_settings;
 mod blocked_threads;
 mod bug_files;
 mod build_consistency;
+mod changed_paths;
 mod copied_file_freshness;
 mod course_file;
 mod crate_graph;
