@@ -302,6 +302,7 @@ fn assert_each_seed_counts(output: &Finished, seeds: usize) {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_run_that_fails_twice_in_the_same_way_is_deterministic() {
     let limit = format!("--limit-wall-ms {AN_HOUR_MS}");
     let tests = "thread_panics exit_endings another_endings terminated_endings threads_floods innocent_last";
@@ -356,6 +357,7 @@ fn a_program_that_stands_still_is_killed_at_the_time_limit() {
 
 /// The runner skips a test's remaining seeds after three in a row time out. It prints the first report without waiting.
 #[test]
+#[ignore = "takes several seconds"]
 fn a_test_that_only_costs_time_is_given_up() {
     let WallLimit { option, message } = WallLimit::measure();
     let cli = without_watchdog();

@@ -179,8 +179,11 @@ fn a_process_survives_what_it_can_and_its_innocent_tests_pass() {
 #[test]
 fn a_process_survives_panics_and_deadlocks() {
     let quick = ["first", "panics", "locks", "harmless", "dice", "last"];
-    let programs = programs(UnderCargo::Survives).filter(|program| quick.contains(&program.test.part.name));
-    assert_survives(&cli(), programs.collect());
+    // The slow test above runs all programs.
+    let first_two = |part: &str| {
+        Vec::from_iter(programs(UnderCargo::Survives).filter(|program| program.test.part.name == part).take(2))
+    };
+    assert_survives(&cli(), quick.into_iter().flat_map(first_two).collect());
 }
 
 #[test]

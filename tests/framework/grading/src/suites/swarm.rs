@@ -120,8 +120,18 @@ mod tests {
     /// The parser rejects a step or a setting that the script's part does not have.
     #[test]
     fn a_generated_script_is_a_scenario_file_of_its_own_part() {
+        assert_are_scenario_files(10);
+    }
+
+    #[test]
+    #[ignore = "takes several seconds"]
+    fn every_generated_script_is_a_scenario_file_of_its_own_part() {
+        assert_are_scenario_files(usize::MAX);
+    }
+
+    fn assert_are_scenario_files(seeds: usize) {
         for test in TESTS {
-            for script in scripts(test) {
+            for script in scripts(test).take(seeds) {
                 let mut read: Script = script.to_string().parse().unwrap_or_else(|error| panic!("{error}\n{script}"));
                 read.lines.clear();
                 assert_eq!(read, script);

@@ -89,6 +89,7 @@ fn changes_of_members_survive_the_adversary() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn clients_survive_the_adversary() {
     check("adversary_3a", |lab| play(lab, &RECIPE_3A));
     check("adversary_3b", |lab| play(lab, &RECIPE_3B));

@@ -1,4 +1,4 @@
-//! Tests the parts of `lab debug` that need no debugger. `../debugger.rs` tests whole sessions.
+//! Tests the parts of `lab debug` that need no debugger. The tests in `../planted` run whole sessions.
 
 use std::process::Command;
 
@@ -36,14 +36,14 @@ fn a_saved_run_says_that_it_no_longer_fits() {
 }
 
 #[test]
-fn the_most_recent_failure_is_the_default_however_it_ended() {
-    let lab = hostile().with("LAB_STALL_LIMIT_MS", course::hostile::STALL_LIMIT_MS);
-    let lab = lab.with("CARGO_TARGET_DIR", lab.folder.join("target"));
-    // There is nothing to build here, and without a `PATH` or `CARGO` the command cannot try.
-    let debug = || lab.with("PATH", "").with("CARGO", "").run("debug --prepare");
-    debug().warns(&["no run has failed yet"]);
+fn the_most_recent_failure_is_the_default() {
+    assert_becomes_default(&[("run", "thread_panics --seed 1", "--no-shrink")]);
+}
 
-    for (command, run, flags) in [
+#[test]
+#[ignore = "takes several seconds"]
+fn the_most_recent_failure_is_the_default_however_it_ended() {
+    assert_becomes_default(&[
         ("run", "thread_panics --seed 1", "--no-shrink"),
         ("run", "abort_endings --seed 2", ""),
         ("run", "fault_endings --seed 3", "--verbose"),
@@ -51,7 +51,18 @@ fn the_most_recent_failure_is_the_default_however_it_ended() {
         ("replay", "abort_endings --seed 5", ""),
         ("shrink", "abort_endings --seed 6", ""),
         ("run", "bare_loops --seed 7", ""),
-    ] {
+    ]);
+}
+
+/// Checks that `lab debug` opens each of these failures, given as a command, a run and flags, right after it happens.
+fn assert_becomes_default(failures: &[(&str, &str, &str)]) {
+    let lab = hostile().with("LAB_STALL_LIMIT_MS", course::hostile::STALL_LIMIT_MS);
+    let lab = lab.with("CARGO_TARGET_DIR", lab.folder.join("target"));
+    // There is nothing to build here, and without a `PATH` or `CARGO` the command cannot try.
+    let debug = || lab.with("PATH", "").with("CARGO", "").run("debug --prepare");
+    debug().warns(&["no run has failed yet"]);
+
+    for (command, run, flags) in failures {
         lab.run(&format!("{command} {run} {flags}"));
         lab.run("run innocent_first --seed 0").exits(0);
         debug().warns(&[&format!("the most recent failure is {run}\n")]);

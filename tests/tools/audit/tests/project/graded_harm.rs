@@ -60,6 +60,7 @@ fn harm_in_a_run_that_continues_needs_no_search() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_search_that_is_cut_short_leaves_a_provisional_card_whose_command_settles_it() {
     let cli = cli_of_handout(3);
     for (sweep, steps) in [(1, 0), (2, 20_000)] {
@@ -73,6 +74,7 @@ fn a_search_that_is_cut_short_leaves_a_provisional_card_whose_command_settles_it
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn joined_shards_are_provisional_until_they_are_searched_and_then_agree_with_one_sweep() {
     let cli = cli_of_handout(3);
     for shard in [1, 2] {

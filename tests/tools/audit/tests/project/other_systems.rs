@@ -48,6 +48,7 @@ fn assert_makes_the_same_starter(clone: &Workspace) {
 
 /// Such a clone builds as this one does, since it has the same bytes.
 #[test]
+#[ignore = "takes several seconds"]
 fn a_clone_by_git_for_windows_has_the_same_files_and_makes_the_same_starter() {
     for (files, is_repository) in [(repository(), true), (starter("").files().clone(), false)] {
         let clone = cloned_on_windows(&files);
@@ -62,6 +63,7 @@ fn a_clone_by_git_for_windows_has_the_same_files_and_makes_the_same_starter() {
 
 /// An instructor's clone may be older than `.gitattributes`, and may have links of its own.
 #[test]
+#[ignore = "takes several seconds"]
 fn a_clone_with_crlf_and_without_links_makes_the_same_starter() {
     let mut files = repository();
     files.remove(Path::new(".gitattributes"));

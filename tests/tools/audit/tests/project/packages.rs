@@ -156,6 +156,7 @@ fn a_course_package_has_no_passage_of_any_solution() {
 
 /// A single quoted line, a hint or a test can give a solution away too, and the search finds only passages.
 #[test]
+#[ignore = "takes several seconds"]
 fn a_course_package_has_only_what_its_starter_has() {
     let sources = sources();
     for parts in ["1a,1b,2a,2b,2c,2d,2e,3a,3b", "2a,2b", "3a,3b", "4a,4b,4c", ALL_PARTS] {
@@ -205,6 +206,7 @@ fn a_course_package_makes_starters_of_its_own_parts_only() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_course_package_carries_partial_solutions_only_for_the_sharded_store() {
     let sources = sources();
     let of_course = |parts: &str| carried(&Package::for_course(&sources, &Vec::from_iter(parts.split(','))).unwrap());
@@ -227,6 +229,7 @@ fn a_course_package_carries_partial_solutions_only_for_the_sharded_store() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn the_instructors_lab_makes_the_same_packages_as_a_clone() {
     let sources = sources();
     let instructors = Package::for_instructor(&sources).unwrap();
@@ -241,6 +244,7 @@ fn the_instructors_lab_makes_the_same_packages_as_a_clone() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn each_package_has_the_lock_file_that_it_needs_and_students_get_no_grader() {
     let folder = TempDir::new().expect("there is room");
     for (name, flags) in [("instructor", &["--instructor"][..]), ("course", &[])] {

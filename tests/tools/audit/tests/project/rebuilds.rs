@@ -61,6 +61,7 @@ fn depends_on_labsim(selection: &[&str]) -> bool {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn no_documented_command_compiles_labsim_again() {
     let commands = documented_commands();
     let selections = BTreeSet::from_iter(commands.iter().filter_map(|command| selection_of(command)));

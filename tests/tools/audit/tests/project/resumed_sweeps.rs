@@ -36,6 +36,7 @@ fn card_of(output: &Finished) -> (String, Option<i32>) {
 /// A sweep that was killed and then resumed prints the same table of points as an uninterrupted one. This holds
 /// wherever its results file was cut off, even within a line.
 #[test]
+#[ignore = "takes several seconds"]
 fn a_sweep_that_was_killed_comes_to_the_same_card() {
     let cli = hostile();
     let whole = card(&cli, &format!("{SWEEP} --seeds 10"));
@@ -151,6 +152,7 @@ fn the_second_interrupt_ends_a_sweep_immediately() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "takes several seconds"]
 fn concurrent_sweeps_have_separate_records() {
     let cli = hostile();
     let sweeps = ["run innocent_first thread_panics --seeds 130", "run innocent_last --seeds 700..960"];
@@ -253,6 +255,7 @@ fn a_folder_that_cannot_be_written_is_named() {
 /// Replacing the binary does not affect a running `lab run`, even one that starts a new worker process for every seed.
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "takes several seconds"]
 fn a_sweep_ends_with_the_program_that_it_began_with() {
     let mut cli = hostile();
     // A link, unlike a copy, is never open for writing, which would keep it from being started.

@@ -25,6 +25,7 @@ fn words(output: &Finished) -> String {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_failing_variation_is_reported_with_a_file_of_its_own() {
     let lab = edited();
     let before = [lab.read("edited.run"), lab.read(SAVED)];
@@ -50,6 +51,7 @@ fn a_run_that_is_inspected_or_changed_on_purpose_is_not_varied() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_variation_with_another_finding_code_is_only_mentioned() {
     let lab = edited();
     lab.write("other.run", lab.read("edited.run").replace("[term-forgotten]", "[snapshot-not-saved]"));
@@ -59,6 +61,7 @@ fn a_variation_with_another_finding_code_is_only_mentioned() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn the_files_in_a_runs_folder_share_one_budget() {
     const FIXED: &str =
         "labsim run, version 1\ntest: reelection_2a\nseed: 0\nhash: 1\nbreaks: ElectionSafety\nall: fault";

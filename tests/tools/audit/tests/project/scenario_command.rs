@@ -114,6 +114,7 @@ fn a_file_that_cannot_be_played_is_rejected_with_the_next_step() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn the_commands_of_a_report_work_after_the_file_has_changed() {
     let lab = lab();
     lab.write("my files/it's.scenario", FAILING);

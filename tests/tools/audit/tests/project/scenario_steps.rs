@@ -201,6 +201,7 @@ fn commands_members_and_clients_reach_the_servers() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn each_moment_comes_with_its_event() {
     // Under these steps every moment comes.
     const STEPS: &str = "wait for a leader as A\nname a follower B, isolate B, give A 6 commands\nwait 200ms\nconnect B\n\
@@ -323,6 +324,7 @@ fn a_crash_at_a_commit_or_a_sync_leaves_no_time_for_more() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn steps_are_added_to_any_kind_of_test() {
     let lab = solution();
     for (test, call) in

@@ -1,6 +1,6 @@
 //! Tests the shrinker, which reruns a test with some of its random choices (decisions), such as faults, left out.
 //!
-//! The shrinking commands are tested in `../shrink.rs`.
+//! The shrinking commands are tested in `../planted/reference/shrinking.rs`.
 
 use labsim::decision::{Kept, Kind, Name, Taken};
 use labsim::rand::Stream;
@@ -35,13 +35,23 @@ fn texts(saved: &Saved) -> Vec<&str> {
 /// The solution passes the tests even when any subset of a run's decisions (faults and preemptions) is left out.
 /// Shrinking relies on this, since a shrunk run could otherwise fail without a bug.
 #[test]
+#[ignore = "takes several seconds"]
 fn the_solution_passes_whichever_decisions_are_left_out() {
     let of_service =
         ["adversary_3a", "one_partition_3a", "snapshot_rpc_3b", "snapshot_unreliable_recover_concurrent_partition_3b"];
     let is_short = |test: &&LabTest| {
         test.part.name < "3" && !test.name.starts_with("reliable_churn") || of_service.contains(&test.name)
     };
-    for (seed, test) in (0..).zip(suites::all().filter(is_short)) {
+    assert_pass_without_decisions(suites::all().filter(is_short));
+}
+
+#[test]
+fn two_tests_pass_whichever_decisions_are_left_out() {
+    assert_pass_without_decisions(["reelection_2a", "adversary_2c"].into_iter().filter_map(suites::find));
+}
+
+fn assert_pass_without_decisions(tests: impl Iterator<Item = &'static LabTest>) {
+    for (seed, test) in (0..).zip(tests) {
         let all = run(test, seed, Kept::all());
         // A long run has more decisions of a kind than are listed by name. Then it keeps that kind as a whole.
         let is_cut = |kind: &_| all.taken.counts[kind] > Taken::LISTED_MAX;

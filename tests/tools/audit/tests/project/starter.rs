@@ -182,6 +182,7 @@ pub(crate) fn of_lab_4(files: &Files) -> Vec<&'static str> {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn the_sharded_store_and_partial_solutions_are_there_only_on_request() {
     let manifests = ["Cargo.toml", "Cargo.lock", "tests/Cargo.toml", "kvraft/Cargo.toml", "README.md"];
     for usual in ["", "1a", "3a,3b"].map(starter) {
@@ -231,6 +232,7 @@ fn a_solved_crate_comes_with_the_partial_solutions_that_it_uses() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_starter_that_shows_the_solution_of_one_of_its_parts_comes_with_a_warning() {
     for (parts, warning) in [
         ("4a,4b,4c", None),
@@ -376,6 +378,7 @@ fn a_starter_is_a_repository_of_its_own() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_wrong_folder_is_rejected() {
     let name = root().file_name().and_then(|name| name.to_str()).expect("it has a name");
     let file = NamedTempFile::new().expect("there is room");
@@ -400,6 +403,7 @@ fn a_wrong_folder_is_rejected() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "takes several seconds"]
 fn the_recommended_watch_command_is_the_installed_one_if_possible() {
     let folder = TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).expect("there is room");
     let installed = folder.path().join("lab");

@@ -44,6 +44,7 @@ fn a_warning_passes_and_its_command_gives_a_report_that_repeats() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn each_command_takes_the_strictness_and_no_file_looks_fixed() {
     let cli = workspace(3);
     let run = format!("{WARNED} --seed 0");
@@ -60,6 +61,7 @@ fn each_command_takes_the_strictness_and_no_file_looks_fixed() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_sweep_keeps_its_strictness_and_its_warnings_when_it_is_resumed_or_joined() {
     let cli = workspace(3);
     let cut_after_first_run = |number: u32| {

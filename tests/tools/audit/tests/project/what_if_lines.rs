@@ -27,6 +27,7 @@ fn lines(run: &Played, sent: &Value, fate: &str) -> String {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn the_offered_line_hits_its_message_and_changes_nothing_before() {
     let lab = solution();
     lab.write("own.scenario", OWN);

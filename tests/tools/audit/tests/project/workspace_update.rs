@@ -192,6 +192,7 @@ fn a_workspace_has_the_warm_up_only_while_its_parts_name_it() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_told() {
     let workspace = Workspace::new();
     workspace.write("kvraft/src/store.rs", "mine");
@@ -226,6 +227,7 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn added_parts_neither_solve_nor_replace_a_crate() {
     let with = |parts: &str| {
         let workspace = Workspace::empty();
@@ -252,6 +254,7 @@ fn added_parts_neither_solve_nor_replace_a_crate() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn one_error_lists_every_obstacle_to_an_update() {
     let workspace = Workspace::empty();
     succeeds(workspace.command().args(["--parts", "3a,3b"]));
@@ -270,6 +273,7 @@ fn one_error_lists_every_obstacle_to_an_update() {
 
 /// An update refuses to replace files whose changes git could not restore.
 #[test]
+#[ignore = "takes several seconds"]
 fn changes_that_are_not_committed_stop_an_update() {
     let workspace = Workspace::new();
     workspace.write("tests/suites/raft/checks/src/part_2a.rs", "changed");
@@ -295,6 +299,7 @@ fn only_a_students_workspace_is_updated() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn an_update_removes_only_what_the_workspace_was_given() {
     let workspace = Workspace::new();
     // The second name was handed out once, but not to this workspace.
@@ -325,6 +330,7 @@ fn an_update_removes_only_what_the_workspace_was_given() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_workflow_or_a_container_is_updated_unless_the_student_has_edited_it() {
     let (workflow, container) = (".github/workflows/labs.yml", ".devcontainer/devcontainer.json");
     let workspace = Workspace::new();

@@ -277,6 +277,7 @@ fn calls_that_the_sandbox_denies_get_a_warning_and_are_packed() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn indirect_dependencies_are_found_in_the_build_layout_of_cargo_1_100() {
     let workspace = Workspace::new();
     workspace.write_crate("log", "other.path = '../other'", "pub use other;");

@@ -187,6 +187,13 @@ pub(super) type Terms = &'static [(usize, usize, &'static [usize])];
 }
 
 #[test]
+fn the_table_lists_every_fate_on_three_servers() {
+    let on_three = constant("ON_THREE", "The fates that a call can meet on three servers.", shortest_histories(3));
+    assert!(include_str!("fate_table.rs").replace("\r\n", "\n").contains(&on_three));
+}
+
+#[test]
+#[ignore = "takes several seconds"]
 fn the_table_lists_every_fate_of_the_model() {
     let table = table();
     let is_current = table.lines().eq(include_str!("fate_table.rs").lines());

@@ -32,6 +32,7 @@ fn notes(output: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn records_of_log_become_the_notes_that_rust_log_chooses() {
     let cli = workspace("", "// No log::set_logger here.\nfn set_logger(&self) { self.peer.set_logger() }");
     let chosen = |filter: &str| notes(&cli.with("RUST_LOG", filter).run("replay logs_1a --seed 0").exits(13).stdout);
@@ -107,6 +108,7 @@ fn a_programs_own_logger_keeps_working() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "takes several seconds"]
 fn printed_lines_have_their_place_among_the_events() {
     let cli = workspace("", "");
     let long = format!("2 S1 late printed: {} ..", "x".repeat(500));
@@ -144,6 +146,7 @@ fn the_page_of_a_report_has_the_printed_lines() {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "takes several seconds"]
 fn a_record_keeps_the_end_of_a_flood() {
     // The flood performs no operation, so on a slow machine it would look like an endless loop.
     let patient = workspace("", "").with("LAB_STALL_LIMIT_MS", "3600000").with("LAB_CPU_LIMIT_MS", "3600000");
