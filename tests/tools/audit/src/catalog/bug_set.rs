@@ -1,7 +1,7 @@
 //! Compiles many bugs into one `lab`, because a build takes much longer than the runs that find a bug.
 //!
 //! Each bug is an ordinary edit. `function_variants.rs` puts the function bodies that it changes behind a
-//! [switch](super::switch) with the bug's name.
+//! [switch] with the bug's name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -1,6 +1,7 @@
 """Drives lldb as CodeLLDB does: in asynchronous mode, with a thread that listens for events.
 
-`../planted/reference/debugger.rs` imports this file into lldb. It opens the same session again, and prints the events of each command.
+`../planted/reference/debugger.rs` imports this file into lldb. It opens the same session again, and prints the events of
+each command.
 """
 
 from __future__ import annotations

@@ -63,7 +63,11 @@ fn depends_on_labsim(selection: &[&str]) -> bool {
 #[test]
 #[ignore = "takes several seconds"]
 fn no_documented_command_compiles_labsim_again() {
-    let commands = documented_commands();
+    let mut commands = Vec::from_iter(documented_commands());
+    // The stages of `.ci/run` select further packages.
+    let stages = std::fs::read_to_string(root().join(".ci/run")).unwrap();
+    let calls = stages.lines().filter_map(|line| line.split_once("cargo test ")?.1.split(';').next());
+    commands.extend(calls.map(|arguments| format!("cargo test {arguments}")));
     let selections = BTreeSet::from_iter(commands.iter().filter_map(|command| selection_of(command)));
     assert!(selections.len() > 15, "{selections:?}");
     let (expected, _) = fresh_library("labsim", &Program::LAB.selection());

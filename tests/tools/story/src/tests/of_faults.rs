@@ -80,8 +80,8 @@ fn a_run_with_many_faults_keeps_those_of_its_own_server() {
     let story = end(written, 2, 0, &finding(Code::HarnessFault, 2));
     assert_eq!(story.steps.len(), 10);
     assert!(
-        texts(&story)[0] == "S2 crashes"
-            && texts(&story)[1].contains("194 more events start here: crashes or restarts, lost replies"),
+        texts(&story)[0] == "S2 and S0 crash"
+            && texts(&story)[1].contains("193 more events start here: crashes or restarts, lost replies"),
         "{story:?}"
     );
     assert!(texts(&story).iter().all(|text| !text.contains("AppendEntries")), "{story:?}");
