@@ -137,7 +137,7 @@ impl Judgments {
 }
 
 /// Returns true if `apply` is the last entry that its server applies before the next message arrives. One commit covers the
-/// whole batch, so the earlier entries differ only if another entry has had their index.
+/// whole batch, so judging its other entries would usually repeat the same verdict.
 fn ends_batch<'a>(run: &Run<'a>, apply: Event<'a>) -> bool {
     let next = run.trace.on_node_after(apply).find(is!(Apply { .. } | Deliver(_)));
     !next.is_some_and(is!(Apply { .. }))
