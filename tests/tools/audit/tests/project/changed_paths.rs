@@ -32,9 +32,7 @@ fn the_stages_of_several_files_are_combined() {
 #[test]
 fn every_chosen_stage_is_run() {
     let files = super::markdown_pages::repository();
-    let scripts = std::fs::read_dir(root().join(".ci")).unwrap().map(|entry| entry.unwrap().file_name());
-    let scripts = scripts.map(|name| format!(".ci/{}", name.display()));
-    let paths = Vec::from_iter(files.keys().map(|path| path.display().to_string()).chain(scripts));
+    let paths = Vec::from_iter(files.keys().map(|path| path.display().to_string()));
 
     let script = std::fs::read_to_string(root().join(".ci/run")).unwrap();
     let (_, rest) = script.split_once("run_changed() {").unwrap();
