@@ -12,6 +12,9 @@ pub(crate) const DEPTH_MAX: usize = 128;
 
 const FRAMES_SHOWN: usize = 12;
 
+/// The function through which std calls `main`, a test or a thread's closure.
+const PROGRAM_ENTRY: &str = "__rust_begin_short_backtrace";
+
 /// The function registered with [`set_provided_code`].
 static IS_PROVIDED: OnceLock<fn(&str) -> bool> = OnceLock::new();
 
@@ -97,6 +100,10 @@ impl Stack {
             } else {
                 Some(resolve(*address)).filter(|f| has_line(f)).unwrap_or(called)
             };
+            // The callers belong to std and libc. Resolving them would load libc's debug information, which is slow.
+            if found.iter().any(|frame| frame.function.contains(PROGRAM_ENTRY)) {
+                break;
+            }
             frames.extend(found);
         }
         Self { frames, is_truncated: addresses.len() >= DEPTH_MAX }
@@ -314,6 +321,13 @@ mod tests {
         let stack = deep(3);
         assert!(stack.mentions("deep"), "the stack was walked");
         assert!(!stack.render().contains("deep"), "{}", stack.render());
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn a_stack_ends_where_std_calls_the_program() {
+        let stack = std::thread::spawn(|| deep(0)).join().unwrap();
+        assert!(stack.mentions("deep") && !stack.mentions("thread_start"));
     }
 
     #[cfg(target_os = "linux")]
