@@ -13,6 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::hash::{DefaultHasher, Hasher};
+use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -283,16 +284,25 @@ fn digest_of_files(mut files: Vec<&(u64, &str)>) -> u64 {
 /// Returns a checksum of this program's executable, which changes whenever the build differs in any way.
 pub fn digest_of_program() -> String {
     let program = std::env::current_exe().unwrap_or_default();
-    let checksum = || {
-        let bytes = fs::read(&program).unwrap_or_default();
-        format!("{:08x}{:08x}", bytes.len() as u32, crc32fast::hash(&bytes))
-    };
+    let checksum = || checksum_of(&program).unwrap_or_default();
     // With its debug information the file exceeds 100 MB, so it is read only once after each build.
     let (Some(root), Some(name), Ok(file)) = (root(), program.file_name(), program.metadata()) else {
         return checksum();
     };
     let build = format!("{program:?} {} {:?}", file.len(), file.modified());
     scan_cache::cached(&root, &format!("checksum-{}", name.display()), &build, |_| checksum())
+}
+
+/// Returns the length and the CRC-32 of a file, without loading all of it.
+fn checksum_of(path: &Path) -> io::Result<String> {
+    let mut file = BufReader::with_capacity(1 << 16, fs::File::open(path)?);
+    let mut hasher = crc32fast::Hasher::new();
+    while let chunk @ [_, ..] = file.fill_buf()? {
+        hasher.update(chunk);
+        let length = chunk.len();
+        file.consume(length);
+    }
+    Ok(format!("{:08x}{:08x}", file.get_ref().metadata()?.len() as u32, hasher.finalize()))
 }
 
 /// Returns a hash that changes whenever a listed package is rebuilt. It is much cheaper to compute than [`digest`].
@@ -384,6 +394,14 @@ mod tests {
     use super::*;
 
     const HOUR: Duration = Duration::from_secs(3600);
+
+    #[test]
+    fn a_checksum_covers_every_chunk_of_a_file() {
+        let bytes = Vec::from_iter((0..200_000_u32).map(|at| (at % 251) as u8));
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(&file, &bytes).unwrap();
+        assert_eq!(checksum_of(file.path()).unwrap(), format!("00030d40{:08x}", crc32fast::hash(&bytes)));
+    }
 
     /// Creates a fake workspace in a temporary folder. Returns its path, and the list of source hashes that a program
     /// would contain if it had been built there an hour ago.
