@@ -1,12 +1,15 @@
 //! Tests that `story` finds nothing wrong in the runs of this workspace's programs, with and without their views.
 //!
 //! By default, it records a few runs. `LAB_SEEDS=N` or `LAB_SEEDS=A..B` records each generated test with those seeds,
-//! and `LAB_PARTS=2a,2b` limits the tests to those parts. `.ci/rafts` does this for the other correct Rafts.
+//! and `LAB_PARTS=2a,2b` limits that to those parts or tests. `.ci/rafts` does this for the other correct Rafts.
 
 use std::collections::BTreeSet;
 use std::env;
+use std::fs::File;
+use std::io::BufWriter;
 
 use story::Judgments;
+use story::events::{LogFormat, write_log};
 use tests::run::{Job, Run, SeedRange};
 use tests::suites::{self, LabTest};
 use tests::watch::Strictness;
@@ -21,13 +24,13 @@ const KINDS: [&str; 8] =
 
 fn generated_runs(seeds: SeedRange) -> Vec<Job> {
     let parts = env::var("LAB_PARTS").ok().filter(|parts| !parts.is_empty()).unwrap_or_else(|| PARTS.to_owned());
-    let is_chosen = |test: &&LabTest| parts.split(',').any(|part| part == test.part.name);
+    let is_chosen = |test: &&LabTest| parts.split(',').any(|part| part == test.part.name || part == test.name);
     let is_generated = |test: &&LabTest| test.name.starts_with("adversary_") || test.name.starts_with("swarm_");
     let tests = suites::all().filter(is_chosen).filter(is_generated);
     tests.flat_map(|test| seeds.iter().map(move |seed| Job { test, seed })).collect()
 }
 
-fn judge(jobs: &[Job]) -> Judgments {
+fn judge(jobs: &[Job], mode: &str) -> Judgments {
     let mut judgments = Judgments::default();
     for &job in jobs {
         let name = format!("{} --seed {}", job.test.name, job.seed);
@@ -38,7 +41,12 @@ fn judge(jobs: &[Job]) -> Judgments {
         judgments.add(&record, run.result.servers);
         // One false fact often repeats throughout a run.
         judgments.wrong.truncate(known + 1);
-        judgments.wrong[known..].iter_mut().for_each(|step| step.insert_str(0, &format!("{name}: ")));
+        if let Some(step) = judgments.wrong.get_mut(known) {
+            let file = format!("{} {} {mode}.log", job.test.name, job.seed).replace(' ', "-");
+            let log = format!("{}/{file}", env!("CARGO_TARGET_TMPDIR"));
+            write_log(LogFormat::Short, &record, &mut BufWriter::new(File::create(&log).unwrap())).unwrap();
+            *step = format!("{mode}, {name}: {step}\n  see {log}");
+        }
     }
     judgments
 }
@@ -53,10 +61,9 @@ fn no_step_of_a_correct_program_is_judged_wrong() {
     let mut kinds = BTreeSet::new();
     for (are_hidden, mode) in [(false, "with views"), (true, "without views")] {
         tests::hide_views(are_hidden);
-        let judgments = judge(&jobs);
+        let judgments = judge(&jobs, mode);
         println!("{} runs {mode}, judged right: {:?}", jobs.len(), judgments.right);
-        wrong.extend(judgments.wrong.iter().map(|step| format!("{mode}, {step}")));
-
+        wrong.extend(judgments.wrong);
         kinds.extend(judgments.right.into_keys());
     }
     let required = if seeds.is_some() { &KINDS[..1] } else { &KINDS[..] };

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::Run;
 use crate::events::What::{self, Deliver, Flow, Invoke};
-use crate::events::{Action, Ending, Event, Key, LossCause, Message};
+use crate::events::{Action, Ending, Event, Key, LossCause, Message, TypedEvent};
 
 /// A client's call.
 pub(crate) struct ClientCall<'a> {
@@ -130,13 +130,31 @@ impl<'a> Run<'a> {
     /// Returns true if the record links requests to entries, and numbers all that the services had received by `event`. A
     /// service may submit or receive its commands in a way that the record cannot follow.
     pub(crate) fn follows_services(&self, event: Event<'a>) -> bool {
-        let mut earlier = self.trace.before(event);
+        let has_entries = self.trace.before(event).any(|event| event.entry().is_some());
+        self.is_traceable() && has_entries && self.numbered_events().len() >= self.trace.before(event).count()
+    }
+
+    /// Returns the events up to the first in which a service receives a message whose index is unknown.
+    pub(crate) fn numbered_events(&self) -> &'a [TypedEvent<'a>] {
         let is_unnumbered = |event: Event<'_>| {
             let is_receipt =
                 matches!(event.what, Flow(Action::Take)) && event.is_apply_message() && !event.is_in_raft();
             is_receipt && event.received_index().is_none()
         };
-        self.is_traceable() && earlier.clone().any(|event| event.entry().is_some()) && !earlier.any(is_unnumbered)
+        let events = &self.trace.events;
+        &events[..events.iter().position(is_unnumbered).unwrap_or(events.len())]
+    }
+
+    /// Returns true if, between `arrival` and `until`, a service receives the command that the request's handler has
+    /// encoded. The record may not link that entry to the request, if the handler returned early or another request has
+    /// the same command.
+    pub(crate) fn is_command_received(&self, arrival: Event<'a>, until: Event<'a>) -> bool {
+        let handler = self.trace.in_thread_after(arrival).take_while(|step| !matches!(step.what, What::Send(_)));
+        let encodings = handler.filter(|step| step.does(Action::Encode) && !step.is_in_raft());
+        let commands = Vec::from_iter(encodings.filter_map(|encoding| encoding.digest()));
+        let between = self.trace.after(arrival).take_while(|event| event.number < until.number);
+        let decodings = between.filter_map(|receipt| self.trace.linked(receipt, Key::DECODED_IN));
+        decodings.filter_map(|decoding| decoding.digest()).any(|digest| commands.contains(&digest))
     }
 }
 

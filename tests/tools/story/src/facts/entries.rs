@@ -19,8 +19,14 @@ impl<'a> Run<'a> {
         until: Event<'a>,
     ) -> Option<Event<'a>> {
         let is_it = |own: Option<u64>| own.is_some() && digest.is_none_or(|_| own == digest);
-        let earlier = self.trace.before(until);
-        let mut own = earlier.clone().filter(|event| event.node == Some(server));
+        let own = self.trace.before(until).filter(|event| event.node == Some(server));
+        // A snapshot, or a configuration that the server appended as a leader, may have replaced the earlier entries.
+        let may_replace = |event: Event<'a>| {
+            brings_snapshot_with(event, index) || event.sends_configuration() && self.entry_in(event, index).is_some()
+        };
+        let replaced = own.clone().find(|event| digest.is_none() && may_replace(event));
+        let is_current = |event: &Event<'_>| replaced.is_none_or(|replaced| replaced.number < event.number);
+        let mut own = own.take_while(is_current);
         if let Some(shown) = own.clone().find(|event| is_it(event.appended(index).map(|entry| entry.digest))) {
             return Some(shown);
         }
@@ -28,7 +34,7 @@ impl<'a> Run<'a> {
             is_it(self.entry_in(event, index).map(|entry| entry.digest)) && self.is_taken_in(event, until)
         });
         let start = self.starts(server, index, until).map(|(call, _)| call).find(|call| is_it(call.digest()));
-        request.into_iter().chain(start).max_by_key(|source| source.number)
+        request.into_iter().chain(start.filter(is_current)).max_by_key(|source| source.number)
     }
 
     /// Returns the AppendEntries requests that the server of `event` had begun to handle and did not reject, the latest
@@ -36,6 +42,15 @@ impl<'a> Run<'a> {
     pub(crate) fn accepted_before(&self, event: Event<'a>) -> Vec<(Event<'a>, Message<'a>)> {
         let arrivals = self.trace.on_node_before(event).filter(|arrival| self.is_taken_in(arrival, event));
         arrivals.filter_map(|arrival| Some((arrival, arrival.arrived()?))).collect()
+    }
+
+    /// Returns the first request that told the server of `event` that `index` is committed. A snapshot also says that.
+    pub(crate) fn announcement_before(&self, event: Event<'a>, index: Index) -> Option<Message<'a>> {
+        let announces = |arrival: &Event<'a>| {
+            let has_commit = arrival.arrived().is_some_and(|request| request.commit() >= index);
+            has_commit && self.is_taken_in(arrival, event) || brings_snapshot_with(arrival, index)
+        };
+        self.trace.on_node_before(event).filter(announces).last()?.arrived()
     }
 
     fn is_taken_in(&self, arrival: Event<'a>, until: Event<'a>) -> bool {
@@ -70,10 +85,13 @@ impl<'a> Run<'a> {
             Return { call, entry } => entry == Some(last) && self.trace.event(call).filter(is_call_on(from)).is_some(),
             _ => false,
         };
-        // A leader creates some configuration entries without a call.
-        let has_own_entries = self.membership.iter().any(is!(Membership { .. } | Members { .. } | Send(_)));
-        let is_known = self.trace.is_complete() && !has_own_entries && self.records_starts();
+        let is_known = self.trace.is_complete() && !self.may_have_configurations() && self.records_starts();
         is_known.then(|| last.index == 0 || self.trace.before(send).any(brings)).into()
+    }
+
+    /// Returns true if the logs may contain configurations. A leader creates some of these entries without a call.
+    pub(crate) fn may_have_configurations(&self) -> bool {
+        self.membership.iter().any(is!(Membership { .. } | Members { .. } | Send(_)))
     }
 
     /// Returns true if the test itself calls `start`. A service's calls are not recorded.
@@ -148,6 +166,11 @@ impl<'a> Run<'a> {
             self.trace.on_node_before(send).any(|event| matches!(event.what, Restart) && event.number > call.number);
         (is_call_on(send.node?)(&call) && !has_restarted && self.trace.is_complete()).then_some((send, index))
     }
+}
+
+/// Returns true if `event` is the arrival of a leader's snapshot that covers `index`.
+fn brings_snapshot_with(event: Event<'_>, index: Index) -> bool {
+    matches!(event.what, Deliver(Message { body: Body::SnapshotRequest { last }, .. }) if last.index >= index)
 }
 
 fn is_call_on(on: ServerId) -> impl Fn(&Event<'_>) -> bool {

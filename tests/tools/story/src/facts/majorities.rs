@@ -90,14 +90,25 @@ impl<'a> Run<'a> {
         let own_copy_in = |term| BTreeSet::from_iter(shown.node.filter(|_| lost_in(term).is_none()));
         let mut holders = BTreeMap::<Term, (Event<'a>, BTreeSet<ServerId>)>::new();
         for (arrival, request) in acknowledgments.iter().filter(|(_, request)| request.end().term == request.term) {
-            holders.entry(request.term).or_insert_with(|| (arrival, own_copy_in(request.term))).1.insert(request.to);
+            let (first, servers) = holders.entry(request.term).or_insert_with(|| (arrival, own_copy_in(request.term)));
+            *first = arrival;
+            servers.insert(request.to);
         }
         let last_term = self.trace.on_node_before(shown).find_map(|event| event.won_term()).unwrap_or_default();
         let own_copy_lost = lost_in(holders.keys().next_back().copied().unwrap_or(last_term));
 
-        // A cluster of one server needs no replies.
-        let alone = (shown, own_copy_in(last_term));
-        let verdicts = Vec::from_iter(holders.into_values().chain([alone]).map(|(at, all)| self.is_majority(at, &all)));
+        // A cluster of one server needs no replies, even if it has grown since.
+        let alone = (self.trace.on_node_before(shown).last().unwrap_or(shown), own_copy_in(last_term));
+        // The record may not show when the leader counted, so any of its configurations since the first reply may apply.
+        let mut verdicts = Vec::new();
+        for (first, servers) in holders.into_values().chain([alone]) {
+            let changes =
+                self.membership.iter().copied().filter(|change| {
+                    change.node == shown.node && (first.number..shown.number).contains(&change.number)
+                });
+            let moments = changes.filter(is!(What::Members { .. })).chain([first, shown]);
+            verdicts.extend(moments.map(|moment| self.is_majority(moment, &servers)));
+        }
         let verdict = match () {
             () if verdicts.contains(&Verdict::Right) => Verdict::Right,
             () if verdicts.contains(&Verdict::Unknown) || !self.trace.is_complete() => Verdict::Unknown,

@@ -9,13 +9,14 @@ use raft_interface::{EntryId, Index, ServerId, Term};
 
 use super::Run;
 use crate::events::Event;
-use crate::events::What::{Append, Call, Invoke, Members, Return};
+use crate::events::What::{Append, Call, Invoke, Return};
 
 impl<'a> Run<'a> {
     /// Returns the first entry that a new leader has added although no command was offered to it, and the event that shows it.
     pub(crate) fn first_no_op(&self) -> Option<(Event<'a>, EntryId)> {
-        // The record has no calls of `start` by a service, and a change of members has entries of the leader's own.
-        let is_plain = self.group.is_of_setup() && !self.trace.events.iter().any(is!(Invoke { .. } | Members { .. }));
+        // The record has no calls of `start` by a service.
+        let has_clients = self.trace.events.iter().any(is!(Invoke { .. }));
+        let is_plain = self.group.is_of_setup() && !has_clients && !self.may_have_configurations();
         // A lab that calls its service directly records those calls as narrated events.
         if !is_plain || self.trace.events.iter().any(|event| event.narration().is_some()) {
             return None;

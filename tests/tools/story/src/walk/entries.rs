@@ -103,9 +103,8 @@ impl<'a> Walk<'a> {
     /// Checks that a leader which treats `index` as committed in `shown` had the right to.
     pub(super) fn check_commit(&mut self, shown: Event<'a>, index: Index) -> Verdict<Hop<'a>> {
         let run = self.run;
-        if let Some((_, learned)) =
-            run.accepted_before(shown).into_iter().rfind(|(_, request)| request.commit() >= index)
-        {
+        // A server that has learned of the commit as a follower needs no majority of its own.
+        if let Some(learned) = run.announcement_before(shown, index) {
             return self.trace.sending_of(learned).map_or(Verdict::Unknown, |send| self.check_commit(send, index));
         }
         let support = run.support(shown, index);

@@ -13,7 +13,7 @@ use super::Walk;
 use super::replies::Answer;
 use crate::events::What::{Apply, Deliver, Installed};
 use crate::events::descriptions::seconds;
-use crate::events::{Event, GroupRecord, Trace, topology};
+use crate::events::{Event, GroupRecord, Trace, TypedEvent, topology};
 use crate::facts::{Run, Verdict};
 
 /// The verdicts on the steps of one or more runs.
@@ -96,11 +96,11 @@ impl Judgments {
     }
 
     fn judge_calls<'a>(&mut self, run: &'a Run<'a>) {
-        if !run.follows_services(run.end) {
-            return;
-        }
         let walk = Walk::new(run);
-        for call in run.before.iter().filter_map(|event| run.call(event)) {
+        let followed = followed_events(run);
+        let is_followed = |reply: Event<'_>| followed.last().is_some_and(|last| reply.number <= last.number);
+        let calls = followed.iter().filter_map(|event| run.call(event));
+        for call in calls.filter(|call| call.reply.is_some_and(is_followed)) {
             let is_replicated = call.reply.and_then(|reply| run.group_of(reply)).is_some_and(|group| group.is_raft);
             if let Some(answer) = Answer::of(&call).filter(|_| is_replicated) {
                 self.note(run, "reply", call.invoke, Some(!walk.is_premature(&answer)).into());
@@ -117,6 +117,8 @@ impl Judgments {
                 let is_known = run.trace.is_complete() && !lineage.has_chunks;
                 self.note(run, "snapshot", event, is_known.then_some(has_its_data).into());
             }
+        }
+        for event in followed_events(run) {
             if let Some(last) = event.received_index().filter(|_| event.is_snapshot_message()) {
                 let is_complete = run.making_of(event).map(|making| run.is_made_after(making, last));
                 self.note(run, "snapshot of a service", event, is_complete.into());
@@ -134,6 +136,12 @@ impl Judgments {
             Verdict::Unknown => {}
         }
     }
+}
+
+/// Returns the part of the record in which a report would follow the services.
+fn followed_events<'a>(run: &Run<'a>) -> &'a [TypedEvent<'a>] {
+    let events = run.numbered_events();
+    if events.last().is_some_and(|last| run.follows_services(last)) { events } else { &[] }
 }
 
 /// Returns true if `apply` is the last entry that its server applies before the next message arrives. One commit covers the

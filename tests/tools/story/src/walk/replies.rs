@@ -178,6 +178,7 @@ impl<'a> Walk<'a> {
         // A leader without a view that is cut off may never reveal its entry, but its handler's wait shows it.
         (answer.is_write || has_entry || self.run.timeout_before(answer.reply).is_some())
             && !answer.attempts().any(is_applied)
+            && !answer.attempts().any(|arrival| self.run.is_command_received(arrival, answer.reply))
     }
 
     fn behind_premature_reply(&mut self, answer: &Answer<'a>) -> Option<Hop<'a>> {
