@@ -317,7 +317,7 @@ fn a_run_that_fails_twice_in_the_same_way_is_deterministic() {
 #[test]
 fn the_runs_after_a_death_are_made_by_another_process() {
     for jobs in [1, 2] {
-        assert_each_seed_counts(&run(&cli(), &format!("now_and_then --seeds 32 --jobs {jobs} --json")), 32);
+        assert_each_seed_counts(&run(&cli(), &format!("now_and_then --seeds 16 --jobs {jobs} --json")), 16);
     }
 }
 

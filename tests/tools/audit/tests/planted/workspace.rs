@@ -161,3 +161,19 @@ fn every_bug_applies_and_can_share_a_build() {
     Solutions::Reference.with_bugs();
     Solutions::Alternative.with_bugs();
 }
+
+#[test]
+fn every_saved_run_has_a_snapshot_and_every_snapshot_has_a_bug() {
+    let names_in = |folder| {
+        let paths = fs::read_dir(own_folder().join(folder)).unwrap().map(|file| file.unwrap().path());
+        Vec::from_iter(paths.map(|path| path.file_stem().unwrap().display().to_string()))
+    };
+    let snapshots = names_in("snapshots");
+    for run in names_in("runs") {
+        assert!(snapshots.contains(&run), "no test uses runs/{run}.run");
+    }
+    for snapshot in snapshots {
+        let (bug, _) = snapshot.split_once('.').unwrap();
+        assert!(BUGS.contains_key(bug), "no test uses snapshots/{snapshot}.txt");
+    }
+}

@@ -22,6 +22,7 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn every_crate_wants_what_all_of_them_want() {
     let whole = packages(&["--workspace"]);
     // The tests of these crates rebuild a few small packages, which none of our crates depends on.

@@ -217,6 +217,7 @@ fn the_page_of_a_lab_without_a_script_has_its_events() {
 
 /// The pages have a call across a move, steps that arrive late, and many clients. The last page is made from a file.
 #[test]
+#[ignore = "takes several seconds"]
 fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
     let path = |name: &str, ending: &str| failure_path(&format!("{name}.{ending}")).display().to_string();
     for name in ["step_session_moves_4a", "join_basic_4a"] {

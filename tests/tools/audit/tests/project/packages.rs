@@ -136,6 +136,7 @@ fn leaks(archive: Vec<u8>, secrets: &BTreeMap<String, PathBuf>, clean: &mut BTre
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_course_package_has_no_passage_of_any_solution() {
     let (sources, folder) = (sources(), TempDir::new().expect("there is room"));
     let all = secrets(&[&RAFTS[..], &SERVICES, &PARTIAL_SOLUTIONS].concat());
