@@ -352,7 +352,8 @@ impl ServerState {
                 let (suspect, place) = self.suspected_reset(until + EARLY, moment).unzip();
                 let earliest = moment.saturating_sub(timeout.end + LATE + slack);
                 guess = suspect.and_then(|suspect| guess_reset(&non_reasons, suspect, earliest..=latest_reset(moment)));
-                (String::new(), place.flatten())
+                // Without the guess, a mark would single out one of the events for no reason.
+                (String::new(), place.flatten().filter(|_| guess.is_some()))
             }
             (None, None) => (String::new(), section),
         };

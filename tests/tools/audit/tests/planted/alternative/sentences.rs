@@ -51,10 +51,11 @@ fn a_vote_has_the_term_of_its_request() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn a_late_election_lists_every_event_that_may_have_reset_the_timer() {
+fn a_late_election_singles_out_none_of_the_events_that_may_have_reset_the_timer() {
     Report::of("timer-restarted-on-step-down,no-view", "backup_2b --seed 3 --strict=election-too-late")
         .says("S1 receives and denies")
-        .omits("at 8.755s, which is no reason");
+        .omits("at 8.755s, which is no reason")
+        .marks("raft.ask(");
 }
 
 #[test]
