@@ -71,7 +71,11 @@ impl<'a> Walk<'a> {
                 .last_request_as_follower(apply)
                 .and_then(|last| last.arrived())
                 .is_some_and(|it| it.commit() >= index);
-            return if is_told { wrong(back(Wrong::Commit(apply, index))) } else { self.check_commit(apply, index) };
+            // A former leader may have committed the entry itself.
+            if is_told && run.support(apply, index).verdict == Verdict::Wrong(()) {
+                return wrong(back(Wrong::Commit(apply, index)));
+            }
+            return self.check_commit(apply, index);
         };
 
         // All requests of that leader vouch for the same entry.
