@@ -50,7 +50,7 @@ impl<'a> Run<'a> {
             let has_commit = arrival.arrived().is_some_and(|request| request.commit() >= index);
             has_commit && self.is_taken_in(arrival, event) || brings_snapshot_with(arrival, index)
         };
-        self.trace.on_node_before(event).filter(announces).last()?.arrived()
+        self.trace.on_node_before(event).rfind(announces)?.arrived()
     }
 
     fn is_taken_in(&self, arrival: Event<'a>, until: Event<'a>) -> bool {

@@ -98,7 +98,7 @@ impl<'a> Run<'a> {
         let own_copy_lost = lost_in(holders.keys().next_back().copied().unwrap_or(last_term));
 
         // A cluster of one server needs no replies, even if it has grown since.
-        let alone = (self.trace.on_node_before(shown).last().unwrap_or(shown), own_copy_in(last_term));
+        let alone = (self.trace.on_node_before(shown).next_back().unwrap_or(shown), own_copy_in(last_term));
         // The record may not show when the leader counted, so any of its configurations since the first reply may apply.
         let mut verdicts = Vec::new();
         for (first, servers) in holders.into_values().chain([alone]) {
