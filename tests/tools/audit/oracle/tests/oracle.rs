@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::env;
 use std::fs::File;
 use std::io::BufWriter;
+use std::sync::Mutex;
 
 use story::Judgments;
 use story::events::{LogFormat, write_log};
@@ -18,6 +19,19 @@ use tests::watch::Strictness;
 const PARTS: &str = "2a,2b,2c,2d,2e,3a,3b,4a,4b,4c,rsm,vkv";
 /// The default runs. In the first, a leader commits an entry at an index where a crash had destroyed one of its own.
 const FEW_RUNS: [(&str, u64); 3] = [("adversary_2c", 4), ("swarm_2d", 0), ("adversary_vkv", 0)];
+/// Runs with rare events that `story` must not blame.
+const RARE_RUNS: [(&str, u64); 10] = [
+    ("swarm_2b", 15),    // A former leader applies its own commit just as the next leader's request arrives.
+    ("swarm_2c", 114),   // A crash ends a call of `start` after its entry was saved.
+    ("adversary_2d", 2), // A new leader has learned its commit index from a snapshot.
+    ("adversary_2e", 0), // A new leader appends a configuration.
+    ("adversary_2e", 2), // A leader counts after a change of members, and a snapshot replaces an entry.
+    ("adversary_2e", 105), // A leader's own configuration replaces an entry.
+    ("swarm_2e", 1),     // A single member commits an entry, and then adds members.
+    ("swarm_3a", 1),     // A handler returns before its entry is sent.
+    ("swarm_3b", 27),    // A service's thread sleeps, and then answers a read that has no entry.
+    ("adversary_4c", 2), // Two clients submit the same command.
+];
 /// The kinds of steps that the default runs must contain. Without them, the test would prove nothing.
 const KINDS: [&str; 8] =
     ["election", "vote", "vote request", "commit", "applied entry", "snapshot", "reply", "snapshot of a service"];
@@ -51,22 +65,39 @@ fn judge(jobs: &[Job], mode: &str) -> Judgments {
     judgments
 }
 
-#[test]
-fn no_step_of_a_correct_program_is_judged_wrong() {
-    let seeds = env::var("LAB_SEEDS").ok().map(|seeds| seeds.parse().expect("LAB_SEEDS"));
-    let few_runs = || FEW_RUNS.map(|(name, seed)| Job { test: suites::find(name).unwrap(), seed }).to_vec();
-    let jobs = seeds.map_or_else(few_runs, generated_runs);
+/// Judges the runs with and without views, and returns the kinds of steps that they contain.
+fn assert_no_step_is_wrong(jobs: &[Job]) -> BTreeSet<&'static str> {
+    // Views are hidden for the whole process.
+    static TURN: Mutex<()> = Mutex::new(());
+    let _turn = TURN.lock();
 
     let mut wrong = Vec::new();
     let mut kinds = BTreeSet::new();
     for (are_hidden, mode) in [(false, "with views"), (true, "without views")] {
         tests::hide_views(are_hidden);
-        let judgments = judge(&jobs, mode);
+        let judgments = judge(jobs, mode);
         println!("{} runs {mode}, judged right: {:?}", jobs.len(), judgments.right);
         wrong.extend(judgments.wrong);
         kinds.extend(judgments.right.into_keys());
     }
+    assert!(wrong.is_empty(), "these steps were judged wrong:\n{}", wrong.join("\n"));
+    kinds
+}
+
+fn job((name, seed): (&str, u64)) -> Job {
+    Job { test: suites::find(name).unwrap(), seed }
+}
+
+#[test]
+fn no_step_of_a_correct_program_is_judged_wrong() {
+    let seeds = env::var("LAB_SEEDS").ok().map(|seeds| seeds.parse().expect("LAB_SEEDS"));
+    let kinds = assert_no_step_is_wrong(&seeds.map_or_else(|| FEW_RUNS.map(job).to_vec(), generated_runs));
     let required = if seeds.is_some() { &KINDS[..1] } else { &KINDS[..] };
     assert!(required.iter().all(|kind| kinds.contains(kind)), "only these steps were judged: {kinds:?}");
-    assert!(wrong.is_empty(), "these steps were judged wrong:\n{}", wrong.join("\n"));
+}
+
+#[test]
+#[ignore = "takes several seconds"]
+fn no_rare_step_is_judged_wrong() {
+    assert_no_step_is_wrong(&RARE_RUNS.map(job));
 }

@@ -1,11 +1,13 @@
 //! Finds out where a server got a log entry, from its view or else from the digests in its messages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use raft_interface::{EntryId, Index, ServerId, Shown};
+use raft_interface::{EntryId, Index, ServerId, Shown, Term};
 
 use super::{Run, Verdict};
-use crate::events::What::{Append, Apply, Call, Deliver, Flow, Invoke, Members, Membership, Restart, Return, Send};
+use crate::events::What::{
+    Append, Apply, Call, Crash, Deliver, Flow, Invoke, Members, Membership, Restart, Return, Send,
+};
 use crate::events::{Body, Event, Message};
 
 impl<'a> Run<'a> {
@@ -18,23 +20,49 @@ impl<'a> Run<'a> {
         digest: Option<u64>,
         until: Event<'a>,
     ) -> Option<Event<'a>> {
+        let mut own = self.since_replacement(server, index, digest, until);
+        let shown = own.find(|event| event.appended(index).is_some_and(|it| digest.is_none_or(|own| own == it.digest)));
+        shown.or_else(|| self.request_or_call_with(server, index, digest, until))
+    }
+
+    /// Like [`source_of`](Self::source_of), but ignores the server's view.
+    pub(crate) fn request_or_call_with(
+        &self,
+        server: ServerId,
+        index: Index,
+        digest: Option<u64>,
+        until: Event<'a>,
+    ) -> Option<Event<'a>> {
         let is_it = |own: Option<u64>| own.is_some() && digest.is_none_or(|_| own == digest);
-        let own = self.trace.before(until).filter(|event| event.node == Some(server));
-        // A snapshot, or a configuration that the server appended as a leader, may have replaced the earlier entries.
-        let may_replace = |event: Event<'a>| {
-            brings_snapshot_with(event, index) || event.sends_configuration() && self.entry_in(event, index).is_some()
-        };
-        let replaced = own.clone().find(|event| digest.is_none() && may_replace(event));
-        let is_current = |event: &Event<'_>| replaced.is_none_or(|replaced| replaced.number < event.number);
-        let mut own = own.take_while(is_current);
-        if let Some(shown) = own.clone().find(|event| is_it(event.appended(index).map(|entry| entry.digest))) {
-            return Some(shown);
-        }
-        let request = own.find(|event| {
+        let request = self.since_replacement(server, index, digest, until).find(|event| {
             is_it(self.entry_in(event, index).map(|entry| entry.digest)) && self.is_taken_in(event, until)
         });
         let start = self.starts(server, index, until).map(|(call, _)| call).find(|call| is_it(call.digest()));
-        request.into_iter().chain(start.filter(is_current)).max_by_key(|source| source.number)
+        let replaced = self.replacement(server, index, until).filter(|_| digest.is_none());
+        let start = start.filter(|start| replaced.is_none_or(|replaced| replaced.number < start.number));
+        request.into_iter().chain(start).max_by_key(|source| source.number)
+    }
+
+    /// Returns the events of `server` before `until` that may be the source of its entry at `index`, the latest first.
+    fn since_replacement(
+        &self,
+        server: ServerId,
+        index: Index,
+        digest: Option<u64>,
+        until: Event<'a>,
+    ) -> impl Iterator<Item = Event<'a>> + use<'a> {
+        // A digest identifies the entry, so its source may be of any age.
+        let replaced = self.replacement(server, index, until).filter(|_| digest.is_none());
+        let own = self.trace.before(until).filter(move |event| event.node == Some(server));
+        own.take_while(move |event| replaced.is_none_or(|replaced| replaced.number < event.number))
+    }
+
+    /// Returns the last sign before `until` that `server` has an entry at `index` which no request or call has brought:
+    /// the arrival of a snapshot, or the sending of a configuration.
+    fn replacement(&self, server: ServerId, index: Index, until: Event<'a>) -> Option<Event<'a>> {
+        self.trace.before(until).filter(|event| event.node == Some(server)).find(|event| {
+            brings_snapshot_with(event, index) || event.sends_configuration() && self.entry_in(event, index).is_some()
+        })
     }
 
     /// Returns the AppendEntries requests that the server of `event` had begun to handle and did not reject, the latest
@@ -86,7 +114,27 @@ impl<'a> Run<'a> {
             _ => false,
         };
         let is_known = self.trace.is_complete() && !self.may_have_configurations() && self.records_starts();
-        is_known.then(|| last.index == 0 || self.trace.before(send).any(brings)).into()
+        let is_right = is_known.then(|| last.index == 0 || self.trace.before(send).any(brings));
+        is_right.filter(|is_right| *is_right || !self.has_unfinished_start(from, last.term, send)).into()
+    }
+
+    /// Returns true if a call of `start` on `server`, made after its candidacy in `term`, was ended by a crash or is still
+    /// open at `until`. Such a call may have created an entry without returning it.
+    fn has_unfinished_start(&self, server: ServerId, term: Term, until: Event<'a>) -> bool {
+        let mut candidacy = None;
+        let mut open = BTreeSet::new();
+        for event in self.trace.before(until).rev() {
+            candidacy = event.candidacy().filter(|_| event.node == Some(server)).or(candidacy);
+            match event.what {
+                Call { server: called, .. } if called == server && candidacy == Some(term) => {
+                    open.insert(event.number);
+                }
+                Return { call, .. } => _ = open.remove(&call),
+                Crash if event.node == Some(server) && !open.is_empty() => return true,
+                _ => {}
+            }
+        }
+        !open.is_empty()
     }
 
     /// Returns true if the logs may contain configurations. A leader creates some of these entries without a call.

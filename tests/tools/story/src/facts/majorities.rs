@@ -98,7 +98,7 @@ impl<'a> Run<'a> {
         let own_copy_lost = lost_in(holders.keys().next_back().copied().unwrap_or(last_term));
 
         // A cluster of one server needs no replies, even if it has grown since.
-        let alone = (self.trace.on_node_before(shown).next_back().unwrap_or(shown), own_copy_in(last_term));
+        let alone = (self.first_step_with(shown, index).unwrap_or(shown), own_copy_in(last_term));
         // The record may not show when the leader counted, so any of its configurations since the first reply may apply.
         let mut verdicts = Vec::new();
         for (first, servers) in holders.into_values().chain([alone]) {
@@ -115,6 +115,14 @@ impl<'a> Run<'a> {
             () => Verdict::Wrong(()),
         };
         Support { acknowledgments, own_copy_lost, verdict }
+    }
+
+    /// Returns the first event at which the server of `shown` may have had its entry at `index`. Returns `None` if the
+    /// time does not matter, because the cluster's members never change.
+    fn first_step_with(&self, shown: Event<'a>, index: Index) -> Option<Event<'a>> {
+        let server = shown.node.filter(|_| self.may_have_configurations())?;
+        let since = self.source_of(server, index, None, shown).map_or(0, |source| source.number);
+        self.trace.on_node_before(shown).rfind(|event| event.number >= since)
     }
 
     /// Returns the crash in which the server of `shown` lost `entry`, which its own `start` had returned. A copy in memory

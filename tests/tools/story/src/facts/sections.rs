@@ -82,7 +82,9 @@ impl<'a> Run<'a> {
 
     /// Returns the event in which a handler's last wait before its `reply` timed out.
     pub(crate) fn timeout_before(&self, reply: Event<'a>) -> Option<Event<'a>> {
-        let is_own = |timer: &Event<'_>| timer.thread == reply.thread && !timer.is_in_raft();
+        // Another thread that sends the reply may have been waiting for something else.
+        let handler = self.trace.request_for(reply)?.thread;
+        let is_own = |timer: &Event<'_>| timer.thread == handler && reply.thread == handler && !timer.is_in_raft();
         self.trace.cause(reply).filter(is!(Timer { .. })).filter(is_own)
     }
 

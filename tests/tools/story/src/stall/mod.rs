@@ -9,7 +9,7 @@
 //! | `blocked.rs` | Finds threads that wait although others need them |
 //! | `repeating.rs` | Finds exchanges that repeat without effect |
 //! | `silent.rs` | Finds threads that have exited, and servers that have stopped sending |
-//! | `raft.rs` | Sharpens these searches with Raft's rules. The other files only ask whether a message is Raft's |
+//! | `raft.rs` | Sharpens these searches with Raft's rules. The other files only tell Raft's messages and code from the rest |
 //!
 //! Boundary: A wait or an exchange that also occurs while all is well is not a clue, and neither is provided code.
 

@@ -116,7 +116,7 @@ impl<'a> Stall<'a> {
     pub(super) fn show_answering(&self, exchange: &Exchange<'a>, clue: &mut Clue<'a>) -> Option<Origin> {
         let reply = self.trace.cause(exchange.answer?)?;
         let arrival = self.trace.request_for(reply)?;
-        let timeout = self.run.timeout_before(reply).filter(|_| reply.thread == arrival.thread);
+        let timeout = self.run.timeout_before(reply);
         let result = self.run.step_producing(reply).filter(|step| step.number > arrival.number);
         let step = timeout.or(result).or_else(|| self.run.section_handling(arrival))?;
         let deed = if timeout.is_some() { "answers after its wait times out" } else { "handles the request" };

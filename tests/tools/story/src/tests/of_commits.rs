@@ -165,6 +165,17 @@ fn a_majority_of_copies_is_that_of_the_members() {
 }
 
 #[test]
+fn a_server_that_was_once_the_only_member_needs_a_majority_for_later_entries() {
+    let grow = |run: &mut Run| {
+        run.0.add(0, "membership", 0, &numbers([("server", 0), ("first_members", 1)]));
+        run.0.add(0, "members", 0, &[("stage", "stable".into()), ("new", vec![0, 1, 2, 3, 4].into())]);
+        run.0.add(1, "members", 0, &[("stage", "stable".into()), ("new", vec![1, 2].into())]);
+    };
+    let notes = notes_about_commits(5, grow, |_| ());
+    assert!(notes.len() == 1 && notes[0].contains("S0 treated entry 1 as committed"), "{notes:?}");
+}
+
+#[test]
 fn without_digests_it_is_unknown_which_entry_was_committed_properly() {
     let mut run = Run::default();
     run.commits(0, 2, 1, 7);

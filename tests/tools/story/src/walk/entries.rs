@@ -59,8 +59,11 @@ impl<'a> Walk<'a> {
         let accepted = run.accepted_before(apply);
         let mut commits = accepted.iter().filter(|(arrival, request)| is_current(arrival) && request.commit() >= index);
 
-        // A follower may apply an entry only after a request that both confirms and commits it.
-        let Some(&(committing, commit)) = commits.clone().rfind(|(_, request)| request.end().index >= index) else {
+        // A follower may apply an entry only after one leader has both confirmed and committed it, perhaps in two requests.
+        let is_confirmed_in = |term| accepted.iter().any(|(_, it)| it.term == term && it.end().index >= index);
+        let committing = commits.clone().rfind(|(_, request)| request.end().index >= index);
+        let committing = committing.or_else(|| commits.clone().rfind(|(_, request)| is_confirmed_in(request.term)));
+        let Some(&(committing, commit)) = committing else {
             if let Some(&(arrival, request)) = commits.next_back() {
                 let end = request.end().index;
                 let label =
@@ -83,7 +86,12 @@ impl<'a> Walk<'a> {
         let Some(send) = self.trace.sending_of(commit) else { return Verdict::Unknown };
         let carrier =
             of_leader.clone().map(|(arrival, _)| *arrival).find(|arrival| run.entry_in(arrival, index).is_some());
-        let theirs = carrier.or_else(|| run.source_of(commit.from, index, None, send));
+        // A view may compute its digests in its own way, so that they match no command.
+        let is_comparable =
+            |source: &Event<'a>| source.appended(index).is_none_or(|entry| run.command_with(entry.digest).is_some());
+        let theirs = carrier
+            .or_else(|| run.source_of(commit.from, index, None, send).filter(is_comparable))
+            .or_else(|| run.request_or_call_with(commit.from, index, None, send));
         let theirs = theirs.and_then(|source| match run.entry_in(source, index).or(source.appended(index)) {
             Some(entry) => Some(entry.digest),
             None => source.digest(),

@@ -16,16 +16,23 @@ pub(in crate::events) fn mark(events: &mut [TypedEvent<'_>]) {
 }
 
 /// A candidate that retries keeps its role, so its vote marks the election. A follower may have a vote for itself too, if
-/// it has failed to clear that vote.
+/// it has failed to clear that vote, or if it changes its role only after saving the vote.
 fn mark_own_votes(events: &mut [TypedEvent<'_>]) {
     let mut roles = BTreeMap::new();
+    let mut votes_of_followers = BTreeSet::new();
     for event in events {
         match event.what {
             What::Boot(ref whole) | What::State(ref whole) => _ = roles.insert(event.node, whole.state.role),
-            What::Role { role, .. } => _ = roles.insert(event.node, role),
-            What::Vote { candidate, term } if candidate == event.node => {
-                event.reveals = roles.get(&event.node).filter(|role| **role == Candidate).map(|role| (*role, term));
+            What::Role { role, term, .. } => {
+                roles.insert(event.node, role);
+                if role == Candidate && votes_of_followers.remove(&(event.node, term)) {
+                    event.reveals = Some((Candidate, term));
+                }
             }
+            What::Vote { candidate, term } if candidate == event.node => match roles.get(&event.node) {
+                Some(Candidate) => event.reveals = Some((Candidate, term)),
+                _ => _ = votes_of_followers.insert((event.node, term)),
+            },
             _ => {}
         }
     }
