@@ -215,20 +215,26 @@ fn the_page_of_a_lab_without_a_script_has_its_events() {
     fs::write(failure_path("own_events.html"), page).expect("the folder takes files");
 }
 
-/// The pages have a call across a move, steps that arrive late, and many clients. The last page is made from a file.
+/// The pages have a call across a move, and many clients.
 #[test]
 #[ignore = "takes several seconds"]
 fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
-    let path = |name: &str, ending: &str| failure_path(&format!("{name}.{ending}")).display().to_string();
     for name in ["step_session_moves_4a", "join_basic_4a"] {
-        assert!(lab(&["replay", name, "--seed", "0", "--html", &path(name, "html")]).status.success(), "{name}");
+        let page = failure_path(&format!("{name}.html")).display().to_string();
+        assert!(lab(&["replay", name, "--seed", "0", "--html", &page]).status.success(), "{name}");
     }
+}
+
+/// The page has steps that arrive late. The browser tests open it too.
+#[test]
+fn a_page_that_is_made_from_a_file_has_its_labs_script() {
+    let path = |name: &str, ending: &str| failure_path(&format!("{name}.{ending}")).display().to_string();
     let [record, page] = ["ndjson", "html"].map(|ending| path("step_late_install_4a", ending));
     assert!(lab(&["replay", "step_late_install_4a", "--seed", "0", "--ndjson", &record]).status.success());
     assert!(lab(&["replay", &record, "--html", &page]).status.success());
     let page = fs::read_to_string(page).expect("it was written");
     assert!(page.contains("rejects Freeze(shard") && page.contains("makes configuration 2 current"));
-    assert!(page.contains("title: \"shards\""), "a page that is made from a file has the lab's script too");
+    assert!(page.contains("title: \"shards\""));
     assert!(!page.contains("store: All links are up"), "the groups of a configuration are no partition");
 }
 

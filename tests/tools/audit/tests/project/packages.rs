@@ -157,10 +157,19 @@ fn a_course_package_has_no_passage_of_any_solution() {
 
 /// A single quoted line, a hint or a test can give a solution away too, and the search finds only passages.
 #[test]
-#[ignore = "takes several seconds"]
 fn a_course_package_has_only_what_its_starter_has() {
+    assert_packages_match_their_starters(&["2a,2b"]);
+}
+
+#[test]
+#[ignore = "takes several seconds"]
+fn the_packages_of_other_courses_have_only_what_their_starters_have() {
+    assert_packages_match_their_starters(&["1a,1b,2a,2b,2c,2d,2e,3a,3b", "3a,3b", "4a,4b,4c", ALL_PARTS]);
+}
+
+fn assert_packages_match_their_starters(courses: &[&str]) {
     let sources = sources();
-    for parts in ["1a,1b,2a,2b,2c,2d,2e,3a,3b", "2a,2b", "3a,3b", "4a,4b,4c", ALL_PARTS] {
+    for parts in courses {
         let names = Vec::from_iter(parts.split(','));
         let (carried, expected) = (carried(&Package::for_course(&sources, &names).unwrap()), starter(parts));
         assert_eq!(carried.part_names().unwrap(), names);
@@ -224,6 +233,10 @@ fn a_course_package_carries_partial_solutions_only_for_the_sharded_store() {
         assert!(!with.files.keys().any(|path| path.starts_with("kvraft/shards/src")));
         assert_eq!(with.default_part_names().unwrap().join(","), default);
     }
+}
+
+#[test]
+fn the_package_command_says_which_solutions_it_includes() {
     let folder = TempDir::new().expect("there is room");
     let told = succeeds(lab_package(folder.path()).args(["--parts", "4a"]));
     assert!(told.contains("the solution to raft, and parts of the solutions to 1A, 3A, RSM and VKV"), "{told}");

@@ -232,21 +232,26 @@ fn a_solved_crate_comes_with_the_partial_solutions_that_it_uses() {
 }
 
 #[test]
-#[ignore = "takes several seconds"]
 fn a_starter_that_shows_the_solution_of_one_of_its_parts_comes_with_a_warning() {
-    for (parts, warning) in [
-        ("4a,4b,4c", None),
-        ("3a,4a", Some("parts of the solution to 3A (in kvraft/replica),")),
-        ("rsm,4a", Some("parts of the solution to RSM (in kvraft/replica),")),
-        ("mr,1a,1b,2a,2b,2c,2d,rsm,vkv", None),
-    ] {
-        let workspace = Workspace::empty();
-        let output = workspace.command().args(["--parts", parts]).output().expect("it starts");
-        let told = stderr(&output);
-        assert!(output.status.success() && told.contains(warning.unwrap_or_default()), "{told}");
-        assert_eq!(told.contains("solution"), warning.is_some(), "{told}");
-        succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
-    }
+    assert_warning("3a,4a", Some("parts of the solution to 3A (in kvraft/replica),"));
+}
+
+#[test]
+#[ignore = "takes several seconds"]
+fn other_starters_come_with_a_warning_only_if_they_show_a_solution() {
+    assert_warning("4a,4b,4c", None);
+    assert_warning("rsm,4a", Some("parts of the solution to RSM (in kvraft/replica),"));
+    assert_warning("mr,1a,1b,2a,2b,2c,2d,rsm,vkv", None);
+}
+
+#[track_caller]
+fn assert_warning(parts: &str, warning: Option<&str>) {
+    let workspace = Workspace::empty();
+    let output = workspace.command().args(["--parts", parts]).output().expect("it starts");
+    let told = stderr(&output);
+    assert!(output.status.success() && told.contains(warning.unwrap_or_default()), "{told}");
+    assert_eq!(told.contains("solution"), warning.is_some(), "{told}");
+    succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
 }
 
 #[test]
@@ -378,13 +383,18 @@ fn a_starter_is_a_repository_of_its_own() {
 }
 
 #[test]
+fn a_folder_inside_the_repository_is_rejected() {
+    rejects(lab_starter(root()).arg("target/inside"), "choose a folder outside it");
+    assert!(!root().join("target/inside").exists());
+}
+
+#[test]
 #[ignore = "takes several seconds"]
 fn a_wrong_folder_is_rejected() {
     let name = root().file_name().and_then(|name| name.to_str()).expect("it has a name");
     let file = NamedTempFile::new().expect("there is room");
     for (arguments, message) in [
-        (&[][..], "<DIR>"),
-        (&["target/inside"], "choose a folder outside it"),
+        (&[][..] as &[&str], "<DIR>"),
         (&[&format!("../{name}/target/inside")], "choose a folder outside it"),
         (&[&file.path().to_string_lossy()], "Not a directory"),
         (&["/proc/nothing/here"], "/proc/nothing"),
@@ -403,24 +413,34 @@ fn a_wrong_folder_is_rejected() {
 
 #[cfg(unix)]
 #[test]
+fn the_recommended_watch_command_is_the_installed_one() {
+    assert_watch_command(true, true, "&& lab watch\n");
+}
+
+#[cfg(unix)]
+#[test]
 #[ignore = "takes several seconds"]
-fn the_recommended_watch_command_is_the_installed_one_if_possible() {
+fn the_recommended_watch_command_works_without_an_installed_one() {
+    assert_watch_command(true, false, "/lab watch\n");
+    assert_watch_command(false, true, "&& cargo lab watch\n");
+}
+
+/// Creates a starter, with an installed `lab` or with that of the repository, and checks the command that it recommends.
+#[cfg(unix)]
+fn assert_watch_command(runs_installed: bool, is_on_path: bool, advice: &str) {
+    let built = Path::new(env!("CARGO_BIN_EXE_course"));
     let folder = TempDir::new_in(env!("CARGO_TARGET_TMPDIR")).expect("there is room");
     let installed = folder.path().join("lab");
-    fs::hard_link(env!("CARGO_BIN_EXE_course"), &installed).expect("both are in the target folder");
-    let path = std::env::var("PATH").expect("it is set");
-    let on_path = format!("{}:{path}", folder.path().display());
-    for (program, path, advice) in [
-        (installed.as_path(), &on_path, "&& lab watch\n"),
-        (installed.as_path(), &path, "/lab watch\n"),
-        (Path::new(env!("CARGO_BIN_EXE_course")), &on_path, "&& cargo lab watch\n"),
-    ] {
-        let workspace = Workspace::empty();
-        let mut command = Command::new(program);
-        command.args(["starter", "--parts", "2a"]).arg(workspace.0.path()).current_dir(root()).env("PATH", path);
-        let output = succeeds(&mut command).replace('\'', "");
-        assert!(output.contains(advice) && output.contains("The first build takes a few minutes"), "{output}");
+    fs::hard_link(built, &installed).expect("both are in the target folder");
+
+    let workspace = Workspace::empty();
+    let mut command = Command::new(if runs_installed { &installed } else { built });
+    command.args(["starter", "--parts", "2a"]).arg(workspace.0.path()).current_dir(root());
+    if is_on_path {
+        command.env("PATH", format!("{}:{}", folder.path().display(), std::env::var("PATH").expect("it is set")));
     }
+    let output = succeeds(&mut command).replace('\'', "");
+    assert!(output.contains(advice) && output.contains("The first build takes a few minutes"), "{output}");
 }
 
 /// Writes a starter without creating a Git repository.

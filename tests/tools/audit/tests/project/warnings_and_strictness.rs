@@ -60,22 +60,30 @@ fn each_command_takes_the_strictness_and_no_file_looks_fixed() {
     cli.run(last_command(&lenient)).exits(13).prints(&["error[wait-under-lock]"]);
 }
 
+/// Cuts a sweep's record after its first run, as if the sweep had been interrupted.
+fn interrupt(cli: &Cli, sweep: u32) {
+    let record = format!("target/lab/{sweep}.ndjson");
+    cli.write(&record, cli.read(&record).split_inclusive('\n').take(2).collect::<String>());
+}
+
+#[test]
+fn a_resumed_sweep_keeps_its_strictness() {
+    let cli = workspace(3);
+    cli.run(&format!("run {WARNED} --seeds 3 --strict")).exits(13);
+    interrupt(&cli, 1);
+    cli.run("run --resume").exits(13).prints(&["0/3", "error[wait-under-lock]"]);
+}
+
 #[test]
 #[ignore = "takes several seconds"]
 fn a_sweep_keeps_its_strictness_and_its_warnings_when_it_is_resumed_or_joined() {
     let cli = workspace(3);
-    let cut_after_first_run = |number: u32| {
-        let record = format!("target/lab/{number}.ndjson");
-        cli.write(&record, cli.read(&record).split_inclusive('\n').take(2).collect::<String>());
-    };
     cli.run(&format!("run {WARNED} innocent_last --seeds 1")).exits(0);
-    cut_after_first_run(1);
+    interrupt(&cli, 1);
     cli.run("run --resume").exits(0).prints(&["1.9/2", "warning[wait-under-lock]", "= story: "]);
     cli.run("report 1").exits(0).prints(&["1.9/2", "warning[wait-under-lock]"]);
 
     cli.run(&format!("run {WARNED} --seeds 3 --strict")).exits(13);
-    cut_after_first_run(2);
-    cli.run("run --resume").exits(13).prints(&["0/3", "error[wait-under-lock]"]);
     cli.run("report 1 2").exits(2).warns(&["their --strict settings differ"]);
     cli.run("run --failed").exits(13).prints(&["0/3", " --strict\n"]);
 }

@@ -27,16 +27,25 @@ fn lines(run: &Played, sent: &Value, fate: &str) -> String {
 }
 
 #[test]
-#[ignore = "takes several seconds"]
 fn the_offered_line_hits_its_message_and_changes_nothing_before() {
-    let lab = solution();
-    lab.write("own.scenario", OWN);
-    for (name, arguments) in [
-        ("test", "reelection_2a --seed 1"),
+    check_offers(&[("test", "reelection_2a --seed 1")]);
+}
+
+#[test]
+#[ignore = "takes several seconds"]
+fn lines_are_also_offered_for_scenarios_swarms_and_clients() {
+    check_offers(&[
         ("own", "own.scenario --seed 2"),
         ("swarm", "swarm_2a --seed 0"),
         ("clients", "unreliable_one_key_3a --seed 0"),
-    ] {
+    ]);
+}
+
+/// Tries three lines in each run. A run is given by the name of its page and the arguments of `lab replay`.
+fn check_offers(runs: &[(&str, &str)]) {
+    let lab = solution();
+    lab.write("own.scenario", OWN);
+    for &(name, arguments) in runs {
         let whole = Played::of(&lab, arguments);
         let delivered = whole.all(&json!({"kind": "deliver"}));
         let sent =

@@ -227,6 +227,13 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
 }
 
 #[test]
+fn an_update_adds_the_next_part() {
+    let workspace = Workspace::empty();
+    succeeds(workspace.command().args(["--parts", "2a,2b"]));
+    assert!(succeeds(workspace.update().args(["--add", "2c"])).ends_with("Added 2C. Start with raft/docs/2c.md\n"));
+}
+
+#[test]
 #[ignore = "takes several seconds"]
 fn added_parts_neither_solve_nor_replace_a_crate() {
     let with = |parts: &str| {
@@ -242,8 +249,6 @@ fn added_parts_neither_solve_nor_replace_a_crate() {
     let raft = with("2a,2b");
     rejects(&mut adding(&raft, "4a"), "part 4a needs parts 2c and 2d; include those parts too");
     rejects(&mut adding(&raft, "4z"), "has no part `4z`");
-    assert!(succeeds(raft.update().args(["--add", "2c"])).ends_with("Added 2C. Start with raft/docs/2c.md\n"));
-
     rejects(&mut adding(&with("3a"), "2a,2b,2c,2d"), "raft came with its solution");
     let warm_up = with("1a");
     rejects(&mut adding(&warm_up, "4a"), "an update never replaces raft/src");
@@ -273,7 +278,6 @@ fn one_error_lists_every_obstacle_to_an_update() {
 
 /// An update refuses to replace files whose changes git could not restore.
 #[test]
-#[ignore = "takes several seconds"]
 fn changes_that_are_not_committed_stop_an_update() {
     let workspace = Workspace::new();
     workspace.write("tests/suites/raft/checks/src/part_2a.rs", "changed");
@@ -281,13 +285,19 @@ fn changes_that_are_not_committed_stop_an_update() {
     assert_eq!(workspace.read("tests/suites/raft/checks/src/part_2a.rs"), "changed");
     assert_eq!(workspace.git(&["status", "--short"]), " M tests/suites/raft/checks/src/part_2a.rs\n");
 
-    // Without a repository, nothing could be brought back.
+    // Without a repository, nothing could be restored.
     fs::remove_dir_all(workspace.0.path().join(".git")).expect("it is there");
     rejects(&mut workspace.update(), "git commit");
-    // Changes of the student's own files are in nobody's way.
+}
+
+#[test]
+fn the_students_own_changes_do_not_stop_an_update() {
     let workspace = Workspace::new();
+    workspace.write(".github/workflows/labs.yml", "edited");
+    workspace.commit();
     workspace.write("raft/src/election.rs", "changed");
     assert!(succeeds(&mut workspace.update()).contains("already"));
+    assert_eq!(workspace.read(".github/workflows/labs.yml"), "edited");
 }
 
 #[test]
