@@ -4,7 +4,7 @@ help: help-course
 .PHONY: help-course
 help-course:
 	@echo "make book     build the manual in target/book (requires mdBook 0.5)"
-	@echo "make thorough run the slow tests, which build another workspace or wait for real timeouts"
+	@echo "make thorough run the slow tests, which build another workspace, wait or take several seconds"
 	@echo "make cluster  kill, pause and disconnect real server processes (CLUSTER_ROUNDS=100 runs longer)"
 	@echo "make tls      test the cluster with the tls feature, which no other target compiles"
 	@echo "make bugs     insert each catalog bug into a copy of the solution and show which tests find it"
