@@ -100,11 +100,12 @@ impl Stack {
             } else {
                 Some(resolve(*address)).filter(|f| has_line(f)).unwrap_or(called)
             };
+            let is_entry = found.iter().any(|frame| frame.function.contains(PROGRAM_ENTRY));
+            frames.extend(found);
             // The callers belong to std and libc. Resolving them would load libc's debug information, which is slow.
-            if found.iter().any(|frame| frame.function.contains(PROGRAM_ENTRY)) {
+            if is_entry {
                 break;
             }
-            frames.extend(found);
         }
         Self { frames, is_truncated: addresses.len() >= DEPTH_MAX }
     }
