@@ -131,7 +131,8 @@ impl<'a> Run<'a> {
     /// service may submit or receive its commands in a way that the record cannot follow.
     pub(crate) fn follows_services(&self, event: Event<'a>) -> bool {
         let has_entries = self.trace.before(event).any(|event| event.entry().is_some());
-        self.is_traceable() && has_entries && self.numbered_events().len() >= self.trace.before(event).count()
+        let first_unnumbered = self.trace.events.get(self.numbered_events().len());
+        self.is_traceable() && has_entries && first_unnumbered.is_none_or(|first| first.number >= event.number)
     }
 
     /// Returns the events up to the first in which a service receives a message whose index is unknown.

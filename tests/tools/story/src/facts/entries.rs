@@ -20,9 +20,10 @@ impl<'a> Run<'a> {
         digest: Option<u64>,
         until: Event<'a>,
     ) -> Option<Event<'a>> {
-        let mut own = self.since_replacement(server, index, digest, until);
+        let since = self.oldest_source(server, index, digest, until);
+        let mut own = self.events_between(server, since, until);
         let shown = own.find(|event| event.appended(index).is_some_and(|it| digest.is_none_or(|own| own == it.digest)));
-        shown.or_else(|| self.request_or_call_with(server, index, digest, until))
+        shown.or_else(|| self.request_or_call_between(server, index, digest, since, until))
     }
 
     /// Like [`source_of`](Self::source_of), but ignores the server's view.
@@ -33,36 +34,46 @@ impl<'a> Run<'a> {
         digest: Option<u64>,
         until: Event<'a>,
     ) -> Option<Event<'a>> {
-        let is_it = |own: Option<u64>| own.is_some() && digest.is_none_or(|_| own == digest);
-        let request = self.since_replacement(server, index, digest, until).find(|event| {
-            is_it(self.entry_in(event, index).map(|entry| entry.digest)) && self.is_taken_in(event, until)
-        });
-        let start = self.starts(server, index, until).map(|(call, _)| call).find(|call| is_it(call.digest()));
-        let replaced = self.replacement(server, index, until).filter(|_| digest.is_none());
-        let start = start.filter(|start| replaced.is_none_or(|replaced| replaced.number < start.number));
-        request.into_iter().chain(start).max_by_key(|source| source.number)
+        self.request_or_call_between(server, index, digest, self.oldest_source(server, index, digest, until), until)
     }
 
-    /// Returns the events of `server` before `until` that may be the source of its entry at `index`, the latest first.
-    fn since_replacement(
+    fn request_or_call_between(
         &self,
         server: ServerId,
         index: Index,
         digest: Option<u64>,
+        since: u64,
         until: Event<'a>,
-    ) -> impl Iterator<Item = Event<'a>> + use<'a> {
-        // A digest identifies the entry, so its source may be of any age.
-        let replaced = self.replacement(server, index, until).filter(|_| digest.is_none());
-        let own = self.trace.before(until).filter(move |event| event.node == Some(server));
-        own.take_while(move |event| replaced.is_none_or(|replaced| replaced.number < event.number))
+    ) -> Option<Event<'a>> {
+        let is_it = |own: Option<u64>| own.is_some() && digest.is_none_or(|_| own == digest);
+        let request = self.events_between(server, since, until).find(|event| {
+            is_it(self.entry_in(event, index).map(|entry| entry.digest)) && self.is_taken_in(event, until)
+        });
+        let start = self.starts(server, index, until).map(|(call, _)| call).find(|call| is_it(call.digest()));
+        request.into_iter().chain(start.filter(|start| start.number >= since)).max_by_key(|source| source.number)
     }
 
-    /// Returns the last sign before `until` that `server` has an entry at `index` which no request or call has brought:
-    /// the arrival of a snapshot, or the sending of a configuration.
-    fn replacement(&self, server: ServerId, index: Index, until: Event<'a>) -> Option<Event<'a>> {
-        self.trace.before(until).filter(|event| event.node == Some(server)).find(|event| {
+    /// Returns the events of `server` from the number `since` to just before `until`, the latest first.
+    fn events_between(
+        &self,
+        server: ServerId,
+        since: u64,
+        until: Event<'a>,
+    ) -> impl Iterator<Item = Event<'a>> + use<'a> {
+        self.trace.on_node_until(Some(server), until.number).rev().take_while(move |event| event.number >= since)
+    }
+
+    /// Returns the lowest event number that the source of the entry at `index` can have. An older source has been replaced,
+    /// by a snapshot or by a configuration that the server created without a call.
+    fn oldest_source(&self, server: ServerId, index: Index, digest: Option<u64>, until: Event<'a>) -> u64 {
+        // A digest identifies the entry, so its source may be of any age.
+        if digest.is_some() {
+            return 0;
+        }
+        let replacement = self.events_between(server, 0, until).find(|event| {
             brings_snapshot_with(event, index) || event.sends_configuration() && self.entry_in(event, index).is_some()
-        })
+        });
+        replacement.map_or(0, |replacement| replacement.number + 1)
     }
 
     /// Returns the AppendEntries requests that the server of `event` had begun to handle and did not reject, the latest
