@@ -25,7 +25,7 @@
 //! `LABSIM_AGREE_RNG` seeds the program generator, and `LABSIM_AGREE_SEEDS` sets the number of seeds per program:
 //!
 //! ```text
-//! LABSIM_AGREE_PROGRAMS=5000 LABSIM_AGREE_RNG=2 cargo test -p labsim-tests --test agree random -- --nocapture
+//! LABSIM_AGREE_PROGRAMS=5000 LABSIM_AGREE_RNG=2 cargo test -p labsim-tests --test agree random -- --ignored --nocapture
 //! ```
 //!
 //! # Intentional differences
@@ -89,9 +89,8 @@ fn number(variable: &str, otherwise: u64) -> u64 {
     }
 }
 
-#[test]
-fn random_programs_have_the_same_outcomes_in_all_worlds() {
-    let programs = number("LABSIM_AGREE_PROGRAMS", PROGRAMS);
+/// Compares the outcomes of random programs in all worlds, and panics at the first difference.
+fn compare_programs(programs: u64) -> Tally {
     let effort = Effort { seeds: number("LABSIM_AGREE_SEEDS", EFFORT.seeds), ..EFFORT };
     let config = Config {
         cases: u32::try_from(programs).expect("fewer programs than 4 billion"),
@@ -122,6 +121,19 @@ fn random_programs_have_the_same_outcomes_in_all_worlds() {
         Err(TestError::Abort(reason)) => panic!("proptest gave up: {reason}"),
     }
     println!("{tally}");
+    tally
+}
+
+#[test]
+fn a_few_programs_have_the_same_outcomes_in_all_worlds() {
+    let tally = compare_programs(15);
+    assert!(tally.on_os > 0, "no program ran on OS threads:\n{tally}");
+}
+
+#[test]
+#[ignore = "takes several seconds"]
+fn random_programs_have_the_same_outcomes_in_all_worlds() {
+    let tally = compare_programs(number("LABSIM_AGREE_PROGRAMS", PROGRAMS));
     let unreached = tally.unreached.len() as u64;
     assert!(
         100 * unreached <= UNREACHED_PERCENT_MAX * tally.programs,

@@ -104,9 +104,10 @@ fn survives(name: &str) {
 }
 
 macro_rules! hard_on_their_process {
-    ($($name:ident)*) => {
+    ($($(#[$attribute:meta])* $name:ident)*) => {
         $(
             #[test]
+            $(#[$attribute])*
             fn $name() {
                 survives(stringify!($name));
             }
@@ -142,7 +143,9 @@ hard_on_their_process! {
     memory_killed_floods
     allocation_floods
     stdout_floods
+    #[ignore = "takes several seconds"]
     stderr_floods
+    #[ignore = "takes several seconds"]
     one_line_floods
     brief_floods
     protocol_pretenders

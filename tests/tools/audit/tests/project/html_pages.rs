@@ -263,7 +263,7 @@ fn the_pages_for_the_player_are_written_for_the_browser() {
         write(&name, &file);
     }
 
-    // Of a Raft that publishes no view, a record has only the messages and the faults.
+    // If a Raft publishes no view, its record contains only messages and faults.
     let whole = write("figure8", &root().join("raft/scenarios/figure8.scenario").to_string_lossy());
     let kinds = ["send", "deliver", "loss", "cut", "heal", "link", "crash", "restart"];
     let (header, events) = whole.split_once('\n').expect("it has a header");
@@ -298,19 +298,28 @@ fn a_file_is_shown_whichever_release_has_written_it() {
 }
 
 #[test]
-fn pages_have_the_run_and_nothing_else() {
-    let folder = root().join("target/pages");
-    fs::create_dir_all(&folder).expect("the folder can be made");
-    let runs = [
-        ("initial_election_2a", 0),
+fn a_page_contains_its_run_and_loads_nothing_else() {
+    write_self_contained_pages(&[("initial_election_2a", 0)]);
+}
+
+#[test]
+#[ignore = "takes several seconds"]
+fn the_pages_of_long_runs_load_nothing_else() {
+    write_self_contained_pages(&[
         ("many_elections_2a", 3),
         ("backup_2b", 1),
         ("figure8_2c", 2),
         ("adversary_2c", 5),
         ("snapshot_install_unreliable_2d", 4),
         ("unreliable_one_key_3a", 0),
-    ];
-    for (name, seed) in runs {
+    ]);
+}
+
+/// Writes the pages of these runs for the browser tests, and checks that they escape text and refer to no other file.
+fn write_self_contained_pages(runs: &[(&str, u64)]) {
+    let folder = root().join("target/pages");
+    fs::create_dir_all(&folder).expect("the folder can be made");
+    for &(name, seed) in runs {
         let test = suites::find(name).expect("the test is there");
         let (result, mut record) = run_recorded(test, seed);
         assert_eq!((&result.broken, record.dropped), (&None, 0), "{name}");
@@ -321,7 +330,7 @@ fn pages_have_the_run_and_nothing_else() {
         let mut page = Vec::new();
         report::write_page(&result, &record, &mut page).expect("memory takes it");
         let text = String::from_utf8(page).expect("a page is text");
-        // A name, and a pattern of the picture itself.
+        // The SVG namespace and the picture's own patterns load nothing.
         let own = text.replace("http://www.w3.org/2000/svg", "").replace("url(#", "");
         for outside in ["http://", "https://", "src=", "@import", "url("] {
             assert!(!own.contains(outside), "{name}: {outside}");

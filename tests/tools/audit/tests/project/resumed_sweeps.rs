@@ -37,7 +37,7 @@ fn card_of(output: &Finished) -> (String, Option<i32>) {
 /// wherever its results file was cut off, even within a line.
 #[test]
 #[ignore = "takes several seconds"]
-fn a_sweep_that_was_killed_comes_to_the_same_card() {
+fn a_killed_and_resumed_sweep_earns_the_same_points() {
     let cli = hostile();
     let whole = card(&cli, &format!("{SWEEP} --seeds 10"));
     assert_eq!(whole.1, Some(13), "a thread panics: {}", whole.0);
@@ -69,6 +69,7 @@ fn kill(signal: &str, id: impl ToString) {
 
 #[cfg(unix)]
 #[test]
+#[ignore = "takes several seconds"]
 fn a_sweep_is_interrupted_and_resumed_until_it_is_complete() {
     /// How many results the test reads before it interrupts the sweep again. This ensures that the sweep finishes after
     /// a few interruptions instead of hundreds.
@@ -262,7 +263,7 @@ fn a_sweep_ends_with_the_program_that_it_began_with() {
     fs::hard_link(&cli.program, cli.folder.join("program")).unwrap();
     cli.program = cli.folder.join("program");
     let (mut child, mut rest) = start(&cli, "run exit_endings --seeds 30");
-    // As with cargo, the old file goes, and a new file comes.
+    // Like cargo, remove the old file and create a new one.
     fs::remove_file(&cli.program).unwrap();
     cli.write("program", "another build");
     let mut lines = String::new();
@@ -271,7 +272,7 @@ fn a_sweep_ends_with_the_program_that_it_began_with() {
 }
 
 #[test]
-fn shards_come_to_the_card_of_one_sweep_and_a_missing_shard_is_named() {
+fn merged_shards_earn_the_points_of_one_sweep_and_a_missing_shard_is_named() {
     let cli = hostile();
     let whole = card(&cli, &format!("{SWEEP} --seeds 10"));
     for shard in 1..=3 {

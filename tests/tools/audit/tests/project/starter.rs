@@ -84,34 +84,46 @@ fn a_crate_whose_parts_are_dropped_from_the_course_stays_secret() {
     assert!(Starter::new(&sources, &["2a"]).is_ok());
 }
 
+/// The reference solutions, followed by the partial solutions that the sharded store builds on.
+const SOLUTIONS: [&str; 6] =
+    ["raft/src", "kvraft/src", "kvraft/single/src", "kvraft/shards/src", "kvraft/replica/src", "kvraft/versioned/src"];
+
 #[test]
 fn no_passage_of_the_solution_is_given_away() {
+    assert_withholds("", &SOLUTIONS, 1500);
+}
+
+#[test]
+#[ignore = "takes several seconds"]
+fn starters_with_other_parts_give_away_no_passage_of_their_solutions() {
+    assert_withholds("3a", &SOLUTIONS[1..], 300);
+    assert_withholds(ALL_PARTS, &SOLUTIONS[..4], 1500);
+}
+
+/// Asserts that the starter for `parts` contains no passage of the folders `secret`, which have at `least` that many.
+fn assert_withholds(parts: &str, secret: &[&str], least: usize) {
     let sources = sources();
-    let own = ["raft/src", "kvraft/src", "kvraft/single/src", "kvraft/shards/src"];
-    let all = [&own[..], &["kvraft/replica/src", "kvraft/versioned/src"]].concat();
-    for (parts, secret, least) in [("", &all[..], 1500), ("3a", &all[1..], 300), (ALL_PARTS, &own, 1500)] {
-        let starter = starter(parts);
-        let is_secret = |path: &Path| secret.iter().any(|folder| path.starts_with(folder));
-        let solution = sources.files.iter().filter(|(path, _)| is_secret(path));
-        // A skeleton has some files of the solution whole.
-        let is_in_skeleton = |bytes: &Vec<u8>| {
-            sources.files.iter().any(|(path, given)| given == bytes && path.iter().any(|name| name == "skeleton"))
-        };
-        let solution = solution.filter(|(_, bytes)| !is_in_skeleton(bytes));
-        let mut solution: BTreeSet<String> = solution.flat_map(|(_, bytes)| passages(bytes)).collect();
-        solution.retain(|passage| !EXCEPTIONS.iter().any(|words| passage.contains(words)));
-        assert!(solution.len() >= least, "{} passages are hardly a solution", solution.len());
-        // A skeleton may share declarations with the solution, but no statements.
-        let mut given = Vec::new();
-        for (path, bytes) in starter.files() {
-            let is_given_away =
-                |passage: &String| solution.contains(passage) && (!is_secret(path) || passage.contains(';'));
-            given.extend(
-                passages(bytes).into_iter().filter(is_given_away).map(|found| format!("{}: {found}", path.display())),
-            );
-        }
-        assert!(given.is_empty(), "the starter has passages of the solution:\n{}", given.join("\n"));
+    let starter = starter(parts);
+    let is_secret = |path: &Path| secret.iter().any(|folder| path.starts_with(folder));
+    let solution = sources.files.iter().filter(|(path, _)| is_secret(path));
+    // Some files are the same in a skeleton and in the solution.
+    let is_in_skeleton = |bytes: &Vec<u8>| {
+        sources.files.iter().any(|(path, given)| given == bytes && path.iter().any(|name| name == "skeleton"))
+    };
+    let solution = solution.filter(|(_, bytes)| !is_in_skeleton(bytes));
+    let mut solution: BTreeSet<String> = solution.flat_map(|(_, bytes)| passages(bytes)).collect();
+    solution.retain(|passage| !EXCEPTIONS.iter().any(|words| passage.contains(words)));
+    assert!(solution.len() >= least, "{} passages are hardly a solution", solution.len());
+    // A skeleton may share declarations with the solution, but no statements.
+    let mut given = Vec::new();
+    for (path, bytes) in starter.files() {
+        let is_given_away =
+            |passage: &String| solution.contains(passage) && (!is_secret(path) || passage.contains(';'));
+        given.extend(
+            passages(bytes).into_iter().filter(is_given_away).map(|found| format!("{}: {found}", path.display())),
+        );
     }
+    assert!(given.is_empty(), "the starter has passages of the solution:\n{}", given.join("\n"));
 }
 
 #[test]
@@ -165,7 +177,7 @@ fn the_warm_up_is_there_only_with_one_of_its_parts() {
     assert!(!first.files().contains_key(Path::new("kvraft/single/docs/1b.md")));
     assert!(text(&first, "README.md").contains("| [raft](raft/README.md) | Not part of your course"));
 
-    // An instructor's file that has never heard of the warm-up hands out neither its skeleton nor its solution.
+    // A course file that does not mention the warm-up hands out neither its skeleton nor its solution.
     let mut sources = sources();
     sources.files.insert(COURSE_FILE.into(), b"[points]\nwarning_percent = 1".into());
     let parts = Vec::from_iter(sources.course().unwrap().parts.into_iter().map(|part| part.name));
@@ -373,7 +385,7 @@ fn a_starter_is_a_repository_of_its_own() {
     }
     assert_eq!(workspace.git(&["log", "--format=%s"]), "the starter\n");
     assert!(workspace.git(&["ls-files"]).contains("\nCargo.lock\n"));
-    // The lock has a package too many if a crate that is left out turns on an optional dependency of a crate that stays.
+    // Cargo.lock has an unused package if an omitted crate enables an optional dependency of an included one.
     succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
 
     rejects(&mut workspace.command(), "is not empty; choose a new folder");

@@ -133,6 +133,7 @@ fn nocapture_prints_records_and_notes_between_the_printed_lines() {
 }
 
 #[test]
+#[ignore = "takes several seconds"]
 fn a_report_does_not_depend_on_rust_backtrace() {
     let shell = Shell::new();
     let [unset, off, on] = ["unset RUST_BACKTRACE;", "RUST_BACKTRACE=0", "RUST_BACKTRACE=1"].map(|setting| {
