@@ -20,16 +20,18 @@ const PARTS: &str = "2a,2b,2c,2d,2e,3a,3b,4a,4b,4c,rsm,vkv";
 /// The default runs. In the first, a leader commits an entry at an index where a crash had destroyed one of its own.
 const FEW_RUNS: [(&str, u64); 3] = [("adversary_2c", 4), ("swarm_2d", 0), ("adversary_vkv", 0)];
 /// Runs with rare events that `story` must not blame.
-const RARE_RUNS: [(&str, u64); 10] = [
-    ("swarm_2b", 15),    // A former leader applies its own commit just as the next leader's request arrives.
-    ("swarm_2c", 114),   // A crash ends a call of `start` after its entry was saved.
+const RARE_RUNS: [(&str, u64); 12] = [
+    ("swarm_2b", 15), // A former leader applies its own commit just as the next leader's request arrives.
+    ("adversary_2c", 64), // A crash undoes a request, and its server later leads with the entry that it had before.
+    ("swarm_2c", 114), // A crash ends a call of `start` after its entry was saved.
     ("adversary_2d", 2), // A new leader has learned its commit index from a snapshot.
+    ("swarm_2d", 84), // A leader commits an entry whose commit it had heard of before it had the entry.
     ("adversary_2e", 0), // A new leader appends a configuration.
     ("adversary_2e", 2), // A leader counts after a change of members, and a snapshot replaces an entry.
     ("adversary_2e", 105), // A leader's own configuration replaces an entry.
-    ("swarm_2e", 1),     // A single member commits an entry, and then adds members.
-    ("swarm_3a", 1),     // A handler returns before its entry is sent.
-    ("swarm_3b", 27),    // A service's thread sleeps, and then answers a read that has no entry.
+    ("swarm_2e", 1),  // A single member commits an entry, and then adds members.
+    ("swarm_3a", 1),  // A handler returns before its entry is sent.
+    ("swarm_3b", 27), // A service's thread sleeps, and then answers a read that has no entry.
     ("adversary_4c", 2), // Two clients submit the same command.
 ];
 /// The kinds of steps that the default runs must contain. Without them, the test would prove nothing.

@@ -50,7 +50,16 @@ impl<'a> Run<'a> {
             is_it(self.entry_in(event, index).map(|entry| entry.digest)) && self.is_taken_in(event, until)
         });
         let start = self.starts(server, index, until).map(|(call, _)| call).find(|call| is_it(call.digest()));
-        request.into_iter().chain(start.filter(|start| start.number >= since)).max_by_key(|source| source.number)
+        let sources = request.into_iter().chain(start.filter(|start| start.number >= since));
+        let latest = sources.max_by_key(|source| source.number);
+        latest.filter(|source| digest.is_some() || !self.may_be_undone(source, until))
+    }
+
+    /// Returns true if `source` is a request whose server crashed before it replied and before `until`. The server may
+    /// then have restarted with either the request's entries or the ones that they replaced.
+    fn may_be_undone(&self, source: Event<'a>, until: Event<'a>) -> bool {
+        let mut later = self.trace.on_node_after(source).take_while(|event| event.number < until.number);
+        source.arrived().is_some() && self.trace.reply_to(source).is_none() && later.any(is!(Crash))
     }
 
     /// Returns the events of `server` from the number `since` to just before `until`, the latest first.

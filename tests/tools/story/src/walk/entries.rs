@@ -64,7 +64,9 @@ impl<'a> Walk<'a> {
         let committing = commits.clone().rfind(|(_, request)| request.end().index >= index);
         let committing = committing.or_else(|| commits.clone().rfind(|(_, request)| is_confirmed_in(request.term)));
         let Some(&(committing, commit)) = committing else {
-            if let Some(&(arrival, request)) = commits.next_back() {
+            // A leader, or a former one, may have committed the entry itself.
+            let lacks_majority = || run.support(apply, index).verdict == Verdict::Wrong(());
+            if let Some(&(arrival, request)) = commits.next_back().filter(|_| lacks_majority()) {
                 let end = request.end().index;
                 let label =
                     format!("the request confirms the log only up to entry {end}, but entry {index} is then applied");
@@ -74,8 +76,7 @@ impl<'a> Walk<'a> {
                 .last_request_as_follower(apply)
                 .and_then(|last| last.arrived())
                 .is_some_and(|it| it.commit() >= index);
-            // A former leader may have committed the entry itself.
-            if is_told && run.support(apply, index).verdict == Verdict::Wrong(()) {
+            if is_told && lacks_majority() {
                 return wrong(back(Wrong::Commit(apply, index)));
             }
             return self.check_commit(apply, index);
