@@ -20,7 +20,7 @@ const PARTS: &str = "2a,2b,2c,2d,2e,3a,3b,4a,4b,4c,rsm,vkv";
 /// The default runs. In the first, a leader commits an entry at an index where a crash had destroyed one of its own.
 const FEW_RUNS: [(&str, u64); 3] = [("adversary_2c", 4), ("swarm_2d", 0), ("adversary_vkv", 0)];
 /// Runs with rare events that `story` must not blame.
-const RARE_RUNS: [(&str, u64); 12] = [
+const RARE_RUNS: [(&str, u64); 13] = [
     ("swarm_2b", 15), // A former leader applies its own commit just as the next leader's request arrives.
     ("adversary_2c", 64), // A crash undoes a request, and its server later leads with the entry that it had before.
     ("swarm_2c", 114), // A crash ends a call of `start` after its entry was saved.
@@ -30,6 +30,7 @@ const RARE_RUNS: [(&str, u64); 12] = [
     ("adversary_2e", 2), // A leader counts after a change of members, and a snapshot replaces an entry.
     ("adversary_2e", 105), // A leader's own configuration replaces an entry.
     ("swarm_2e", 1),  // A single member commits an entry, and then adds members.
+    ("swarm_service_2e", 148), // A single member answers a write whose entry it never sends.
     ("swarm_3a", 1),  // A handler returns before its entry is sent.
     ("swarm_3b", 27), // A service's thread sleeps, and then answers a read that has no entry.
     ("adversary_4c", 2), // Two clients submit the same command.

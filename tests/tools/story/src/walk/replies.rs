@@ -11,7 +11,7 @@ use crate::Origin;
 use crate::events::What::{Crash, Write};
 use crate::events::sentences::entry;
 use crate::events::{Ending, Event};
-use crate::facts::ClientCall;
+use crate::facts::{ClientCall, Verdict};
 
 const BEFORE_REPLY: &str = "the last recorded step before the wrong reply";
 
@@ -175,10 +175,16 @@ impl<'a> Walk<'a> {
         let has_entry = self.trace.request_for(answer.reply).is_some_and(|request| request.entry().is_some());
         let is_applied =
             |arrival| self.run.first_receipt(arrival).is_some_and(|receipt| receipt.number < answer.reply.number);
+        // The only member of a cluster commits without any message, so the record may not show its entry.
+        let may_be_alone = || {
+            let server = answer.reply.node.into_iter().collect();
+            self.run.may_have_configurations() && self.run.is_majority(answer.reply, &server) != Verdict::Wrong(())
+        };
         // A leader without a view that is cut off may never reveal its entry, but its handler's wait shows it.
         (answer.is_write || has_entry || self.run.timeout_before(answer.reply).is_some())
             && !answer.attempts().any(is_applied)
             && !answer.attempts().any(|arrival| self.run.is_command_received(arrival, answer.reply))
+            && (has_entry || !may_be_alone())
     }
 
     fn behind_premature_reply(&mut self, answer: &Answer<'a>) -> Option<Hop<'a>> {
