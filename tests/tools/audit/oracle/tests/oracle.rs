@@ -25,7 +25,7 @@ const RARE_RUNS: [(&str, u64); 13] = [
     ("adversary_2c", 64), // A crash undoes a request, and its server later leads with the entry that it had before.
     ("swarm_2c", 114), // A crash ends a call of `start` after its entry was saved.
     ("adversary_2d", 2), // A new leader has learned its commit index from a snapshot.
-    ("swarm_2d", 84), // A leader commits an entry whose commit it had heard of before it had the entry.
+    ("swarm_2d", 84), // A follower hears of a commit without the entry, and later commits it as the leader.
     ("adversary_2e", 0), // A new leader appends a configuration.
     ("adversary_2e", 2), // A leader counts after a change of members, and a snapshot replaces an entry.
     ("adversary_2e", 105), // A leader's own configuration replaces an entry.

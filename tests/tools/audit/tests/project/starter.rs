@@ -100,7 +100,8 @@ fn starters_with_other_parts_give_away_no_passage_of_their_solutions() {
     assert_withholds(ALL_PARTS, &SOLUTIONS[..4], 1500);
 }
 
-/// Asserts that the starter for `parts` contains no passage of the folders `secret`, which have at `least` that many.
+/// Asserts that the starter for `parts` contains no passage from the folders in `secret`. Those folders must contain
+/// `least` passages or more, so that the check is not empty.
 fn assert_withholds(parts: &str, secret: &[&str], least: usize) {
     let sources = sources();
     let starter = starter(parts);
