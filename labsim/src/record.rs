@@ -51,7 +51,7 @@ use crate::sim::{self, Causes};
 pub use crate::base::event::{Class, Event, Field, Record, ThreadName, Value};
 pub use crate::dispatch::is_dying;
 #[doc(hidden)]
-pub use crate::sim::value_flow as flow;
+pub use crate::sim::{section_probe as probe, value_flow as flow};
 
 /// Returns true if the current run records its events. A run on OS threads never does.
 #[inline]

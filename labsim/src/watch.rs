@@ -7,6 +7,7 @@
 //! Boundary: this module delivers values of any type without interpreting them.
 
 use std::any::{Any, TypeId};
+use std::fmt;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -104,23 +105,43 @@ fn entry<V: 'static>(mut listener: impl FnMut(&Seen, Option<NodeId>, &V) + Send 
 }
 
 /// A handle for publishing values to listeners. An observed lock passes one to its observer.
-#[derive(Debug)]
 pub struct Watch {
     owner: Option<NodeId>,
+    /// A listener that receives the values in place of the subscribers.
+    diversion: Option<Listener>,
+}
+
+impl fmt::Debug for Watch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Watch").field("owner", &self.owner).finish()
+    }
 }
 
 impl Watch {
     pub(crate) fn of_current_node() -> Self {
         Self {
             owner: dispatch::direct_node_calls::acting_incarnation().ok().flatten().map(|incarnation| incarnation.node),
+            diversion: None,
         }
+    }
+
+    /// Returns a handle that passes all values to `listener` alone.
+    pub(crate) fn diverted_to(listener: Listener) -> Self {
+        Self { owner: None, diversion: Some(listener) }
     }
 
     /// Publishes a value to all listeners that have subscribed to the type `V`. The closure `view` builds the value,
     /// and is not called if there is no such listener.
     pub fn publish<V: 'static>(&self, view: impl FnOnce() -> V) {
-        if let Some(first) = find_listener(TypeId::of::<V>(), 0) {
+        if let Some(first) = self.first_listener(TypeId::of::<V>()) {
             self.notify_listeners(first, &view());
+        }
+    }
+
+    fn first_listener(&self, wanted: TypeId) -> Option<FoundListener> {
+        match &self.diversion {
+            Some(listener) => Some(FoundListener { listener: Arc::clone(listener), next: None }),
+            None => find_listener(wanted, 0),
         }
     }
 

@@ -81,6 +81,10 @@ impl Student for Own {
         });
     }
 
+    fn view(&self, value: &dyn Any) -> Option<known::View> {
+        Some(published(value.downcast_ref()?, Default::default()))
+    }
+
     fn vote_requester(&self, template: &dyn Message) -> Option<Arc<dyn VoteRequester>> {
         Some(Arc::new(EncodedVoteRequest(labrpc::encode(template.downcast_ref::<raft::RequestVoteArgs>()?))))
     }

@@ -54,6 +54,9 @@ pub struct Failure {
     /// Remarks that may explain the failure, such as scheduling delays, earlier panics, statics that were reset, and
     /// uses of std that a simulation does not control.
     pub remarks: Vec<String>,
+    /// If a thread has tried to take a lock that it holds, the line at which it first took that lock.
+    #[doc(hidden)]
+    pub first_lock: Option<CallSite>,
     /// The return addresses that are resolved into `backtrace` after the run. Resolving them needs more stack space
     /// than a simulated thread has available.
     pub(crate) addresses: Vec<usize>,
@@ -162,6 +165,7 @@ impl Failure {
             stacks: Vec::new(),
             payload: None,
             remarks: Vec::new(),
+            first_lock: None,
             addresses: Vec::new(),
             raw_stacks: Vec::new(),
             check: std::panic::Location::caller(),

@@ -36,6 +36,9 @@ impl Core {
     /// Handles a panic of the running thread at the moment it begins. Fails the run, unless `Rules::caught_panics` lets
     /// programs catch panics, in which case the panic is only stored for later.
     pub(crate) fn panicked(&self, failure: Failure) {
+        if self.is_sampling() {
+            return;
+        }
         if self.config.rules.caught_panics
             && !self.must_not_switch()
             && let Ok(mut table) = self.threads.try_borrow_mut()

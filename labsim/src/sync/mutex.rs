@@ -2,6 +2,8 @@
 //!
 //! `mutex_state.rs` decides which simulated thread gets a mutex.
 
+use std::ops::DerefMut;
+use std::panic::Location;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -13,7 +15,8 @@ use super::mutex_state::Exclusive;
 use super::static_reset::reset_data;
 use super::timed_lock_waits::Timeout;
 use crate::base::execution_mode::{Mode, mode};
-use crate::sim::{self, Core};
+use crate::base::ids::CallSite;
+use crate::sim::{self, Core, section_probe};
 use crate::time::Instant;
 use crate::watch::Watch;
 use crate::{dispatch, real};
@@ -33,13 +36,28 @@ struct Observer<T: ?Sized> {
 
 impl<T: ?Sized> Observer<T> {
     fn observe(&self, data: &T) {
-        observe_if_consistent(&self.is_partly_updated, &|| (*self.show.lock())(data, &self.watch));
+        observe_if_consistent(&self.is_partly_updated, &self.watch, &|watch| (*self.show.lock())(data, watch));
     }
+
+    #[cold]
+    fn sample(&self, data: &T, access: CallSite) {
+        sample(Some(access), &|watch| (*self.show.lock())(data, watch));
+    }
+}
+
+/// Passes the data to the run's [probe](section_probe), if the calling thread is in the probed section.
+#[cold]
+fn sample(access: Option<CallSite>, show: &dyn Fn(&Watch)) {
+    dispatch::in_simulation(|core| core.sample(access, &|listener| show(&Watch::diverted_to(listener))));
 }
 
 /// Calls `show` as an observer callback, unless the data may be only partially updated or observers may not run now.
 /// This function is not generic, so it is compiled at labsim's optimization level.
-fn observe_if_consistent(is_partly_updated: &AtomicBool, show: &dyn Fn()) {
+fn observe_if_consistent(is_partly_updated: &AtomicBool, watch: &Watch, show: &dyn Fn(&Watch)) {
+    if section_probe::is_in_use() {
+        sample(None, show);
+    }
+    let show = || show(watch);
     if is_partly_updated.load(Ordering::Relaxed) {
         return;
     }
@@ -207,7 +225,21 @@ impl<T: ?Sized> Drop for MutexGuard<'_, T> {
     }
 }
 
+impl<T: ?Sized> DerefMut for MutexGuard<'_, T> {
+    #[inline]
+    #[track_caller]
+    fn deref_mut(&mut self) -> &mut T {
+        let data: &mut T = self.held.as_mut().expect(HELD);
+        if section_probe::is_in_use()
+            && let Some(observer) = &self.lock.observer
+        {
+            observer.sample(data, Location::caller());
+        }
+        data
+    }
+}
+
 impl_value_access!(Mutex, inner.data);
-impl_guard_traits!(MutexGuard, mut);
+impl_guard_traits!(MutexGuard);
 release_methods!(MutexGuard, mutex -> Mutex, take);
 mapped_guard!(Mutex, MutexGuard -> MappedMutexGuard, mut);

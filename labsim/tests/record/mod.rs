@@ -9,10 +9,12 @@
 //! | `builtin_events.rs` | the events that labsim itself emits |
 //! | `dropped_events.rs` | dropping, amending and serializing events |
 //! | `value_flow.rs` | the events that reports use to trace a value |
+//! | `section_probe.rs` | the samples that reports use to find a statement |
 
 mod builtin_events;
 mod causes;
 mod dropped_events;
+mod section_probe;
 mod value_flow;
 
 use labsim::channel::bounded;

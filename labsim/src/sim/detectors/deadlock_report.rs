@@ -82,13 +82,15 @@ impl Core {
         }
         let name = self.current_name();
         let message = format!(
-            "deadlock: thread `{name}` tried to relock a lock it holds (locked at {taken}, and again at {place})"
+            "deadlock: thread `{name}` tried to relock a lock it holds\n  \
+             it took the lock at {taken}, and tried again at {place}\n  \
+             a guard lives to the end of its block, and a temporary guard lives through an `if let`, `match` or `for`"
         );
         // The method that takes the lock again may itself be correct. Capture the stack so that the report also shows
         // its caller.
         let addresses = stack_traces::addresses();
-        let place_text = Some(place.to_string());
-        self.fail_with(Failure { addresses, place: place_text, ..self.failure(FailureKind::Deadlock, message) });
+        let failure = self.failure(FailureKind::Deadlock, message);
+        self.fail_with(Failure { addresses, place: Some(place.to_string()), first_lock: Some(taken), ..failure });
         self.stop_here(place);
     }
 

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
 
 use self::printed_lines::LineSource;
+use self::section_probe::Probe;
 use self::value_flow::ValueFlow;
 use super::core::Core;
 use super::slot::Slot;
@@ -16,6 +17,7 @@ pub(super) mod event_causes;
 mod failure_event;
 pub mod moments;
 pub(super) mod printed_lines;
+pub mod section_probe;
 pub mod value_flow;
 
 /// A run's hash, trace and recording hooks. The events themselves are stored in the `World`.
@@ -25,6 +27,7 @@ pub(super) struct Recording {
     trace: RefCell<Trace>,
     moment_observer: Cell<Option<moments::Observer>>,
     value_flow: RefCell<Option<ValueFlow>>,
+    probe: Probe,
     /// Supplies the lines that the program prints, if they are being recorded.
     line_source: RefCell<Option<LineSource>>,
 }

@@ -119,6 +119,7 @@ impl Core {
     pub(in crate::sim) fn record_section(&self, lock: u32, place: CallSite) {
         if let Some(event) = self.record_flow("lock", place, &|_| vec![("lock", lock.into())]) {
             self.threads.borrow_mut().slots[self.running.slot() as usize].section_event = event;
+            self.begin_probe_at(event);
         }
     }
 

@@ -56,6 +56,12 @@ pub trait Student: Sync {
     /// Calls `listener` with each view (state) that a server publishes in the current simulation.
     fn subscribe(&self, listener: Listener);
 
+    /// Converts a value that a server publishes to a view. Returns `None` for any other value.
+    #[doc(hidden)]
+    fn view(&self, _published: &dyn std::any::Any) -> Option<View> {
+        None
+    }
+
     /// Converts a network message to one of Raft's requests or replies. Returns `None` for any other message.
     fn read(&self, message: &dyn Message) -> Option<Contents>;
 

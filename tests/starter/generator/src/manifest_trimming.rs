@@ -254,11 +254,15 @@ pub(crate) fn listed(tables: Vec<Table>) -> ArrayOfTables {
     list
 }
 
-/// Defines `cargo guide`, which unlike `cargo lab` starts even if the student's code does not compile.
-pub(crate) fn add_guide_alias(files: &mut Files) -> Result<(), String> {
+/// Defines two aliases. `cargo guide`, unlike `cargo lab`, starts even if the student's code does not compile. `cargo docs`
+/// documents only the packages in `documented`, whereas a plain `cargo doc` takes minutes for the whole framework.
+pub(crate) fn add_aliases(files: &mut Files, documented: &BTreeSet<String>) -> Result<(), String> {
     let path = Path::new(".cargo/config.toml");
     let mut config = if files.contains_key(path) { read(files, path)? } else { DocumentMut::new() };
-    table(&mut config, "alias")?["guide"] = toml_edit::value("run --package guide --bin lab-guide --");
+    let aliases = table(&mut config, "alias")?;
+    aliases["guide"] = value("run --package guide --bin lab-guide --");
+    let packages = String::from_iter(documented.iter().map(|name| format!(" --package {name}")));
+    aliases["docs"] = value(format!("doc --no-deps{packages}"));
     write(files, path, &config);
     Ok(())
 }

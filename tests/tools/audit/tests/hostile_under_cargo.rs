@@ -306,9 +306,28 @@ fn a_test_that_passes_prints_nothing_but_each_warning_once() {
 }
 
 #[test]
-fn a_bug_that_fails_two_tests_has_one_full_report() {
-    let output = run_plainly("drop_panics crash_panics thread_panics");
-    let counts = ["error[panic]", "= again: ", "error[panic]: see "].map(|part| output.stdout.matches(part).count());
-    assert_eq!(counts, [3, 2, 1], "{output}");
-    output.prints(&[" --seed 0\nerror[panic]: see ", "= report: LAB_SEED=0 cargo test -p course "]);
+fn a_command_has_one_full_report_at_its_end_with_any_number_of_threads() {
+    let tests = "drop_panics crash_panics twice_locks across_sleep_locks innocent_first";
+    let endings = [1, 2, 8].map(|threads| {
+        let output = run_plainly(&format!("{tests} --test-threads={threads}")).exits(FAILED);
+        let (_, ending) = output.stdout.split_once("filtered out; finished in ").unwrap_or_else(|| panic!("{output}"));
+        assert_eq!(output.stdout.matches("= again: ").count(), 1, "{output}");
+        ending.split_once('\n').unwrap().1.to_owned()
+    });
+    let ending = &endings[0];
+    for part in [
+        "error[deadlock] in twice_locks: LAB_SEED=0 cargo test -p course twice_locks -- --exact\n",
+        "warning[wait-under-lock] in across_sleep_locks: LAB_SEED=0 LAB_STRICT=wait-under-lock cargo test ",
+        "It fails crash_panics, drop_panics:\nerror[panic]",
+    ] {
+        assert!(ending.contains(part), "{part}: {ending}");
+    }
+    assert!(ending.trim_end().lines().last().unwrap().contains("= again: "), "{ending}");
+    assert_eq!([&endings[1], &endings[2]], [ending; 2]);
+}
+
+/// nextest runs each test in its own process, with `--nocapture`.
+#[test]
+fn a_test_that_runs_alone_has_its_full_report() {
+    run_plainly("thread_panics --nocapture").exits(FAILED).prints(&["error[panic]", "= again: "]);
 }

@@ -18,9 +18,11 @@ use std::time::Duration;
 use grading::suites::Registry;
 use labsim::record::Record;
 
-use crate::report::store_page;
+use crate::report::{explanation, store_page};
 use crate::run::pool::protocol::{Task, WorkerReply, WorkerRequest, send};
 use crate::run::printed_lines::with_printed_lines;
+use crate::run::record_budget::RecordSize;
+use crate::run::statement::{Change, Statement};
 use crate::run::{Job, Mode, Pool, ProcessState, Report, Run, Setting, logger, once, trace_diff};
 
 /// How long a worker waits for the lock of stdout after a run, to check that it can still print. If the lock is still
@@ -62,10 +64,17 @@ pub fn pool(setting: &Setting) -> Pool {
 
 /// Runs a job in this process, in the way that `task` asks for.
 pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
-    let with_page = |(report, record): (Report, Record)| Report { page: store_page(&report, &record), ..report };
     match task {
         Task::Seed | Task::Graded if mode != Mode::Recorded => Run::once(job, mode).into(),
-        Task::Seed | Task::Graded | Task::Recorded => with_page(once::record(job, None)),
+        Task::Seed | Task::Graded | Task::Recorded | Task::Abridged | Task::Replay(_) => with_page(job, task, None),
+        Task::Marking(statement, task) => with_page(job, task, Some(statement)),
+        Task::Probe(change, task) => {
+            let (run, statement) = match &**task {
+                Task::Replay(saved) => saved.probe(job, change),
+                _ => once::probe(job, None, change),
+            };
+            Report { statement, ..run.into() }
+        }
         Task::Traced(name) => {
             let (run, trace) = once::run_traced(job);
             // The pool has created the file. If the trace cannot be written, the pool finds out when it reads the file.
@@ -90,9 +99,29 @@ pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
             run.into()
         }
         Task::Describe(saved) => saved.describe(job),
-        Task::Replay(saved) => with_page(saved.record(job)),
         Task::WithPrintedLines(task) => with_printed_lines(|| execute(job, mode, task)),
     }
+}
+
+/// Records the run that `task` selects, and stores its page if it fails.
+fn with_page(job: Job, task: &Task, statement: Option<&Statement>) -> Report {
+    let (mut report, record) = match task {
+        Task::Replay(saved) => saved.record(job),
+        Task::Abridged => once::record_at_most(job, None, RecordSize::Abridged),
+        _ => once::record(job, None),
+    };
+    locate_change(&mut report, &record, statement);
+    Report { page: store_page(&report, &record), ..report }
+}
+
+/// Adds the change that the report is about, and marks the `statement` that makes it if an earlier run has found that.
+pub(crate) fn locate_change(report: &mut Report, record: &Record, statement: Option<&Statement>) {
+    let finding = explanation(&report.run).or(report.run.finding());
+    let change = finding.and_then(|finding| Change::of(finding, report, record));
+    if let Some((change, statement)) = change.as_ref().zip(statement) {
+        change.mark(statement, report);
+    }
+    report.change = change;
 }
 
 /// Reads the lines of standard input on another thread. At the end of the input that thread exits the process, so that

@@ -33,7 +33,9 @@ impl Origin {
         Story::with_origin(record, servers, finding).1
     }
 
-    pub(crate) fn start(place: &str, label: impl Into<String>, event: Option<u64>) -> Self {
+    /// Creates a place to start.
+    #[doc(hidden)]
+    pub fn start(place: &str, label: impl Into<String>, event: Option<u64>) -> Self {
         Self { place: Some(place.to_owned()), label: label.into(), event, is_proven: false }
     }
 

@@ -179,7 +179,11 @@ impl Finding {
         let figure = (code == Code::MachineLimit).then(|| failure.kind.to_string());
         let (thread, place) = (Some(failure.thread.clone()), failure.place.clone());
         let (thread, place) = if finding.is_omission { (None, None) } else { (thread, place) };
-        Self { at: failure.at, figure, thread, place, ..finding }
+        let finding = Self { at: failure.at, figure, thread, place, ..finding };
+        match failure.first_lock.and_then(own_place) {
+            Some(place) => finding.origin_line(place, "the thread takes the lock"),
+            None => finding,
+        }
     }
 
     /// Creates a finding from a threading hazard that labsim noticed: a wait under a lock, or a missed notification.
@@ -345,9 +349,7 @@ impl Finding {
 
     /// Sets the source location at fault. A location inside the framework is left out, as it does not help a student.
     pub fn place(self, place: Option<&Location<'_>>) -> Self {
-        let place = place.filter(|place| !layout::is_given(place.file()));
-        // The compiler writes backslashes on Windows, and reports have slashes on all systems.
-        Self { place: place.map(|place| place.to_string().replace('\\', "/")), ..self }
+        Self { place: place.and_then(own_place), ..self }
     }
 
     /// Sets the main location of the report to a line that no recorded event has.
@@ -358,6 +360,12 @@ impl Finding {
     pub fn by_omission(self) -> Self {
         Self { is_omission: true, ..self }
     }
+}
+
+/// Formats a location for a report, unless it is inside the framework.
+fn own_place(place: &Location<'_>) -> Option<String> {
+    // The compiler writes backslashes on Windows, and reports have slashes on all systems.
+    (!layout::is_given(place.file())).then(|| place.to_string().replace('\\', "/"))
 }
 
 /// Converts a [`Violation`] that a test raised into a finding, which has a message but no structured details.

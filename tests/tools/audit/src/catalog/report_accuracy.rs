@@ -58,10 +58,17 @@ enum Mark {
 }
 
 impl Mark {
-    fn of(report: &str) -> Option<Self> {
-        let words = Vec::from_iter(report.split_whitespace()).join(" ");
+    /// Returns the kind of the mark in the last full report of `output`, or `None` if that report marks no line.
+    fn of(output: &str) -> Result<Option<Self>, String> {
+        let before_end = output.rsplit_once("= again: ").map_or(output, |(text, _)| text);
+        let start = ["\nerror[", "\nwarning["].iter().filter_map(|title| before_end.rfind(title)).max();
+        let words = Vec::from_iter(before_end[start.unwrap_or(0)..].split_whitespace()).join(" ");
+        if !words.contains("--> ") {
+            return Ok(None);
+        }
         let labels = [("proven origin", Self::Proven), ("place to start", Self::Start)];
-        labels.into_iter().find(|(label, _)| words.contains(label) && words.contains("--> ")).map(|(_, mark)| mark)
+        let label = labels.into_iter().find(|(label, _)| words.contains(label));
+        label.map(|(_, mark)| Some(mark)).ok_or_else(|| missing_label("proven origin` or `place to start", output))
     }
 }
 
@@ -120,7 +127,7 @@ impl MeasuredReport {
         // The copy may lack the solution's assertions, or have another solution in its place. Both move the lines.
         let built = functions_in(&collect(copy, folders.iter().map(|folder| replaced_by(folder).unwrap_or(folder)))?);
         let faulty = Vec::from_iter(built.into_iter().filter(|own| edited.iter().any(|other| own.is_copy_of(other))));
-        Ok(Self { accuracy: Accuracy::of(&text, &faulty), false_lines, mark: Mark::of(&text), faulty, text })
+        Ok(Self { accuracy: Accuracy::of(&text, &faulty), false_lines, mark: Mark::of(&text)?, faulty, text })
     }
 }
 
@@ -132,17 +139,34 @@ fn output_of(lab: &Path, folder: &Path, arguments: &str) -> Result<String, Strin
 
 /// Returns the lines of the story in `report` that the record of its run contradicts. `lab` runs the program with the
 /// given arguments, and returns its standard output.
+///
+/// # Errors
+///
+/// If the report lacks a label that this check reads, since a renamed label would otherwise turn the check off.
 pub fn false_story_lines(
     report: &str,
     lab: impl FnOnce(&str) -> Result<String, String>,
 ) -> Result<Vec<String>, String> {
     let again = report.lines().rev().find_map(|line| Some(line.split_once("= again: cargo lab run ")?.1));
-    let Some(run) = again.filter(|_| report.contains("= story: ")) else { return Ok(Vec::new()) };
+    let run = again.ok_or_else(|| missing_label("= again: cargo lab run", report))?;
+    let has_story = report.contains("= story: ");
     let ndjson = lab(&format!("replay {run} --ndjson -"))?;
-    let mut run = story::events::read_ndjson(ndjson.as_bytes())?;
+    let mut run = match story::events::read_ndjson(ndjson.as_bytes()) {
+        // A run that had to be killed has no record.
+        Err(_) if !has_story => return Ok(Vec::new()),
+        run => run?,
+    };
     let story = serde_json::from_value::<story::Story>(run.header.remove("story").unwrap_or_default());
     let steps = story.map_err(|error| format!("the record contains no story: {error}"))?.steps;
+    // A report omits a story that consists only of the finding.
+    if !has_story && steps.len() > 1 {
+        return Err(missing_label("= story:", report));
+    }
     Ok(steps.into_iter().filter(|step| !story_claims::is_true(step, &run.record)).map(|step| step.text).collect())
+}
+
+fn missing_label(label: &str, report: &str) -> String {
+    format!("this report lacks the label `{label}`; if it was renamed, update report_accuracy.rs\n{report}")
 }
 
 fn functions_in(files: &Files) -> Vec<Function> {
@@ -175,7 +199,7 @@ mod tests {
                 MeasuredReport {
                     accuracy,
                     false_lines: Vec::new(),
-                    mark: Mark::of(text),
+                    mark: Mark::of(text).unwrap(),
                     faulty: Vec::new(),
                     text: text.into(),
                 }
@@ -184,6 +208,19 @@ mod tests {
         assert!(
             MeasuredReport::summary(&reports.each_ref()).ends_with("1 of 2 proven origins, 0 of 1 places to start")
         );
+    }
+
+    #[test]
+    fn a_report_without_an_expected_label_is_an_error() {
+        let error = Mark::of("\nerror[a]: b\n --> a.rs:1 certain origin\n = again: c").unwrap_err();
+        assert!(error.contains("lacks the label `proven origin`"), "{error}");
+        assert_eq!(Mark::of("\nwarning[a]: b\n --> a.rs:1\nerror[a]: b\n = again: c"), Ok(None));
+
+        let record = include_str!("../../tests/records/2.ndjson");
+        let check = |report| false_story_lines(report, |_| Ok(record.to_owned()));
+        assert!(check("= story: a\n= repeat: cargo lab run a").unwrap_err().contains("lacks the label `= again:"));
+        assert!(check("= events: a\n= again: cargo lab run a").unwrap_err().contains("lacks the label `= story:"));
+        assert!(check("= story: a\n= again: cargo lab run a").is_ok());
     }
 
     #[test]

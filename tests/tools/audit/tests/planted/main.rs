@@ -12,6 +12,7 @@ mod alternative {
     mod origins;
     mod sentences;
     mod stalls;
+    mod statements;
 }
 mod masking;
 mod reference {

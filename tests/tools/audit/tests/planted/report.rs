@@ -114,6 +114,15 @@ impl Report {
         self
     }
 
+    /// Checks that the story's last line has the location of the marked line.
+    #[track_caller]
+    pub(crate) fn ends_story_at_mark(self) -> Self {
+        let (file, line) = self.place_after("-->");
+        let (_, story) = self.words.split_once("= story: ").unwrap();
+        assert!(story.split(" = ").next().unwrap().ends_with(&format!("({file}:{line})")));
+        self
+    }
+
     /// Checks that the error, without the commands that follow it, has fewer than `lines` lines.
     #[track_caller]
     pub(crate) fn fits_in(self, lines: usize) -> Self {
@@ -125,8 +134,8 @@ impl Report {
 
     /// Checks that gdb stops at the marked line, at the time of the story line that begins with `words`.
     pub(crate) fn stops_in_gdb_at(self, words: &str) {
-        let (_, command) = self.words.split_once("cargo lab debug ").expect("the report suggests the debugger");
-        let run = Vec::from_iter(command.split(' ').take_while(|word| *word != "="));
+        let (_, command) = self.words.split_once("= again: cargo lab run ").expect("the report is complete");
+        let run = Vec::from_iter(command.split(' ').take(1));
         let session = self.workspace.debug("gdb", &run, &["lab bt"]);
         let time = self.words.split_once(words).unwrap().0.split_whitespace().next_back().unwrap();
         assert!(session.lines().find_map(|line| line.strip_prefix("at ")).unwrap().starts_with(time));

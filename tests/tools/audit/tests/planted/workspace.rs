@@ -13,7 +13,8 @@ use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockUpgradableRe
 use crate::root;
 
 /// The catalog's bugs that the tests use. Each number is also the name of a switch.
-const CATALOG_BUGS: &str = "02 07 11 12 14 45 57 61 67 129 143 144 mr01 px05 px07 px08 px13 alt03 alt08 alt11 alt19";
+const CATALOG_BUGS: &str =
+    "02 07 11 12 14 45 57 61 67 129 139 143 144 mr01 px05 px07 px08 px13 alt03 alt08 alt11 alt19";
 
 /// The edits of each bug, by the name of its switch.
 static BUGS: LazyLock<BTreeMap<String, Vec<Edit>>> = LazyLock::new(|| {

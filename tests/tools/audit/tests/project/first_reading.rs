@@ -85,8 +85,18 @@ fn searches_diffs_and_the_file_explorer_skip_the_framework() {
 
     let settings: serde_json::Value = workspace.git(&["show", ":.vscode/settings.json"]).parse().unwrap();
     let hidden = Vec::from_iter(settings["files.exclude"].as_object().unwrap().keys());
-    assert_eq!(hidden, ["tests/framework", "tests/tools"]);
+    let is_hidden = |file: &str| hidden.iter().any(|folder| file.starts_with(*folder));
+    let shown = Vec::from_iter(skipped.lines().filter(|file| !is_hidden(file) && !file.starts_with("tests/labs/")));
+    assert_eq!(shown, ["Cargo.lock"]);
+    assert_eq!(settings["rust-analyzer.check.workspace"], false);
     assert!(hidden.iter().all(|folder| skips(folder)), "the hidden folders exist");
+}
+
+#[test]
+fn the_alias_for_docs_names_only_the_students_crates_and_their_libraries() {
+    let config = text(&starter("2a"), ".cargo/config.toml");
+    let alias = "doc --no-deps --package labrpc --package labsim --package raft --package raft-config";
+    assert!(config.contains(&format!("docs = \"{alias}\"")), "{config}");
 }
 
 #[test]

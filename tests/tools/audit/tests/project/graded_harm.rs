@@ -28,7 +28,8 @@ fn a_broken_rule_costs_its_share_and_only_the_part_with_harm_is_halved() {
         cli.run("run 2a 2b --seeds 2 --no-shrink").exits(12).warns(&["2a: a safety rule was violated; searching"]);
     let text = words(&graded);
     let (report, card) = text.split_once("test points seeds").expect("there is a card");
-    assert!(report.contains("error[term-forgotten]") && report.contains("= evidence: your `View`"), "{graded}");
+    assert!(report.contains("error[term-forgotten]"), "{graded}");
+    cli.run("run harmless_2a --seed 0 --no-shrink --verbose").prints(&["= evidence: your `View`"]);
     for line in
         ["leader election 17.0/20 0/2", "log agreement 10.0/20 0/2", "2a: 3.0 points lost for safety violations"]
     {

@@ -52,12 +52,11 @@ fn a_run_that_is_inspected_or_changed_on_purpose_is_not_varied() {
 
 #[test]
 #[ignore = "takes several seconds"]
-fn a_variation_with_another_finding_code_is_only_mentioned() {
+fn a_variation_that_violates_another_rule_fails() {
     let lab = edited();
     lab.write("other.run", lab.read("edited.run").replace("[term-forgotten]", "[snapshot-not-saved]"));
-    lab.run("run other.run")
-        .exits(0)
-        .prints(&["does not fail", "but another reports `term-forgotten`: cargo lab run target/"]);
+    let report = lab.run("run other.run").exits(12).prints(&["error[term-forgotten]"]);
+    assert!(words(&report).contains("this variation of it fails in another way"), "{report}");
 }
 
 #[test]

@@ -33,6 +33,8 @@ const storyOf = (run, choose) => {
   const states = run.events.findLast((event) => event.kind === "violation")?.finding?.servers ?? [];
   const details = (header.message ?? "").split("\n").slice(story.facts?.length > 0 || run.columns === 0 ? 1 : 0).filter((line) => !states.includes(line) && !(story.hint && line.startsWith("guess: ")));
   put("details", story.lock_orders ? "" : [...details, ...story.beside ?? []].join("\n"));
+  document.getElementById("report").hidden = !header.report;
+  document.querySelector("#report pre").textContent = header.report ?? "";
   put("hint", story.hint ? `Guess: ${story.hint}` : "");
   // A test that has waited in vain marks no line, and an earlier warning may be all that names the mistake.
   document.getElementById("causes").replaceChildren(...(header.possible_causes ?? []).map((cause) => {

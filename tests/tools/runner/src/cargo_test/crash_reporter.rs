@@ -88,15 +88,6 @@ impl CrashReporter {
     pub(super) fn begins(&mut self, job: Job, saved: Option<&str>) {
         let again = report::test_command(job, saved.map_or(Runs::Seed, Runs::Saved), true);
         let arguments = saved.map_or_else(|| job.to_string(), quoted_path) + &strictness::flag(job.strictness);
-        self.send(&again, &arguments);
-    }
-
-    /// Announces a `step` that runs in order to explain the run `failed`, whose command therefore repeats it.
-    pub(super) fn begins_step(&mut self, step: Job, failed: Job) {
-        self.send(&report::test_command(failed, Runs::Seed, true), &step.to_string());
-    }
-
-    fn send(&mut self, again: &str, arguments: &str) {
         let mut shell = self.0.lock();
         let pipe = shell.as_mut().and_then(|shell| shell.stdin.as_mut());
         if pipe.is_none_or(|pipe| pipe.write_all(format!("{again}\n{arguments}\n").as_bytes()).is_err()) {

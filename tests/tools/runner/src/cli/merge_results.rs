@@ -94,8 +94,7 @@ impl ReportCommand {
         } else if self.verbose {
             results.card.long(registry, scoring, results.wall)
         } else {
-            results.card.short(registry, scoring, results.wall)
-                + &results.bugs.render("", None, Style::for_stdout(false))
+            results.card.short(registry, scoring, results.wall) + &results.bugs.render(None, Style::for_stdout(false))
         });
         are_shards_whole.map(|()| exit_code(results.card.worst()))
     }

@@ -27,8 +27,7 @@ use crate::debug::latest_failure;
 use crate::report::{self, Card, Style};
 use crate::run::paths::lab_folder;
 use crate::run::{
-    FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, ShrinkBudget, TestCase, VariationBudget,
-    sources, strictness,
+    FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, TestCase, VariationBudget, sources, strictness,
 };
 
 /// How many seeds a sample has of each step. It has one seed of each graded test.
@@ -379,11 +378,7 @@ impl Examiner for Tests<'_> {
             show(Some(failed));
         }
         send(&Message::Activity("The test failed. Shrinking the run".to_owned()));
-        let mut pool = Pool::new(&Setting::of(1));
-        let mut report =
-            pool.shrink(&failed.run).map_or_else(|| pool.explain(failed.run.clone()), |shrunk| shrunk.report);
-        pool.add_scenario(&mut report, &failed.run, ShrinkBudget::REPORT);
-        show(Some(&report));
+        show(Some(&Pool::new(&Setting::of(1)).investigate(failed.run.clone(), true, false)));
     }
 }
 

@@ -162,7 +162,7 @@ impl RunCommand {
                     let mut bugs = Bugs::default();
                     saved.unreported.into_iter().for_each(|run| bugs.add(run));
                     let worst = bugs.take_worst_run();
-                    print(&bugs.render("", worst.as_ref(), style));
+                    print(&bugs.render(worst.as_ref(), style));
                     return Ok(ExitCode::from(code));
                 }
                 print("nothing failed in the last run\n");

@@ -15,6 +15,7 @@ use crate::debug::latest_failure;
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::sources::digest;
 use crate::run::{Job, Pool, Report, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
+use crate::worker;
 use grading::suites::Registry;
 use story::events::read_ndjson;
 
@@ -114,7 +115,9 @@ impl SelectedRun {
             isolated => {
                 let record = || self.record_here();
                 let prints = isolated.as_ref().is_some_and(|isolated| !isolated.run.output.is_empty());
-                let (report, record) = if prints { with_printed_lines(record) } else { record() };
+                let (mut report, record) = if prints { with_printed_lines(record) } else { record() };
+                let statement = isolated.as_ref().and_then(|isolated| isolated.statement.as_ref());
+                worker::locate_change(&mut report, &record, statement);
                 (Report { page: isolated.and_then(|isolated| isolated.page), ..report }, Some(record))
             }
         }

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
 
+use super::obstacle::reached_stub;
 use super::part_searches::{SearchLimits, search_parts};
 use super::print;
 use super::progress::Progress;
@@ -18,7 +19,7 @@ use super::saved_run_replay::SavedResults;
 use super::sweep_record::{self, RecordWriter, SweepPlan, SweepResults};
 use crate::debug::latest_failure;
 use crate::report::{self, Bugs, ReportDeduplicator, RunSummary, Style};
-use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, ShrinkBudget, interrupted};
+use crate::run::{Job, Jobs, Limits, Mode, Pool, Report, Setting, interrupted};
 use crate::units::micros;
 use crate::worker;
 use grading::check::Kind;
@@ -66,14 +67,11 @@ impl SweepOptions {
         if mode != Mode::Simulated || self.debug || failed.saved.is_some() {
             return failed;
         }
-        if self.shrinks {
-            bar.set_message(format!("{} failed; shrinking the run", failed.arguments()));
+        // A stub gets no report.
+        if !reached_stub(&failed) {
+            bar.suspend(|| eprint!("{}", report::preparation_notice(&failed.run)));
         }
-        let mut pool = self.rerun_pool();
-        let shrunk = self.shrinks.then(|| pool.shrink(&failed.run)).flatten();
-        let mut report = shrunk.map_or_else(|| pool.explain(failed.run.clone()), |shrunk| shrunk.report);
-        pool.add_scenario(&mut report, &failed.run, ShrinkBudget::REPORT);
-        report
+        self.rerun_pool().investigate(failed.run, self.shrinks, self.style.is_verbose)
     }
 
     /// Returns the detailed report of the run with the worst failure or warning, which `lab run` prints at its end. The
@@ -120,12 +118,7 @@ impl Sweep {
         let may_search = self.plan.runs_searches() && !options.debug && after.missing == 0;
         let searches =
             may_search && options.search.operations != Some(0) && !self.results.card.due_searches(registry).is_empty();
-        let short_card =
-            |results: &SweepResults| after.remarks.clone() + &results.card.short(registry, scoring, results.wall);
-        // The report is printed before a search, whose result makes the card longer.
-        let reserved = if searches { "\n\n" } else { "" };
-        let report = is_short
-            .then(|| self.results.bugs.render(&(short_card(&self.results) + reserved), worst_run.as_ref(), style));
+        let report = is_short.then(|| self.results.bugs.render(worst_run.as_ref(), style));
         if searches {
             eprint!("{}", saved.reminder());
             if let Some(report) = &report {
@@ -138,10 +131,10 @@ impl Sweep {
             let SweepPlan { sources, strictness, shard, .. } = &self.plan;
             print(&(report::sweep_summary(card, *wall, registry, scoring, *strictness, Some(sources), *shard) + "\n"));
         } else if is_short {
-            print(&short_card(&self.results));
+            print(&(after.remarks.clone() + &card.short(registry, scoring, *wall)));
         } else {
             bugs.keep_warnings();
-            let warnings = bugs.render("", None, style);
+            let warnings = bugs.render(None, style);
             let warnings = warnings.strip_prefix('\n').map_or(String::new(), |warnings| format!("{warnings}\n"));
             print(&(warnings + &after.dedup.repeat_counts() + &card.long(registry, scoring, *wall)));
         }

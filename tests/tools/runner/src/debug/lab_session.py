@@ -10,7 +10,7 @@ import linecache
 import os
 import re
 from abc import ABC, abstractmethod
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from lab_values import CommandError, Value, evaluate
@@ -130,7 +130,7 @@ class Session(ABC):
         arguments = [*self.plan["arguments"], f"--stop={stop['moment']}"]
         if not self.launch(arguments, stops=True):
             return "The run ended before this moment. Check it with `cargo lab run --check-determinism`."
-        if stop["section"] and not self.enter_section(*stop["section"]):
+        if stop["section"] and not self.enter_section(*stop["section"], stop["statement"]):
             # The thread never gets that far, so show it where it takes the lock.
             self.launch(arguments, stops=True)
         threads = self.threads()
@@ -147,12 +147,16 @@ class Session(ABC):
     def own_frames(self) -> list[Frame]:
         return [frame for frame in self.frames() if self.is_own(frame.path)]
 
-    def enter_section(self, file: str, line: int) -> bool:
-        """Runs from inside `lock` to the first statement of the critical section. Returns false if the run ends first."""
+    def enter_section(self, file: str, line: int, statement: tuple[str, int] | None) -> bool:
+        """Runs from inside `lock` to `statement`, or to the section's start. Returns false if the run ends first."""
         own = self.own_frames()
         holder = next((frame for frame in own if not frame.returns_guard()), None)
         if holder is None:
             return True
+        if statement:
+            # The statement may be in any function that has the guard, so its thread is recognized by the outermost frame.
+            target = replace(own[-1], path=Path(statement[0]), line=statement[1])
+            return self.run_thread_to(target, anywhere_on_line=True)
         if not self.run_thread_to(holder, anywhere_on_line=False):
             return False
         marked = next((frame for frame in own if frame.path.match(file) and frame.line == line), holder)

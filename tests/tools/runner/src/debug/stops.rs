@@ -1,6 +1,7 @@
 //! Selects the points in a run at which the debugger can stop: the source line highlighted in the report, each event in
 //! the report's story, and the point requested with `--at`.
 
+use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use story::events::node_of;
 use story::{Origin, Story};
 
 use super::moments::Visit;
-use crate::run::Report;
+use crate::run::{Report, sources};
 
 /// The value of `--at`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -47,6 +48,8 @@ pub(crate) struct Stop {
     title: String,
     /// The source location of the critical section that begins at this moment, as a file and a line.
     section: Option<(&'static str, u32)>,
+    /// The statement in that section to which the debugger continues, as a file and a line.
+    statement: Option<(PathBuf, u32)>,
     lists_threads: bool,
 }
 
@@ -111,9 +114,12 @@ impl Timeline<'_> {
         let origin = self.report.origin.as_ref().filter(|origin| origin.event.is_some());
         if let Some(origin) = origin {
             let event = self.record.event(origin.event?)?;
+            let statement = self.report.marked_statement();
+            let section = statement.map(|statement| &*statement.section).or(origin.place.as_deref());
             return Some(Stop {
+                statement: statement.and_then(|statement| file_and_line(&statement.place)),
                 lists_threads: is_blocked,
-                ..self.stop(event, origin.place.as_deref(), node_of(event), title)?
+                ..self.stop(event, section, node_of(event), title)?
             });
         }
         // A history is judged in the test's own code, where there is nothing to inspect.
@@ -176,8 +182,14 @@ impl Timeline<'_> {
         let found = of_thread.filter(|_| node_of(event).is_none() || node_of(event) == node).or_else(of_node);
         let moment = found.map_or(at_event, |(moment, ..)| moment);
         let section = found.map(|(.., section)| (section.file(), section.line()));
-        Some(Stop { moment, title, section, lists_threads: false })
+        Some(Stop { moment, title, section, statement: None, lists_threads: false })
     }
+}
+
+fn file_and_line(place: &str) -> Option<(PathBuf, u32)> {
+    let (line, _column) = place.rsplit_once(':')?;
+    let (file, line) = line.rsplit_once(':')?;
+    Some((sources::root()?.join(file), line.parse().ok()?))
 }
 
 #[cfg(test)]

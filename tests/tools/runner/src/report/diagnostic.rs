@@ -7,6 +7,7 @@ use annotate_snippets::{AnnotationKind, Element, Level, Origin, Renderer, Snippe
 
 use super::fitted_excerpt::FittedExcerpt;
 use super::source_excerpt::{Excerpt, split_place};
+use crate::run::statement::Statement;
 
 /// The width of score cards and reports. Only a command or a path can be wider: it has to stay on one line.
 pub(super) const COLUMNS: usize = 80;
@@ -28,7 +29,7 @@ pub(crate) struct Style {
     pub(crate) is_cargo_test: bool,
     /// True if the run's whole output is directly above the report, which therefore does not quote it.
     pub(crate) follows_output: bool,
-    has_color: bool,
+    pub(crate) has_color: bool,
 }
 
 impl Style {
@@ -49,9 +50,9 @@ impl Style {
         Self::for_stream(&std::io::stderr(), is_verbose)
     }
 
-    /// Returns this style for a report under `cargo test`. `follows_output` is true if the run's output precedes it.
-    pub(crate) fn under_cargo_test(self, follows_output: bool) -> Self {
-        Self { is_cargo_test: true, follows_output, ..self }
+    /// Returns this style for a report under `cargo test`.
+    pub(crate) fn under_cargo_test(self) -> Self {
+        Self { is_cargo_test: true, ..self }
     }
 
     fn for_stream(stream: &impl IsTerminal, is_verbose: bool) -> Self {
@@ -118,11 +119,6 @@ impl Note {
         Self { lines: at_most(self.lines, most), ..self }
     }
 
-    /// Returns the number of the note's lines.
-    pub(super) fn height(&self) -> usize {
-        self.lines.len()
-    }
-
     /// Fits a note that holds a table into the report's width, by dropping the columns that stick out on the right. The
     /// columns are found from the headings in the first line, which are two or more spaces apart.
     pub(super) fn cut(mut self) -> Self {
@@ -149,9 +145,10 @@ impl Note {
 }
 
 /// How many source lines a diagnostic shows.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum SourceLines {
     /// The diagnostic gives only the file name and the line number, and quotes no source code.
+    #[default]
     None,
     /// Shows only the source line that the diagnostic points at.
     Marked,
@@ -160,6 +157,7 @@ pub(super) enum SourceLines {
 }
 
 /// An error or a warning.
+#[derive(Default)]
 pub(super) struct Diagnostic<'a> {
     pub(super) is_warning: bool,
     pub(super) code: &'a str,
@@ -168,6 +166,10 @@ pub(super) struct Diagnostic<'a> {
     /// The text that is printed beside the `^^^` under the source line.
     pub(super) label: Option<&'a str>,
     pub(super) source_lines: SourceLines,
+    /// The statement at `place`, if that line changes a field and does not take a lock.
+    pub(super) statement: Option<&'a Statement>,
+    /// Another location that is quoted below the first, with its label.
+    pub(super) second_mark: Option<(&'a str, &'a str)>,
     pub(super) notes: Vec<Note>,
 }
 
@@ -183,26 +185,19 @@ pub(super) fn suits_as_title(code: &str, sentence: &str) -> bool {
 
 impl Diagnostic<'_> {
     pub(super) fn render(&self, style: Style) -> String {
-        let excerpt = self.place.filter(|_| self.source_lines != SourceLines::None).and_then(Excerpt::at);
+        let place = self.place.filter(|_| self.source_lines != SourceLines::None);
+        let excerpt = place.and_then(|place| self.statement.map_or_else(|| Excerpt::at(place), Excerpt::of_statement));
         self.render_with(excerpt.as_ref(), style)
-    }
-
-    /// Renders the diagnostic without the rows that contain only the gutter's bar.
-    pub(super) fn render_compact(&self, style: Style) -> String {
-        let plain = self.render(Style { has_color: false, ..style });
-        let text = self.render(style);
-        let rows = text.split_inclusive('\n').zip(plain.lines());
-        rows.filter(|(_, plain)| plain.trim() != "|").map(|(row, _)| row).collect()
     }
 
     fn render_with(&self, excerpt: Option<&Excerpt>, style: Style) -> String {
         let level = if self.is_warning { Level::WARNING } else { Level::ERROR };
         let title = at_most(wrapped(self.title, title_width(self.code), 0), style.limit(TITLE_LINES_MAX)).join("\n");
         let (mut elements, mut label): (Vec<Element<'_>>, _) = (Vec::new(), self.label);
+        let columns = if style.is_verbose || style.is_cargo_test { VERBOSE_SOURCE_COLUMNS } else { COLUMNS };
         match (self.place.and_then(split_place), excerpt) {
             (Some((path, ..)), Some(excerpt)) => {
                 let rows = if let SourceLines::Around { extra_rows } = self.source_lines { extra_rows } else { 0 };
-                let columns = if style.is_verbose || style.is_cargo_test { VERBOSE_SOURCE_COLUMNS } else { COLUMNS };
                 let fitted = FittedExcerpt::new(excerpt, self.code, columns - GUTTER, rows);
                 let beside = label.take_if(|label| GUTTER + fitted.mark_end + label.len() < COLUMNS);
                 let context = fitted.context.into_iter().filter(|_| rows > 0);
@@ -217,6 +212,7 @@ impl Diagnostic<'_> {
             (None, _) => {}
         }
         let label = Note::of("mark", label.filter(|_| !elements.is_empty()), 0);
+        elements.extend(self.second_snippet(columns));
         let notes = [&label].into_iter().chain(&self.notes).filter(|note| !note.lines.is_empty());
         elements.extend(notes.map(|note| Level::NOTE.with_name(note.name).message(note.lines.join("\n")).into()));
         let renderer = if style.has_color { Renderer::styled() } else { Renderer::plain() };
@@ -224,6 +220,14 @@ impl Diagnostic<'_> {
         let text =
             renderer.term_width(4 * COLUMNS).render(&[level.primary_title(title).id(self.code).elements(elements)]);
         text.lines().map(|line| self.with_true_column(line) + "\n").collect()
+    }
+
+    fn second_snippet(&self, columns: usize) -> Option<Element<'_>> {
+        let (place, label) = self.second_mark?;
+        let excerpt = Excerpt::at(place)?;
+        let fitted = FittedExcerpt::new(&excerpt, self.code, columns - GUTTER, 0);
+        let snippet = Snippet::source(fitted.source).path(split_place(place)?.0).line_start(excerpt.first_line);
+        Some(snippet.annotation(AnnotationKind::Context.span(fitted.mark).label(label)).into())
     }
 
     /// Corrects the line with the location, whose column the renderer has counted in the fitted source line.
@@ -258,6 +262,7 @@ mod tests {
             label: Some("in the critical section that begins here"),
             source_lines: SourceLines::Around { extra_rows: 8 },
             notes: vec![Note::of("rule", ["x".repeat(200)], 0), Note::of("nothing", None::<&str>, 0)],
+            ..Diagnostic::default()
         };
         diagnostic.render_with(Excerpt::within(file.as_bytes(), place).as_ref(), style)
     }

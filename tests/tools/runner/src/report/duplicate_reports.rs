@@ -1,15 +1,12 @@
-//! Deduplicates the reports of `lab run` and `cargo test`, so that a bug found by ten tests is reported in full only once.
+//! Deduplicates the reports of `lab run --verbose`, so that a bug found by ten tests is reported in full only once.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, wrapped};
-use super::run_facts::{command, runs_of};
+use super::diagnostic::{COLUMNS, Style, wrapped};
 use super::run_report::{full_report, repeated_report};
-use super::test_command::test_command;
 use crate::run::{FailureSignature, Report, Run};
-use grading::check::{Class, CodeDefinition, Kind, Signature};
-use grading::suites::handout_steps;
+use grading::check::{Kind, Signature};
 
 /// Formats a run's remarks, which are informational messages that do not affect its verdict, as one `note:` line each.
 pub(crate) fn remarks(run: &Run) -> String {
@@ -71,53 +68,8 @@ impl ReportDeduplicator {
     }
 }
 
-/// Remembers which failures have had a full report under `cargo test`, where tests finish in any order.
-pub(crate) struct FullReports {
-    /// For each diagnosis, the earliest test with a full report: its position among the steps, and its name.
-    earliest: BTreeMap<(CodeDefinition, Diagnosis), (usize, String)>,
-}
-
-impl FullReports {
-    pub(crate) const fn new() -> Self {
-        Self { earliest: BTreeMap::new() }
-    }
-
-    /// Returns the test whose full report covers this failure. If there is none, notes that this test gets one. A student
-    /// works through the steps in order, so a step never refers to a later step or to a graded test.
-    pub(crate) fn earlier_test(&mut self, report: &Report) -> Option<String> {
-        let finding = report.run.finding()?;
-        let case = report.run.job.case;
-        let position = handout_steps().position(|step| step.test.name == case.test.name).unwrap_or(usize::MAX);
-        let diagnosis = match finding.class() {
-            Class::Safety => Diagnosis::of(report),
-            // One deadline may be missed at several lines for one reason, but each line panics for a reason of its own.
-            _ => Diagnosis { place: finding.place.clone().filter(|_| finding.rule.is_none()), ..Diagnosis::default() },
-        };
-        let own = (position, case.to_string());
-        let earliest = self.earliest.entry((finding.definition(), diagnosis)).or_insert_with(|| own.clone());
-        if position < earliest.0 {
-            *earliest = own.clone();
-        }
-        (*earliest != own).then(|| earliest.1.clone())
-    }
-}
-
-/// Formats a brief report of a failed run that refers to `first_test`, where the same bug is reported in full.
-pub(crate) fn repeated(report: &Report, first_test: &str, style: Style) -> String {
-    let Some(finding) = report.run.finding() else { return String::new() };
-    let title = format!("see {first_test}");
-    let code = finding.definition().name();
-    // Only a full report traces a violation to its origin, so this line may not be at fault.
-    let place = finding.place.as_deref().filter(|_| finding.class() != Class::Safety);
-    let command =
-        if style.is_cargo_test { test_command(report.run.job, runs_of(report), false) } else { command(report, style) };
-    let notes = vec![Note::verbatim("report", [command])];
-    let source_lines = SourceLines::None;
-    Diagnostic { is_warning: false, code, title: &title, place, label: None, source_lines, notes }.render_compact(style)
-}
-
 /// What a report says about the cause of a failure, without the numbers that differ between runs.
-#[derive(PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+#[derive(PartialEq, Eq, PartialOrd, Ord, Debug)]
 struct Diagnosis {
     place: Option<String>,
     label: Option<String>,
@@ -187,8 +139,6 @@ fn bug_key(report: &Report) -> Option<BugKey> {
 
 #[cfg(test)]
 mod tests {
-    use std::panic::Location;
-
     use super::*;
     use grading::check::{Code, Finding, Violation};
     use story::Story;
@@ -227,39 +177,6 @@ mod tests {
         assert!(!is_short(Code::EntriesRemoved, "", "append to S2", "log.rs:5"));
         let figures = ["calls in a second", "bytes for a command", "calls in a second"];
         assert_eq!(figures.map(|figure| is_short(Code::LimitExceeded, figure, "main", "")), [false, false, true]);
-    }
-
-    fn lost_write(test: &str, marked: &str) -> Report {
-        let mut report = Report::from(Run::sample(test, 1, Some(Finding::new(Code::NotLinearizable))));
-        report.origin = serde_json::from_value(serde_json::json!({ "place": marked, "label": "entry 3" })).unwrap();
-        report
-    }
-
-    #[test]
-    fn only_failures_with_the_same_diagnosis_are_folded() {
-        let mut reports = FullReports::new();
-        assert_eq!(reports.earlier_test(&lost_write("reelection_2a", "a.rs:1")), None);
-        assert_eq!(reports.earlier_test(&lost_write("count_2b", "a.rs:2")), None);
-        assert_eq!(reports.earlier_test(&lost_write("backup_2b", "a.rs:2")).as_deref(), Some("count_2b"));
-    }
-
-    #[test]
-    fn the_earliest_failing_step_gets_a_full_report() {
-        let mut reports = FullReports::new();
-        let tests = ["count_2b", "step_leads_2a", "step_one_vote_2a", "step_follows_2a", "backup_2b"];
-        let earlier = tests.map(|test| reports.earlier_test(&lost_write(test, "a.rs:1")));
-        assert_eq!(earlier[..3], [None, None, None]);
-        assert_eq!(earlier[3..], ["step_one_vote_2a"; 2].map(|step| Some(step.to_owned())));
-    }
-
-    #[test]
-    fn a_folded_report_has_a_command_and_no_empty_gutter() {
-        for finding in [Finding::new(Code::NotLinearizable), Finding::new(Code::Panic).place(Some(Location::caller()))]
-        {
-            let text = repeated(&Run::sample("count_2b", 1, Some(finding)).into(), "a", Style::default());
-            assert!(text.lines().last().is_some_and(|line| line.contains("= report: ")), "{text}");
-            assert!(!text.lines().any(|line| line.trim() == "|"), "{text}");
-        }
     }
 
     /// Two linearizability failures count as the same bug if the servers mishandled a call in the same way in both,

@@ -1,50 +1,78 @@
-//! Builds the additional notes that `--verbose` adds to a report, and the longer versions of the standard notes.
+//! Builds the additional notes that `--verbose` adds to a report.
 
 use grading::check::Finding;
 use story::Story;
 
 use super::diagnostic::{MOMENT_WIDTH, Note, Style};
+use super::possible_causes::other_warnings;
 use super::test_command::{Runs, test_command};
-use super::{run_facts, shrink};
-use crate::run::{ProcessState, Report, Run, strictness};
-use crate::units::seconds;
+use super::{run_facts, scenario, shrink};
+use crate::run::{ProcessState, Report, Run, own_test, strictness};
+use crate::units::{seconds, timestamp};
 
 /// How many of the last faults, repairs and preemptions are shown. A whole run may have thousands.
-pub(super) const FAULT_LINES_MAX: usize = 30;
+const FAULT_LINES_MAX: usize = 30;
 
-/// Returns the notes about the run: its other faults, what shrinking has done, and where and when it has failed.
-pub(super) fn about_run(report: &Report, finding: &Finding, story: &Story) -> Vec<Note> {
-    // The note `faults` has the decisions of a saved run, and the story's faults of any other run.
-    let faults = match report.saved {
-        Some(_) => vec![Note::of("partitions", story.faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH)],
-        None => vec![
-            Note::of("unusual", shrink::story(report, FAULT_LINES_MAX), MOMENT_WIDTH),
-            Note::of("plan", plan_and_last_action(&report.run.faults), 2),
-        ],
-    };
-    let others = [
+/// Returns the notes about the run: its faults and warnings, what shrinking has done, and where and when it has failed.
+/// `leading` is the warning that is printed above the report.
+pub(super) fn about_run(report: &Report, finding: &Finding, story: &Story, leading: Option<&Finding>) -> Vec<Note> {
+    let neighbour = story.neighbour.iter().map(|step| format!("{} {}", timestamp(step.at), step.text));
+    let mut notes = vec![
+        Note::of("evidence", run_facts::evidence(finding), 0),
+        Note::of("note", run_facts::symptom(report), 0),
+        Note::of("also seen", other_warnings(&report.run, leading), 2),
+        Note::of("passes without", neighbour, 0),
+    ];
+    notes.extend(faults(report, story));
+    notes.extend([
+        Note::of("steps", scenario::steps(report), 2),
         Note::of("shrinking", shrink::summary(report), 2),
         Note::of("kind", [format!("{} (class: {})", finding.kind.name(), finding.class().name())], 0),
         Note::of("noticed", noticed(&report.run, finding), 0),
         Note::of("time", [times(&report.run)], 0),
         Note::of("process", death(&report.run), 0),
-    ];
-    faults.into_iter().chain(others).collect()
+    ]);
+    notes
 }
 
-/// Returns the commands that shrink a shrunk run further, and that repeat its whole run. Under `cargo test`, even a
-/// short report has the second command, which shows how to select a seed.
+/// Lists the decisions that a saved run keeps, or the last faults of any other run.
+fn faults(report: &Report, story: &Story) -> Vec<Note> {
+    let decisions = shrink::story(report, FAULT_LINES_MAX);
+    let last_faults = story.faults.iter().map(|fault| fault.trim());
+    if report.saved.is_none() {
+        return vec![
+            Note::of("faults", last_faults, MOMENT_WIDTH),
+            Note::of("unusual", decisions, MOMENT_WIDTH),
+            Note::of("plan", plan_and_last_action(&report.run.faults), 2),
+        ];
+    }
+    let name = if shrink::lists_calls(report, &decisions) { "inputs" } else { "faults" };
+    vec![
+        Note::of(name, decisions.iter().map(|decision| decision.trim()), MOMENT_WIDTH),
+        Note::of("partitions", last_faults, MOMENT_WIDTH),
+    ]
+}
+
+/// Returns the further commands that examine the run or check a fix.
 pub(super) fn commands(report: &Report, style: Style) -> Vec<Note> {
-    let Some(original) = &report.original else { return Vec::new() };
     let job = report.run.job;
-    let can_shrink = style.is_verbose && !original.is_fully_shrunk;
-    let longer = can_shrink.then(|| format!("cargo lab shrink {}", report.command_arguments()));
-    let whole = if style.is_cargo_test {
-        Some(test_command(job, Runs::WholeSeed, false))
-    } else {
-        style.is_verbose.then(|| format!("cargo lab run {job} --no-shrink{}", strictness::flag(job.strictness)))
-    };
-    vec![Note::verbatim("shrink further", longer), Note::verbatim("whole run", whole)]
+    let is_known_to_lab = !style.is_cargo_test || own_test::is_known_to_lab(job.case.test);
+    let has_sweep = report.saved.is_some() || job.case.setup().only.is_some();
+    let can_shrink = is_known_to_lab && report.original.as_ref().is_some_and(|original| !original.is_fully_shrunk);
+    let whole = report.original.as_ref().map(|_| match style.is_cargo_test {
+        true => test_command(job, Runs::WholeSeed, false),
+        false => format!("cargo lab run {job} --no-shrink{}", strictness::flag(job.strictness)),
+    });
+    vec![
+        Note::verbatim("after a fix", has_sweep.then(|| shrink::sweep_command(&report.run, style))),
+        Note::verbatim(if report.scenario.is_some() { "scenario" } else { "all steps" }, scenario::command(report)),
+        Note::verbatim(
+            "shrink further",
+            can_shrink.then(|| format!("cargo lab shrink {}", report.command_arguments())),
+        ),
+        Note::verbatim("whole run", whole),
+        Note::verbatim("debug", run_facts::debug_command(report).filter(|_| is_known_to_lab)),
+    ]
 }
 
 /// Says when the run has failed, and which thread was running in which function.

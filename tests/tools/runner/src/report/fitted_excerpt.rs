@@ -5,7 +5,7 @@ use std::ops::Range;
 use textwrap::core::display_width;
 
 use super::critical_section::ranks;
-use super::source_excerpt::Excerpt;
+use super::source_excerpt::{Excerpt, Focus};
 
 /// Stands for the part of a line that is left out, which is never its start.
 const GAP: &str = " .. ";
@@ -77,7 +77,10 @@ fn unfolded(excerpt: &Excerpt, code: &str, rows: usize) -> Vec<usize> {
     let marked = excerpt.above.len();
     let marked_line = excerpt.marked.concat();
     let lines = Vec::from_iter(excerpt.above.iter().chain([&marked_line]).chain(&excerpt.below).map(String::as_str));
-    let ranks = ranks(&lines, code);
+    let ranks = match excerpt.focus {
+        Focus::Section => ranks(&lines, code),
+        focus => ranks_around_statement(&lines, marked, focus),
+    };
     let mut candidates = Vec::from_iter((1..lines.len()).filter(|row| *row != marked));
     candidates.sort_by_key(|row| ranks[*row]);
 
@@ -94,9 +97,40 @@ fn unfolded(excerpt: &Excerpt, code: &str, rows: usize) -> Vec<usize> {
     shown
 }
 
+/// Ranks the lines around the statement at `marked` by their distance, where 0 is the most relevant. The conditions and
+/// loops around the statement come first.
+fn ranks_around_statement(lines: &[&str], marked: usize, focus: Focus) -> Vec<(usize, bool)> {
+    // Lines on the other side than the focus count as this many times as distant.
+    const OFF_FOCUS: usize = 4;
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    let mut ranks = Vec::from_iter((0..lines.len()).map(|row| {
+        let is_in_focus = (row < marked) == (focus == Focus::Above);
+        (row.abs_diff(marked) * if is_in_focus { 1 } else { OFF_FOCUS }, false)
+    }));
+    let mut depth = indent(lines[marked]);
+    for row in (0..marked).rev().filter(|row| lines[*row].contains(char::is_alphabetic)) {
+        if indent(lines[row]) < depth {
+            depth = indent(lines[row]);
+            ranks[row].0 = 0;
+        }
+    }
+    ranks
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_statement_is_shown_with_its_function_its_condition_and_the_lines_just_above_it() {
+        let filler = "        other();\n".repeat(9);
+        let source = format!(
+            "fn handle() {{\n    if is_new {{\n{filler}        let end = last;\n        s.commit = end;\n{filler}    }}\n}}"
+        );
+        let excerpt = Excerpt::focused(source.as_bytes(), "a.rs:13:9", Focus::Above).unwrap();
+        assert_eq!(excerpt.marked[1], "s.commit");
+        assert_eq!(unfolded(&excerpt, "commit-past-log", 3), [0, 1, 11]);
+    }
 
     #[test]
     fn the_assignment_that_a_finding_is_about_is_not_folded() {

@@ -19,7 +19,7 @@ use super::diagnostic::{COLUMNS, Diagnostic, Note, SourceLines, Style, suits_as_
 use super::possible_causes::explanation;
 use super::run_facts::runs_of;
 use super::run_json::{FindingFields, RunSummary};
-use super::run_report::screen;
+use super::run_report::report_of;
 use super::source_excerpt::split_place;
 use super::test_command::test_command;
 use crate::run::{Job, Report, Run, TestCase, strictness};
@@ -243,9 +243,8 @@ impl Bugs {
     }
 
     /// Formats one report per bug, each after an empty line. The most severe bug comes last, with the full report of
-    /// `worst_run`, a run that has it. `card` is the table of scores above the reports, which takes up room on the
-    /// screen.
-    pub(crate) fn render(&self, card: &str, worst_run: Option<&Report>, style: Style) -> String {
+    /// `worst_run`, a run that has it.
+    pub(crate) fn render(&self, worst_run: Option<&Report>, style: Style) -> String {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.all[number]));
         let notice = self.stub_notice();
         let Some((worst, others)) = ranked.split_first() else {
@@ -269,18 +268,11 @@ impl Bugs {
         }
         // The rerun that was meant to reproduce a warning may have ended with a different finding.
         let found = worst_run.and_then(|report| Some((report, report.run.finding()?)));
-        let others = reports.iter().chain(&closing).map(|report| report.lines().count() + 1);
-        let other_lines = card.lines().count() + others.sum::<usize>() + 1;
         reports.push(
             match found.filter(|(_, finding)| !worst.is_warning || finding.definition().name() == worst.name) {
-                Some((report, finding)) => screen(
-                    report,
-                    finding,
-                    worst.is_warning,
-                    worst.elsewhere(finding.place.as_deref()),
-                    other_lines,
-                    style,
-                ),
+                Some((report, finding)) => {
+                    report_of(report, finding, worst.is_warning, worst.elsewhere(finding.place.as_deref()), style)
+                }
                 None => worst.short(SourceLines::Marked, style),
             },
         );
@@ -397,7 +389,8 @@ impl Bug {
         notes.extend(self.elsewhere(None));
         notes.push(Note::verbatim("report", [command]));
         let title = &first.sentence;
-        Diagnostic { is_warning: self.is_warning, code: &self.name, title, place, label: None, source_lines, notes }
+        let is_warning = self.is_warning;
+        Diagnostic { is_warning, code: &self.name, title, place, source_lines, notes, ..Diagnostic::default() }
             .render(style)
     }
 
@@ -468,7 +461,7 @@ mod tests {
 
     fn rendered(mut bugs: Bugs) -> String {
         let worst = bugs.take_worst_run();
-        bugs.render("", worst.as_ref(), Style::default())
+        bugs.render(worst.as_ref(), Style::default())
     }
 
     fn titles(text: &str) -> Vec<&str> {

@@ -12,16 +12,18 @@ fn task(step: &HandoutStep) -> String {
     format!("task {} of {}{line}", step.task, step.page())
 }
 
-/// Returns the notes that the report of a step's run has besides those of any run.
-pub(super) fn notes(step: &HandoutStep, report: &Report) -> [Note; 2] {
+/// Returns the note that names the step's task, and says what the step does.
+pub(super) fn description(step: &HandoutStep, report: &Report) -> Note {
     let mut about = format!("{} ({}). {}", step.test.title, task(step), step.situation);
     if lacks_faults(report) {
         about += " Shrinking removed some of the step's faults from this run.";
     }
-    [
-        Note::of("step", [about.trim_end()], 0),
-        Note::verbatim("hints", [format!("cargo lab explain {}", step.test.name)]),
-    ]
+    Note::of("step", [about.trim_end()], 0)
+}
+
+/// Returns the note with the command that prints the step's hints.
+pub(super) fn hints(step: &HandoutStep) -> Note {
+    Note::verbatim("hints", [format!("cargo lab explain {}", step.test.name)])
 }
 
 /// Returns true if the reported run omits a crash or a partition that the test asks for.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::diagnostic::{COLUMNS, Style, wrapped};
 use super::run_facts;
 use super::run_json::FindingFields;
-use super::run_report::{SCREEN_LINES, full_report, screen};
+use super::run_report::{full_report, report_of};
 use crate::run::{HarmSearch, Report, first_violation};
 use crate::units::{micros, seconds};
 
@@ -17,9 +17,8 @@ pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &
     let Some(violation) = &search.violation else { return without_violation(search) };
     // The details of the run are left to the report of the harm.
     let cause = cause.and_then(|report| Some((report, report.run.finding()?))).filter(|(_, it)| Harm::of(it).is_none());
-    let text = cause.map_or(String::new(), |(report, finding)| {
-        screen(report, finding, false, Vec::new(), SCREEN_LINES, style) + "\n"
-    });
+    let text =
+        cause.map_or(String::new(), |(report, finding)| report_of(report, finding, false, Vec::new(), style) + "\n");
     let Some((harmful, harm)) = search.harmful.as_ref().zip(search.harm()) else {
         return text + &without_harm(search, violation, longer);
     };
@@ -57,7 +56,7 @@ fn after_cause(harmful: &Report, style: Style) -> String {
     report.run.warnings.retain(|later| later.class() == Class::Safety && Some(later) != first);
     let Some(mut finding) = harmful.run.finding().cloned() else { return String::new() };
     finding.place = None;
-    screen(&report, &finding, false, Vec::new(), 0, style)
+    report_of(&report, &finding, false, Vec::new(), style)
 }
 
 fn without_violation(search: &HarmSearch) -> String {

@@ -51,11 +51,12 @@ mod test_command;
 
 use std::io::Write;
 
+pub(crate) use self::card::NO_VIEWS;
 pub use self::card::{Card, Tally};
 pub(crate) use self::dependency_warnings::dependency_warnings;
 pub(crate) use self::diagnostic::Style;
 pub use self::duplicate_reports::ReportDeduplicator;
-pub(crate) use self::duplicate_reports::{FullReports, remarks, repeated};
+pub(crate) use self::duplicate_reports::remarks;
 pub(crate) use self::grouped_findings::{Bugs, warnings};
 pub(crate) use self::handout_step::explanation as step_explanation;
 pub(crate) use self::harm::{harm_line, harm_report};
@@ -64,6 +65,8 @@ pub use self::json::test_line;
 pub(crate) use self::json::{ShardLabel, sweep_summary};
 pub(crate) use self::own_output::transcript;
 pub use self::points::PartPoints;
+pub(crate) use self::possible_causes::explanation;
+pub(crate) use self::run_facts::runs_of;
 pub use self::run_json::{RunLine, RunSummary, Verdict};
 pub use self::run_page::write_page_of;
 pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_page, write_run_record};
@@ -72,10 +75,21 @@ pub(crate) use self::saved_run::{file_verdict, file_verdict_in, recurrence};
 pub(crate) use self::scenario::command as scenario_command;
 pub(crate) use self::std_use_warnings::{std_use_reminder, std_use_warnings};
 pub(crate) use self::test_command::{Runs, is_shrinking_wanted, test_command};
+use crate::run::Run;
 
 /// Prints the test and the seed to standard error as a run begins, so that they are known if it is killed.
 pub fn announce(test: &str, seed: u64) {
     to_stderr(&format!("run {test} --seed {seed}\n"));
+}
+
+/// Formats the line that gives the verdict on a failed run, while its report is being prepared. A run that has damaged
+/// its process is not shrunk, so it needs no such line.
+pub(crate) fn preparation_notice(run: &Run) -> String {
+    if !run.has_ended_cleanly() {
+        return String::new();
+    }
+    let code = run.finding().map_or("", |finding| finding.definition().name());
+    format!("{} failed with error[{code}]; preparing the report\n", run.job)
 }
 
 /// Prints on standard error, in one write. This bypasses the output capture of the test runner, and std's lock, which a

@@ -1,37 +1,34 @@
 //! Formats the output of the code under test for a report. This includes printed lines, log records and notes written
 //! with `labsim::note!`.
 //!
-//! A report has room for only the last few lines of each kind, so it also states how many lines were omitted.
+//! A report has room for only the last few lines of each kind, so it also says where the others are.
 
 use std::borrow::Cow;
 
-use labsim::note::{NOTES_KEPT, Note as Line, PRINTED};
+use labsim::note::{Note as Line, PRINTED};
 
 use super::diagnostic::{MOMENT_WIDTH, Note, Style};
 use super::service_failures;
-use crate::run::{Output, Report, Run, logger, without_controls};
+use crate::run::{Output, Report, Run, without_controls};
 use crate::units::timestamp;
 
 const NOTES_MAX: usize = 3;
 const VERBOSE_NOTES_MAX: usize = 15;
 const PRINTS_MAX: usize = 4;
 /// About three lines of a report.
-const RECORD_CHARS_MAX: usize = 160;
+const NOTE_CHARS_MAX: usize = 160;
+
+/// The topic of the notes in which a step says what it does.
+const STEP_TOPIC: &str = "step";
 
 /// The part of a run's output that its report shows.
 #[derive(Default)]
 pub(super) struct Excerpts {
     /// The last printed lines. A verbose report also has the first ones.
-    pub(super) prints: Vec<String>,
-    omitted_prints: u64,
+    prints: Vec<String>,
     /// The last notes and log records.
     notes: Vec<String>,
-    /// True if the program uses `log` or `tracing`. Like printed lines, its records are shown even on a full screen.
-    has_records: bool,
-    shown_notes: usize,
-    all_notes: usize,
-    /// True if the run may have had more notes than were counted.
-    is_lower_bound: bool,
+    is_verbose: bool,
 }
 
 impl Excerpts {
@@ -40,64 +37,49 @@ impl Excerpts {
             return Self::default();
         }
         let output = printed(report);
-        let prints = if style.is_verbose { first_and_last(&output) } else { last(&output) };
-        let omitted_prints = output.lines().saturating_sub(prints.len() as u64);
-        let omitted_prints = if style.is_verbose { output.left_out } else { omitted_prints };
-
         let kept = report.run.failure().map_or(&[][..], |failure| &failure.notes);
-        let (all_notes, is_lower_bound) = match &report.transcript {
-            Some(transcript) => (transcript.lines.len() - transcript.prints().count(), transcript.is_truncated),
-            None => (kept.len(), kept.len() == NOTES_KEPT),
-        };
-        let mut notes = if style.is_verbose { with_threads(kept) } else { most_relevant(&report.run, kept) };
-        let shown_notes = notes.len();
-        if style.is_verbose && kept.is_empty() && !report.run.process.has_died() {
-            notes.push("none; add one with labsim::note!(\"topic\", \"..\")".to_owned());
+        if style.is_verbose {
+            let mut notes = with_threads(kept);
+            if kept.is_empty() && !report.run.process.has_died() {
+                notes.push("none; add one with labsim::note!(\"topic\", \"..\")".to_owned());
+            }
+            return Self { prints: first_and_last(&output), notes, is_verbose: true };
         }
-        let has_records = kept.iter().any(|note| logger::is_topic_of_record(&note.topic));
-        Self { prints, omitted_prints, notes, has_records, shown_notes, all_notes, is_lower_bound }
-    }
 
-    /// Returns the note with the printed lines.
-    pub(super) fn printed(&self, style: Style) -> Note {
-        Note::of("printed", &self.prints, 2).at_most(style.limit(2 * PRINTS_MAX))
-    }
-
-    /// Returns the last notes if the report must show them, and otherwise an empty note.
-    pub(super) fn required_notes(&self, style: Style) -> Note {
-        let records = self.notes.iter().filter(|_| self.has_records);
-        let shortened = records.map(|text| match text.char_indices().nth(style.limit(RECORD_CHARS_MAX)) {
-            Some((end, _)) => format!("{} ..", &text[..end]),
-            None => text.clone(),
-        });
-        Note::of("notes", shortened, MOMENT_WIDTH)
-    }
-
-    /// Returns the last notes if the report may omit them, and otherwise an empty note.
-    pub(super) fn optional_notes(&self) -> Note {
-        Note::of("notes", self.notes.iter().filter(|_| !self.has_records), MOMENT_WIDTH)
-    }
-
-    /// Says how many lines the report omits and where to see them, if it omits any. `has_notes` is false if the report
-    /// has no room even for the last notes.
-    pub(super) fn omitted(&self, report: &Report, has_notes: bool, style: Style) -> Option<String> {
-        let notes = self.all_notes.saturating_sub(if has_notes { self.shown_notes } else { 0 });
-        let counts = [(notes as u64, "note"), (self.omitted_prints, "printed line")];
-        let counts = counts.into_iter().filter(|(count, _)| *count > 0);
-        let counts = Vec::from_iter(counts.map(|(count, noun)| match count {
-            1 => format!("1 {noun}"),
-            _ => format!("{count} {noun}s"),
-        }));
+        let mut prints = last(&output);
         let has_prints = report.transcript.as_ref().is_some_and(|transcript| transcript.includes_prints);
-        let way = if style.is_cargo_test {
-            "use --nocapture"
-        } else if report.page.is_some() && (has_prints || self.omitted_prints == 0) {
-            "see the page"
-        } else {
-            "use `cargo test -- --nocapture`"
-        };
-        let bound = if self.is_lower_bound { "at least " } else { "" };
-        (!counts.is_empty()).then(|| format!("{bound}{} ({way})", counts.join(", ")))
+        prints.splice(..0, omission(output.lines() - prints.len() as u64, has_prints, report, style));
+
+        let own = Vec::from_iter(kept.iter().filter(|note| is_relevant(&report.run, note)));
+        let mut notes = Vec::from_iter(own[own.len().saturating_sub(NOTES_MAX)..].iter().map(|note| shortened(note)));
+        let all = report.transcript.as_ref().map_or(kept, |transcript| &transcript.lines);
+        let count = all.iter().filter(|note| is_relevant(&report.run, note)).count();
+        if !notes.is_empty() {
+            let omitted = count.saturating_sub(notes.len()) as u64;
+            notes.splice(..0, omission(omitted, report.transcript.is_some(), report, style));
+        }
+        Self { prints, notes, is_verbose: false }
+    }
+
+    pub(super) fn into_notes(self) -> [Note; 2] {
+        // A printed line may wrap.
+        let rows_max = if self.is_verbose { usize::MAX } else { 2 * PRINTS_MAX + 1 };
+        [Note::of("printed", self.prints, 2).at_most(rows_max), Note::of("notes", self.notes, MOMENT_WIDTH)]
+    }
+}
+
+/// Says where to find `count` earlier lines, if there are any. `is_recorded` is true if the run's record has them.
+fn omission(count: u64, is_recorded: bool, report: &Report, style: Style) -> Option<String> {
+    let way = match (is_recorded, style.is_cargo_test) {
+        (true, true) => "set LAB_VERBOSE=1",
+        (true, false) if report.page.is_some() => "open the page",
+        (_, true) => "use --nocapture",
+        (_, false) => "use `cargo test -- --nocapture`",
+    };
+    match count {
+        0 => None,
+        1 => Some(format!(".. 1 earlier line; {way} to see it")),
+        _ => Some(format!(".. {count} earlier lines; {way} to see them")),
     }
 }
 
@@ -131,16 +113,15 @@ fn first_and_last(output: &Output) -> Vec<String> {
     output.first.iter().cloned().chain(gap).chain(output.last.iter().cloned()).collect()
 }
 
-/// Formats the last notes that concern the failure. A step's own notes give way to the notes of the student's program.
-fn most_relevant(run: &Run, notes: &[Line]) -> Vec<String> {
-    let mut notes = Vec::from_iter(notes);
-    if run.finding().is_some_and(story::is_above_raft) {
-        notes.retain(|note| !service_failures::is_note_of_raft(note));
-    }
-    if run.job.case.test.handout_step().is_some() && notes.iter().any(|note| note.topic != "step") {
-        notes.retain(|note| note.topic != "step");
-    }
-    notes[notes.len().saturating_sub(NOTES_MAX)..].iter().map(|note| labeled(note)).collect()
+/// Returns true for a note or log record that the student's code has written, in the layer that has failed.
+fn is_relevant(run: &Run, note: &Line) -> bool {
+    let is_of_other_layer = run.finding().is_some_and(story::is_above_raft) && service_failures::is_note_of_raft(note);
+    ![PRINTED, STEP_TOPIC].contains(&&*note.topic) && !is_of_other_layer
+}
+
+fn shortened(note: &Line) -> String {
+    let text = labeled(note);
+    text.char_indices().nth(NOTE_CHARS_MAX).map_or(text.clone(), |(end, _)| format!("{} ..", &text[..end]))
 }
 
 /// Formats the last notes for a verbose report.

@@ -19,7 +19,7 @@ const CHECK_DELAY_MAX: Duration = Duration::from_millis(100);
 
 /// The warnings about behavior that can by itself make a server miss a test's expectation. Each has the part and the
 /// task after which a program must be free of it. Until then, it only shows that the task is still to be done.
-const DISRUPTIONS: [(Code, (&str, u32)); 12] = [
+const DISRUPTIONS: [(Code, (&str, u32)); 13] = [
     (Code::ElectionTooEarly, ("2a", 2)),
     (Code::NoElection, ("2a", 2)),
     (Code::NoNewElection, ("2a", 2)),
@@ -32,10 +32,11 @@ const DISRUPTIONS: [(Code, (&str, u32)); 12] = [
     (Code::NeedlessStepDown, ("2a", 5)),
     (Code::HigherTermIgnored, ("2a", 6)),
     (Code::LostRequestNotResent, ("2b", 5)),
+    (Code::MatchIndexFalls, ("2b", 5)),
 ];
 
 /// Returns the warning that explains why a test's expectation was missed, if there is one. A report begins with it.
-pub(super) fn explanation(run: &Run) -> Option<&Finding> {
+pub(crate) fn explanation(run: &Run) -> Option<&Finding> {
     let failure = run.finding().filter(|failure| failure.class() != Class::Safety && failure.code != Code::Panic)?;
     let is_step = run.job.case.test.handout_step().is_some();
     let blocking = run.warnings.iter().find(|warning| is_step && blocks_test(run, warning));

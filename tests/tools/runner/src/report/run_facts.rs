@@ -38,16 +38,13 @@ pub(super) fn stacks(run: &Run) -> String {
     text
 }
 
-/// Formats the steps that led to a failure, with their source lines other than the one at `omitted`. Returns nothing
-/// if the failure is the only step.
-pub(super) fn steps(story: &Story, omitted: Option<&str>) -> Vec<String> {
+/// Formats the steps that led to a failure, with their source lines. Returns nothing if the failure is the only step.
+pub(super) fn steps(story: &Story) -> Vec<String> {
     if story.steps.len() < 2 {
         return Vec::new();
     }
     let line = |step: &Step| {
-        let is_omitted = |line: &&String| omitted.is_some_and(|place| place.starts_with(&format!("{line}:")));
-        let place =
-            step.place.as_ref().filter(|line| !is_omitted(line)).map_or(String::new(), |place| format!(" ({place})"));
+        let place = step.place.as_ref().map_or(String::new(), |place| format!(" ({place})"));
         format!("{} {}{place}", timestamp(step.at), step.text.replace('\n', " "))
     };
     story.steps.iter().map(line).collect()
@@ -128,7 +125,7 @@ pub(super) fn command(report: &Report, style: Style) -> String {
 }
 
 /// Returns what a `cargo test` command selects in order to repeat the run.
-pub(super) fn runs_of(report: &Report) -> Runs<'_> {
+pub(crate) fn runs_of(report: &Report) -> Runs<'_> {
     report.saved.as_ref().map_or(Runs::Seed, |saved| Runs::Saved(&saved.path))
 }
 
@@ -141,6 +138,10 @@ pub(super) fn debug_command(report: &Report) -> Option<String> {
 /// Says why the command in the report may not repeat the run, or why the failure may not be the program's fault.
 pub(super) fn caveats(report: &Report) -> Vec<String> {
     let mut lines = Vec::from_iter(super::recurrence(report));
+    if report.is_too_long {
+        let run = report.command_arguments();
+        lines.push(format!("this run is too long for a story; `cargo lab replay {run}` tries to record it anyway"));
+    }
     if report.run.stats.is_real {
         lines.push("a run on OS threads cannot be reproduced from its seed; try the simulator".to_owned());
     }

@@ -14,6 +14,7 @@ use story::{Story, labelled};
 
 use super::possible_causes::possible_causes;
 use super::run_json::{FindingFields, WarningLine};
+use super::run_report::report_for_page;
 use super::scenario::WhatIf;
 use super::source_excerpt::Excerpt;
 use crate::run::paths::{DEFAULT_FOLDER, lab_folder, page_of};
@@ -48,6 +49,9 @@ struct RunHeader {
     /// The source excerpts for the finding and for the steps that led to it. Only an HTML page has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     excerpts: Vec<Excerpt>,
+    /// The verbose report of a failed run. Only an HTML page has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    report: Option<String>,
 }
 
 /// Writes a recorded run as JSON lines: one for the header, and one for each event.
@@ -65,9 +69,14 @@ pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Writ
     if let Some(origin) = &report.origin {
         header.finding.place.clone_from(&origin.place);
     }
-    for mut excerpt in header.finding.place.iter().chain(of_steps).filter_map(|place| Excerpt::at(place)) {
+    header.report = report_for_page(report);
+    let excerpt_at = |place: &String| match report.marked_statement().filter(|statement| statement.place == *place) {
+        Some(statement) => Excerpt::of_statement(statement),
+        None => Excerpt::at(place),
+    };
+    for mut excerpt in header.finding.place.iter().chain(of_steps).filter_map(excerpt_at) {
         if header.excerpts.iter().all(|known| known.place != excerpt.place) {
-            excerpt.below.truncate(SECTION_LINES_MAX);
+            excerpt.shorten(SECTION_LINES_MAX);
             header.excerpts.push(excerpt);
         }
     }
@@ -163,5 +172,6 @@ fn header(report: &Report, record: &Record) -> RunHeader {
         scenario: case.file.map(ScenarioFile::stored),
         what_if: WhatIf::of(report),
         excerpts: Vec::new(),
+        report: None,
     }
 }

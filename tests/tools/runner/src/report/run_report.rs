@@ -1,42 +1,29 @@
 //! Formats the report for a single run.
 //!
-//! A report shows the finding, the relevant source lines, the events that led to the failure, the path to the run's
-//! HTML page, and the command that reproduces the run. By default, it is shortened to fit on one screen and states what
-//! was omitted. With `--verbose`, it includes every note and has no length limit.
+//! A report says what happened, and shows the code, the rule and the story. It ends with three lines on how to continue,
+//! the last of which repeats the run. `--verbose` and the run's page add the notes of `extra_notes.rs`.
 
 use grading::check::{Class, Code, Finding, Kind};
-use story::{Origin, Story};
+use story::Story;
 
 use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suits_as_title};
 use super::own_output::Excerpts;
-use super::possible_causes::{blocks_test, explanation, further_causes, other_warnings};
-use super::{extra_notes, handout_step, run_facts, scenario, shrink};
-use crate::run::{Report, own_test};
-use crate::units::timestamp;
+use super::possible_causes::{blocks_test, explanation, further_causes};
+use super::{extra_notes, handout_step, run_facts, shrink};
+use crate::run::Report;
 
-/// The height of the screen. Details are shown while the whole output has at most this number of lines.
-pub(super) const SCREEN_LINES: usize = 40;
-/// The number of screen lines that a report leaves free for cargo's output, the typed command and the shell's prompt.
-const LINES_OF_OTHERS: usize = 8;
 /// The largest number of lines in a report's note with the further details of a finding, such as the blocked threads.
 const DETAIL_LINES_MAX: usize = 12;
-/// The largest number of lines for a warning that precedes a report, and for the faults of a saved run.
-const FACT_LINES_MAX: usize = 8;
-/// The rows around the marked source line. Four are enough for the two most relevant statements and their folds.
-const SECTION_ROWS_MIN: usize = 4;
-const SECTION_ROWS_MAX: usize = 8;
-/// The most steps of a story that leaves room for all other notes.
-const SHORT_STORY_STEPS: usize = 4;
+/// The largest number of lines in that note for a warning that precedes a report.
+const WARNING_LINES_MAX: usize = 8;
+/// The most rows of source code around the marked line.
+const SOURCE_ROWS_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
-/// The height of the note that says what a report omits.
-const OMITTED_LINES_MAX: usize = 3;
 
 /// Formats the full report of a failed run.
 pub(crate) fn full_report(report: &Report, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
-    // Under `cargo test`, other tests follow the report, so it never shares the last screen with the prompt.
-    let lines_above = if style.is_cargo_test { 0 } else { LINES_OF_OTHERS };
-    screen(report, finding, false, Vec::new(), lines_above, style)
+    report_of(report, finding, false, Vec::new(), style)
 }
 
 /// Formats a brief report for a run that has failed with the same bug as the test `earlier`, whose report is above.
@@ -45,24 +32,31 @@ pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> S
     let elsewhere = vec![Note::of("see", [format!("the same bug as in {earlier}, above")], 0)];
     let is_shown =
         |note: &Note| ["note", "noticed", "noticed after", "run", "see", "page", "again"].contains(&note.name);
-    render(report, finding, Layout { elsewhere, ..Layout::default() }, &is_shown, style)
+    render(report, finding, Context { elsewhere, ..Context::default() }, &is_shown, style)
 }
 
 /// Formats the report of a failed run for `lab watch` and `lab next`. It begins with a warning that may explain the
-/// failure. It has no notes about the step, its hints and the next run, for which these commands have their own places.
+/// failure. It has no notes about the step and its hints, for which these commands have their own places.
 pub(crate) fn guided_report(report: &Report) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let is_explained = finding.class() == Class::Safety || finding.code == Code::Panic;
     let blocking = report.run.warnings.iter().find(|warning| !is_explained && blocks_test(&report.run, warning));
     let leading = blocking.or_else(|| explanation(&report.run));
-    let is_shown = |note: &Note| !["step", "hints", "after a fix"].contains(&note.name);
-    leading_warning(leading, Style::default())
-        + &render(report, finding, Layout { leading, ..Layout::default() }, &is_shown, Style::default())
+    let is_shown = |note: &Note| !["step", "hints", "more"].contains(&note.name);
+    leading_warning(report, leading, Style::default())
+        + &render(report, finding, Context { leading, ..Context::default() }, &is_shown, Style::default())
         + &run_facts::stacks(&report.run)
 }
 
+/// Formats the verbose report for the run's page. The page has the program's output among its events, and does not
+/// depend on the wall time.
+pub(super) fn report_for_page(report: &Report) -> Option<String> {
+    let is_shown = |note: &Note| !["printed", "notes", "time", "page"].contains(&note.name);
+    Some(render(report, report.run.finding()?, Context::default(), &is_shown, Style::VERBOSE))
+}
+
 /// Formats the warning with which a report begins because it may explain the failure.
-fn leading_warning(warning: Option<&Finding>, style: Style) -> String {
+fn leading_warning(report: &Report, warning: Option<&Finding>, style: Style) -> String {
     let Some(warning) = warning else { return String::new() };
     // A long message of labsim has more room below the source line.
     let sentence = warning.sentence();
@@ -70,48 +64,46 @@ fn leading_warning(warning: Option<&Finding>, style: Style) -> String {
     let title = if is_moved { warning.headline() } else { sentence.clone() };
     let facts = is_moved.then_some(&*sentence).into_iter().chain(warning.further_lines());
     let notes = vec![
-        Note::of("note", facts.map(str::trim), 2).at_most(FACT_LINES_MAX),
+        Note::of("note", facts.map(str::trim), 2).at_most(WARNING_LINES_MAX),
         Note::of("guess", &warning.guess, 0),
         Note::of("help", ["fix this warning first: it may cause the error below"], 0),
     ];
+    let statement = report.statement.as_ref().filter(|statement| warning.place.as_ref() == Some(&statement.section));
     let diagnostic = Diagnostic {
         is_warning: true,
         code: warning.definition().name(),
         title: &title,
-        place: warning.place.as_deref(),
-        label: None,
+        place: statement.map(|statement| &*statement.place).or(warning.place.as_deref()),
+        label: statement.map(|statement| &*statement.label),
         source_lines: SourceLines::Marked,
+        statement,
         notes,
+        ..Diagnostic::default()
     };
     diagnostic.render(style) + "\n"
 }
 
-/// Formats the report of a finding, on one screen unless `style` is verbose. `elsewhere` lists the other runs and
-/// source lines that have the finding. `lines_above` is the number of lines printed before the report.
-pub(super) fn screen(
+/// Formats the report of a finding. `elsewhere` lists the other runs and source lines that have the finding.
+pub(super) fn report_of(
     report: &Report,
     finding: &Finding,
     is_warning: bool,
     elsewhere: Vec<Note>,
-    lines_above: usize,
     style: Style,
 ) -> String {
     let leading = explanation(&report.run).filter(|_| !is_warning);
-    let text = leading_warning(leading, style);
-    let height = (!style.is_verbose).then(|| SCREEN_LINES.saturating_sub(lines_above + text.lines().count()));
-    let layout = Layout { is_warning, elsewhere, height, leading };
     // LAB_STACKS asks for the stacks of all threads. Their length is not limited.
-    text + &render(report, finding, layout, &|_| true, style) + &run_facts::stacks(&report.run)
+    leading_warning(report, leading, style)
+        + &render(report, finding, Context { is_warning, elsewhere, leading }, &|_| true, style)
+        + &run_facts::stacks(&report.run)
 }
 
-/// How a report fits into the output around it.
+/// How a report relates to the output around it.
 #[derive(Default)]
-struct Layout<'a> {
+struct Context<'a> {
     is_warning: bool,
     /// The notes about the other runs and source lines that have the finding.
     elsewhere: Vec<Note>,
-    /// The number of lines into which the optional notes must fit, if there is a limit.
-    height: Option<usize>,
     /// The warning that is printed directly above the report.
     leading: Option<&'a Finding>,
 }
@@ -120,14 +112,18 @@ struct Layout<'a> {
 fn render(
     report: &Report,
     finding: &Finding,
-    layout: Layout<'_>,
+    context: Context<'_>,
     is_shown: &dyn Fn(&Note) -> bool,
     style: Style,
 ) -> String {
-    let Layout { is_warning, elsewhere, height, leading } = layout;
-    let output = Excerpts::of(report, style);
+    let Context { is_warning, elsewhere, leading } = context;
     let no_story = Story::default();
     let story = report.story.as_ref().unwrap_or(&no_story);
+    let step = report.run.job.case.test.handout_step();
+    let place = report.origin.as_ref().map_or(&finding.place, |origin| &origin.place).as_deref();
+    let noticed_after = finding.place.as_deref().filter(|own| Some(*own) != place);
+    let second_lock = noticed_after.filter(|_| finding.code == Code::Deadlock && finding.blame.is_some());
+
     // A long message of labsim or of a panic has more room below the source lines.
     let (sentence, headline) = (finding.sentence(), finding.headline());
     let is_moved =
@@ -138,81 +134,41 @@ fn render(
         .chain(finding.further_lines())
         .chain(story.beside.iter().map(String::as_str))
         .map(str::trim);
-    let traced = report.origin.as_ref();
-    let moved = traced.filter(|traced| traced.place != finding.place);
+
     let mut notes = vec![
-        Note::of("origin", traced.filter(|traced| traced.place.is_none()).map(|traced| &traced.label), 0),
-        Note::of("noticed after", moved.and(finding.place.as_ref()), 0),
+        Note::of("origin", report.origin.as_ref().filter(|_| place.is_none()).map(|origin| &origin.label), 0),
+        Note::of("noticed after", noticed_after.filter(|_| place.is_none() || style.is_verbose), 0),
         Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", rule_of(finding), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.definition().reason()), 0),
-        Note::of("evidence", run_facts::evidence(finding), 0),
-        Note::of("story", run_facts::steps(story, None), MOMENT_WIDTH),
-        Note::of("note", run_facts::symptom(report), 0),
+        Note::of("story", run_facts::steps(story), MOMENT_WIDTH),
         Note::of("possible cause", further_causes(&report.run, leading), 2),
         Note::of("guess", story.hint.as_ref().or(finding.guess.as_ref()), 0),
-        output.printed(style),
-        output.required_notes(style),
+        servers(finding, story, place.is_some(), style),
     ];
-    let mut details_at = notes.len();
-    // A sweep lists its warnings by itself, and the steps have no such list.
-    let is_step = report.run.job.case.test.handout_step().is_some();
-    if is_step || style.is_verbose {
-        notes.push(Note::of("also seen", other_warnings(&report.run, leading), 2));
-    }
-    notes
-        .extend(report.run.job.case.test.handout_step().into_iter().flat_map(|step| handout_step::notes(step, report)));
+    notes.extend(Excerpts::of(report, style).into_notes());
+    notes.extend(step.map(|step| handout_step::description(step, report)));
     if style.is_verbose {
-        notes.extend(extra_notes::about_run(report, finding, story));
+        notes.extend(extra_notes::about_run(report, finding, story, leading));
     }
     notes.push(Note::of("run", [origin(report, finding)], 0));
     notes.extend(elsewhere);
     notes.push(Note::of("note", run_facts::caveats(report), 0));
-    notes.push(Note::of("steps", scenario::steps(report), 2));
-    let scenario = if report.scenario.is_some() { "scenario" } else { "all steps" };
-    notes.push(Note::verbatim(scenario, scenario::command(report)));
-    notes.extend(extra_notes::commands(report, style));
-    notes.push(Note::verbatim("debug", run_facts::debug_command(report)));
-    notes.push(Note::verbatim("page", run_facts::page(report)));
-    if style.is_cargo_test && !own_test::is_known_to_lab(report.run.job.case.test) {
-        notes.retain(|note| !["debug", "shrink further"].contains(&note.name));
-    }
-    // The run of a warning is reported whole, and the command would otherwise show a smaller run.
-    let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
-    notes.push(Note::verbatim("again", [run_facts::command(report, style) + whole]));
+    notes.extend(next_steps(report, is_warning, style));
+    notes.retain(is_shown);
 
-    let label = mark_label(report, finding);
-    let mut diagnostic = Diagnostic {
+    let diagnostic = Diagnostic {
         is_warning,
         code: finding.definition().name(),
         title: if is_moved { &headline } else { &sentence },
-        place: traced.map_or(&finding.place, |traced| &traced.place).as_deref(),
-        label: Some(&label),
-        source_lines: SourceLines::Around { extra_rows: style.limit(SECTION_ROWS_MAX) },
+        place,
+        label: Some(&mark_label(report, finding)),
+        source_lines: SourceLines::Around { extra_rows: style.limit(SOURCE_ROWS_MAX) },
+        statement: report.marked_statement(),
+        second_mark: second_lock.map(|place| (place, "and takes it again here")),
         notes,
     };
-    let mut details = details(report, finding, story, &output, style);
-    if let Some(height) = height {
-        // One more line is likely to be needed for the note that says what is omitted.
-        let excess = (diagnostic.render(style).lines().count() + 1).saturating_sub(height);
-        let extra_rows = SECTION_ROWS_MAX.saturating_sub(excess).max(SECTION_ROWS_MIN);
-        diagnostic.source_lines = SourceLines::Around { extra_rows };
-
-        // A long story displaces what the excerpt and `lab explain` also say.
-        if diagnostic.render(style).lines().count() >= height && story.steps.len() > SHORT_STORY_STEPS {
-            let steps = Note::of("story", run_facts::steps(story, diagnostic.place), MOMENT_WIDTH);
-            diagnostic.notes.iter_mut().filter(|note| note.name == "story").for_each(|note| *note = steps.clone());
-            let why = diagnostic.notes.extract_if(.., |note| note.name == "why");
-            details.splice(..0, why);
-            details_at -= 1;
-            diagnostic.label =
-                label.strip_suffix(Origin::SECTION).map(|it| it.trim_end_matches(": ")).or(diagnostic.label);
-        }
-    }
-    let room = height.unwrap_or(usize::MAX).saturating_sub(diagnostic.render(style).lines().count());
-    diagnostic.notes.splice(details_at..details_at, fitted(&details, room, report, &output, style));
-    diagnostic.notes.retain(is_shown);
     diagnostic.render(style)
 }
 
@@ -224,63 +180,30 @@ fn mark_label(report: &Report, finding: &Finding) -> String {
     words.map_or(trust.to_owned(), |words| format!("{trust}: {words}"))
 }
 
-/// Returns the `details` that fit into `room` lines, followed by a note that says what the report omits.
-fn fitted(details: &[Note], room: usize, report: &Report, output: &Excerpts, style: Style) -> Vec<Note> {
-    // That note needs room too, and its height depends on what else fits.
-    let mut reserved = 0;
-    loop {
-        let mut left = room.saturating_sub(reserved);
-        let has_room = |note: &Note| left.checked_sub(note.height()).map(|rest| left = rest).is_some();
-        let (mut shown, dropped): (Vec<Note>, Vec<Note>) = details.iter().cloned().partition(has_room);
-        let omitted = omitted(&dropped, report, output, style);
-        if omitted.height() <= reserved || reserved == OMITTED_LINES_MAX {
-            shown.push(omitted);
-            return shown;
-        }
-        reserved += 1;
+/// Returns the table of the servers' states. A short report has it only after a wait that no marked line explains.
+fn servers(finding: &Finding, story: &Story, has_mark: bool, style: Style) -> Note {
+    let table = if story.servers.is_empty() { &finding.servers } else { &story.servers };
+    if style.is_verbose {
+        return Note::verbatim("servers", table);
     }
+    let is_needed = finding.waited_since.is_some() && !has_mark;
+    Note::verbatim("servers", table.iter().filter(|_| is_needed)).cut()
 }
 
-/// Returns the note that names the `dropped` notes, counts the omitted lines of `output`, and says how to see both.
-fn omitted(dropped: &[Note], report: &Report, output: &Excerpts, style: Style) -> Note {
-    let names = Vec::from_iter(dropped.iter().map(|note| note.name).filter(|name| *name != "notes"));
-    let has_notes = names.len() == dropped.len();
-    let option = if style.is_cargo_test { "set LAB_VERBOSE=1" } else { "use --verbose" };
-    let lines = output.omitted(report, has_notes, style);
-    let note_with = |details: String| {
-        let details = (!names.is_empty()).then(|| format!("{details} ({option})"));
-        let parts = Vec::from_iter(details.into_iter().chain(lines.clone()));
-        Note::of("omitted", (!parts.is_empty()).then(|| parts.join("; ")), 0)
-    };
-    // The screen is already full, so a list of names is not worth a second line.
-    let named = note_with(names.join(", "));
-    if named.height() > 1 && names.len() > 1 { note_with(format!("{} details", names.len())) } else { named }
-}
-
-/// Returns the optional notes of a report, the most useful first. Each is shown only if the screen has room.
-fn details(report: &Report, finding: &Finding, story: &Story, output: &Excerpts, style: Style) -> Vec<Note> {
-    let Style { is_verbose, .. } = style;
-    let neighbour = story
-        .neighbour
-        .iter()
-        .map(|step| if is_verbose { format!("{} {}", timestamp(step.at), step.text) } else { step.text.clone() });
-    let fault_lines = if is_verbose { extra_notes::FAULT_LINES_MAX } else { FACT_LINES_MAX };
-    let faults = if report.saved.is_some() { shrink::story(report, fault_lines) } else { story.faults.clone() };
-    let servers = Note::verbatim("servers", if story.servers.is_empty() { &finding.servers } else { &story.servers });
-    let has_sweep = report.saved.is_some() || is_verbose && report.run.job.case.setup().only.is_some();
-    let has_calls = report.saved.is_some() && shrink::lists_calls(report, &faults);
-    let mut details = vec![
-        Note::of("passes without", neighbour, 0),
-        Note::of(if has_calls { "inputs" } else { "faults" }, faults.iter().map(|fault| fault.trim()), MOMENT_WIDTH),
-        if is_verbose { servers } else { servers.cut() },
-        Note::verbatim("after a fix", has_sweep.then(|| shrink::sweep_command(&report.run, style))),
-        output.optional_notes(),
-    ];
-    // When a wait times out, the servers' states are the most useful detail.
-    if finding.waited_since.is_some() {
-        details[..3].rotate_right(1);
+/// Returns the notes on how to continue. A short report has at most three, of one line each.
+fn next_steps(report: &Report, is_warning: bool, style: Style) -> Vec<Note> {
+    let mut notes = Vec::from_iter(report.run.job.case.test.handout_step().map(handout_step::hints));
+    if style.is_verbose {
+        notes.extend(extra_notes::commands(report, style));
+    } else if notes.is_empty() {
+        let option = if style.is_cargo_test { "set LAB_VERBOSE=1" } else { "add --verbose" };
+        notes.push(Note::verbatim("more", [format!("{option} for faults, server states and more commands")]));
     }
-    details
+    notes.push(Note::verbatim("page", run_facts::page(report)));
+    // The run of a warning is reported whole, and the command would otherwise show a smaller run.
+    let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
+    notes.push(Note::verbatim("again", [run_facts::command(report, style) + whole]));
+    notes
 }
 
 /// Formats the rule that a finding breaks: its id, its place in the paper, and its summary.
@@ -347,7 +270,7 @@ mod tests {
         report.story = Some(Story { servers: lines("server"), ..Story::default() });
         let short = full_report(&report, Style::default());
         let long = full_report(&report, Style::VERBOSE);
-        assert!(short.lines().count() <= SCREEN_LINES, "{short}");
+        assert!(short.lines().count() <= 32, "{short}");
         assert_eq!(short.lines().next(), long.lines().next());
         assert_eq!(short.lines().last(), long.lines().last());
         for part in [
@@ -362,7 +285,7 @@ mod tests {
             "step: text",
         ] {
             assert!(long.contains(part), "{part}: {long}");
-            assert_eq!(short.contains(part), part == "step: text", "{part}: {short}");
+            assert!(!short.contains(part), "{part}: {short}");
         }
         report.run.process = ProcessState::Died { runs_before: 2 };
         assert!(full_report(&report, Style::VERBOSE).contains("this was run 3"));
@@ -389,7 +312,7 @@ mod tests {
 
     #[test]
     fn a_step_offers_no_harmless_warning_as_a_cause() {
-        let text = |test, warning| full_report(&timed_out(test, warning), Style::default());
+        let text = |test, warning| full_report(&timed_out(test, warning), Style::VERBOSE);
         let harmless = text(STEP, Code::FirstHeartbeatLate);
         assert!(harmless.contains("also seen: warning[first-") && !harmless.contains("possible cause"), "{harmless}");
         assert!(text(STEP, Code::WaitUnderLock).starts_with("warning[wait-under-lock]"));
@@ -403,60 +326,49 @@ mod tests {
         for text in [full_report(&report, Style::default()), guided_report(&report)] {
             assert!(text.starts_with("warning[election-too-early]"), "{text}");
             assert_eq!(text.matches("election-too-early").count(), 1, "{text}");
-            assert!(text.contains("error[expectation-missed]") && text.contains("also seen: warning[first-"), "{text}");
+            assert!(text.contains("error[expectation-missed]") && !text.contains("warning[first-"), "{text}");
         }
     }
 
     #[test]
-    fn log_records_are_shown_even_on_a_full_screen() {
-        let mut report = timed_out("reelection_2a", Code::FirstHeartbeatLate);
-        for (topic, count) in [("election", 0), ("INFO raft", 1)] {
-            report.run.failure_mut().unwrap().notes.iter_mut().for_each(|note| note.topic = topic.to_owned());
-            let finding = report.run.finding().unwrap();
-            let text = screen(&report, finding, false, Vec::new(), SCREEN_LINES, Style::default());
-            assert_eq!(text.matches("= notes: ").count(), count, "{text}");
-        }
-    }
-
-    #[test]
-    fn a_report_says_what_does_not_fit_on_the_screen() {
-        let mut report = timed_out("reelection_2a", Code::FirstHeartbeatLate);
-        report.story = Some(Story { servers: vec!["server".to_owned(); 50], ..Story::default() });
-        report.page = Some("run.html".to_owned());
-        let text = full_report(&report, Style::default());
-        assert!(text.contains("= omitted: servers (use --verbose); 1 note (see the page)\n"), "{text}");
-        assert!(!full_report(&report, Style::VERBOSE).contains("= omitted:"));
-
-        (0..20).for_each(|_| report.run.output.add(b"line"));
-        let text = full_report(&report, Style::default().under_cargo_test(false));
-        let words = Vec::from_iter(text.split_whitespace()).join(" ");
-        assert!(words.contains("servers (set LAB_VERBOSE=1); 1 note, 16 printed lines (use --nocapture)"), "{text}");
-    }
-
-    #[test]
-    fn a_long_story_displaces_the_reason_and_the_repetitions_of_the_marked_line() {
-        let mut finding = Finding::new(Code::TermFalls);
-        finding.place = Some("a.rs:7:1".to_owned());
-        let mut report = Report::from(Run::sample("reelection_2a", 0, Some(finding)));
-        for (count, has_room) in [(5, true), (40, false)] {
-            let step = |place: &str| story::Step {
-                event: 1,
-                at: Default::default(),
-                text: "S0 acts".to_owned(),
-                place: Some(place.to_owned()),
-            };
-            let steps = [vec![step("a.rs:7"); count], vec![step("a.rs:70")]].concat();
-            report.story = Some(Story { steps, ..Story::default() });
+    fn a_short_report_ends_with_three_lines_on_how_to_continue() {
+        for (test, first) in [("reelection_2a", "more"), (STEP, "hints")] {
+            let mut report = timed_out(test, Code::FirstHeartbeatLate);
+            report.story = Some(Story::default());
+            report.page = Some("run.html".to_owned());
             let text = full_report(&report, Style::default());
-            assert_eq!(["= why: ", "(a.rs:7)"].map(|part| text.contains(part)), [has_room; 2], "{text}");
-            assert!(text.contains("(a.rs:70)"), "{text}");
+            let (_, end) = text.split_once("= run: ").unwrap();
+            let labels = end.lines().skip(1).map(|line| line.split([' ', ':', '=']).find(|word| !word.is_empty()));
+            assert!(labels.eq([first, "page", "again"].map(Some)), "{text}");
         }
     }
 
     #[test]
-    fn the_notes_of_a_step_give_way_to_those_of_the_program() {
+    fn a_report_quotes_the_last_printed_lines_and_says_where_the_others_are() {
+        let mut report = timed_out("reelection_2a", Code::FirstHeartbeatLate);
+        (0..20).for_each(|number| report.run.output.add(format!("line {number}.").as_bytes()));
+        let text = full_report(&report, Style::default().under_cargo_test());
+        assert!(text.contains("= printed: .. 16 earlier lines; use --nocapture to see them\n"), "{text}");
+        assert!(text.contains("line 16.") && text.contains("line 19.") && !text.contains("line 15."), "{text}");
+    }
+
+    #[test]
+    fn a_short_report_has_the_notes_of_the_program_but_not_those_of_a_step() {
         let text = full_report(&timed_out(STEP, Code::HeartbeatLate), Style::default());
-        assert!(text.contains("mine: text") && text.contains("= omitted: 3 notes ("), "{text}");
+        assert!(text.contains("mine: text") && !text.contains("step: text") && !text.contains("earlier"), "{text}");
+    }
+
+    #[test]
+    fn a_short_report_shows_the_servers_only_after_a_wait_without_a_mark() {
+        for (has_waited, place, is_shown) in [(true, None, true), (true, Some("a.rs:1:1"), false), (false, None, false)]
+        {
+            let mut finding = Finding::new(Code::NoLeader);
+            finding.waited_since = has_waited.then(Default::default);
+            finding.place = place.map(str::to_owned);
+            finding.servers = vec!["S0 is a follower".to_owned()];
+            let text = full_report(&Run::sample("reelection_2a", 0, Some(finding)).into(), Style::default());
+            assert_eq!(text.contains("= servers: S0"), is_shown, "{text}");
+        }
     }
 
     #[test]
@@ -478,9 +390,10 @@ mod tests {
         report.run.failure_mut().unwrap().finding.place = Some("noticed.rs:2:1".to_owned());
         for (place, expected) in [(Some("origin.rs:1:1"), "--> origin.rs:1:1"), (None, "= origin: label")] {
             report.origin = serde_json::from_value(serde_json::json!({ "place": place, "label": "label" })).unwrap();
-            let text = full_report(&report, Style::default());
+            let text = full_report(&report, Style::VERBOSE);
             assert!(text.contains(expected) && text.contains("= noticed after: noticed.rs:2:1"), "{text}");
             assert!(!text.contains("--> noticed.rs"), "{text}");
+            assert_eq!(full_report(&report, Style::default()).contains("noticed.rs"), place.is_none());
         }
     }
 

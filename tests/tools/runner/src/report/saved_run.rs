@@ -6,7 +6,7 @@ use super::diagnostic::Style;
 use super::shrink::sweep_command;
 use super::test_command::{Runs, test_command};
 use crate::run::sources::quoted_path;
-use crate::run::{Job, Report, Saved, strictness};
+use crate::run::{Job, Report, Saved, Variations, strictness};
 
 /// Formats the result of a replay that did not fail. It says `passed`, or why the bug may not be fixed.
 pub(crate) fn file_verdict(report: &Report) -> String {
@@ -29,7 +29,7 @@ pub(crate) fn file_verdict_in(report: &Report, style: Style) -> String {
 
     let sweep = sweep_command(&report.run, style);
     let command = |path: &str| file_command(report.run.job, path, style);
-    let tried = report.variations.as_ref().map(|tried| (tried.passed, tried.other_finding));
+    let tried = report.variations.as_ref().map(|tried| (tried.passed, tried.warning));
     let variations = |count| if count == 1 { "1 variation".to_owned() } else { format!("{count} variations") };
     let conclusion = match tried {
         None if file.needs_variations(report.run.stats.hash) => {
@@ -37,11 +37,7 @@ pub(crate) fn file_verdict_in(report: &Report, style: Style) -> String {
         }
         None => "this does not prove that the bug is fixed".to_owned(),
         Some((0, None)) => "no variation of it reached a verdict, so the bug may remain".to_owned(),
-        Some((passed, Some(code))) => {
-            let other_file = report.variations.as_ref().and_then(|tried| tried.other_file.as_deref());
-            let how = other_file.map_or(String::new(), |path| format!(": {}", command(path)));
-            format!("{} of it passed, but another reports `{code}`{how}", variations(passed))
-        }
+        Some((passed, Some(code))) => format!("{} of it passed, but another warns about `{code}`", variations(passed)),
         Some((passed, None)) => {
             let passed = variations(passed);
             return format!("passed {path} and {passed} of it{warnings}\n  {doubt}\n  to test more seeds: {sweep}\n");
@@ -52,8 +48,9 @@ pub(crate) fn file_verdict_in(report: &Report, style: Style) -> String {
 
 /// Explains why a failure is reported although the saved run passed. Returns `None` unless a variation has failed.
 pub(crate) fn recurrence(report: &Report) -> Option<String> {
-    let original = &report.run.failure().and(report.variations.as_ref())?.original;
-    Some(format!("{original} no longer shows the bug, but this variation of it still fails in the same way"))
+    let Variations { original, has_recurred, .. } = report.run.failure().and(report.variations.as_ref())?;
+    let how = if *has_recurred { "still fails in the same way" } else { "fails in another way" };
+    Some(format!("{original} no longer shows the bug, but this variation of it {how}"))
 }
 
 /// Returns the reason why the replay alone says little about the bug, if there is one.

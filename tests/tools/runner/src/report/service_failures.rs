@@ -62,7 +62,9 @@ mod tests {
         };
         failure.notes = vec![note("mine"), note("election")];
         let saved = Some(Saved { path: String::new(), file: Default::default() });
-        full_report(&Report { saved, ..run.into() }, Style::default())
+        // Only a verbose report lists the decisions, and only a short one selects among the notes.
+        let report = Report { saved, ..run.into() };
+        full_report(&report, Style { follows_output: true, ..Style::VERBOSE }) + &full_report(&report, Style::default())
     }
 
     #[test]
@@ -74,6 +76,6 @@ mod tests {
         };
         assert_eq!(has(Code::TwoLeaders, 1), [true; 7]);
         assert_eq!(has(Code::FrozenShardServed, 1), [true, true, true, true, false, false, false]);
-        assert_eq!(has(Code::FrozenShardServed, 20), [true, true, true, false, false, false, false]);
+        assert_eq!(has(Code::FrozenShardServed, 40), [true, true, true, false, false, false, false]);
     }
 }

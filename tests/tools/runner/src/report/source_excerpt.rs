@@ -4,11 +4,14 @@ use serde::Serialize;
 
 use super::critical_section;
 use crate::run::sources;
+use crate::run::statement::{Statement, function_start};
 
 /// The number of source lines shown above the marked line, unless it waits inside a critical section.
 const LINES_BEFORE: usize = 1;
 /// The number of source lines shown below the marked line, unless it begins a longer statement or a critical section.
 const LINES_AFTER: usize = 2;
+/// The number of source lines below a statement that only leads to an assignment.
+const LINES_TO_ASSIGNMENT: usize = 6;
 /// The number of characters of a source line that an excerpt keeps.
 const LINE_CHARS_MAX: usize = 300;
 
@@ -25,6 +28,19 @@ pub(super) struct Excerpt {
     pub(super) marked: [String; 3],
     /// The lines below the marked line.
     pub(super) below: Vec<String>,
+    #[serde(skip)]
+    pub(super) focus: Focus,
+}
+
+/// Which lines around the marked line matter most.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Focus {
+    /// The lines of the critical section that mention the affected field.
+    Section,
+    /// The lines that decide whether the marked statement runs, and that compute its value.
+    Above,
+    /// The lines that use the reference which the marked statement creates.
+    Below,
 }
 
 /// Splits `file:line` or `file:line:column` into the file, the line and the column.
@@ -42,25 +58,40 @@ impl Excerpt {
         Self::within(&sources::compiled_file(split_place(place)?.0)?, place)
     }
 
+    /// Reads the source lines around a statement, from the start of its function.
+    pub(super) fn of_statement(statement: &Statement) -> Option<Self> {
+        let focus = if statement.is_before_assignment { Focus::Below } else { Focus::Above };
+        Self::focused(&sources::compiled_file(split_place(&statement.place)?.0)?, &statement.place, focus)
+    }
+
     pub(super) fn within(file: &[u8], place: &str) -> Option<Self> {
+        Self::focused(file, place, Focus::Section)
+    }
+
+    pub(super) fn focused(file: &[u8], place: &str, focus: Focus) -> Option<Self> {
         let (path, line, column) = split_place(place)?;
         let text = String::from_utf8_lossy(file);
         let all = Vec::from_iter(text.trim_start_matches('\u{feff}').lines());
         let row = line.checked_sub(1)?;
-        let lock_row = critical_section::start_before_wait(&all, row);
-        let first_line = lock_row.unwrap_or(row.saturating_sub(LINES_BEFORE)) + 1;
+        let lock_row = critical_section::start_before_wait(&all, row).filter(|_| focus == Focus::Section);
+        let first_row = if focus == Focus::Section { lock_row } else { function_start(&all, row) };
+        let first_line = first_row.unwrap_or(row.saturating_sub(LINES_BEFORE)) + 1;
         let start = lock_row.unwrap_or(row);
         let last_line = start + critical_section::length(all.get(start..)?);
+        let lines_after = if focus == Focus::Below { LINES_TO_ASSIGNMENT } else { LINES_AFTER };
         let mut lines = all.into_iter().skip(first_line - 1).map(printable);
         let above = lines.by_ref().take(line.checked_sub(first_line)?).collect();
-        let marked = marked(&lines.next()?, column);
-        Some(Self {
-            place: format!("{path}:{line}"),
-            first_line,
-            above,
-            marked,
-            below: lines.take(LINES_AFTER.max(last_line - line)).collect(),
-        })
+        let marked = marked(&lines.next()?, column, focus);
+        let below = lines.take(lines_after.max(last_line - line)).collect();
+        Some(Self { place: format!("{path}:{line}"), first_line, above, marked, below, focus })
+    }
+
+    /// Drops the lines that are more than `most` lines away from the marked line.
+    pub(super) fn shorten(&mut self, most: usize) {
+        let excess = self.above.len().saturating_sub(most);
+        self.above.drain(..excess);
+        self.first_line += excess;
+        self.below.truncate(most);
     }
 }
 
@@ -71,13 +102,16 @@ fn printable(line: &str) -> String {
     shown.replace('\t', "    ").replace(char::is_control, "?") + rest
 }
 
-/// Splits `line` around the text to highlight: the word at `column`, or the whole line if there is no such column.
-fn marked(line: &str, column: Option<usize>) -> [String; 3] {
+/// Splits `line` around the text to highlight: the word at `column`, or the whole line if there is no such column. In a
+/// statement, that word includes the path to the field.
+fn marked(line: &str, column: Option<usize>, focus: Focus) -> [String; 3] {
+    let is_in_word =
+        |letter: char| letter.is_alphanumeric() || letter == '_' || focus != Focus::Section && "&*.".contains(letter);
     let is_reached =
         |start: &usize| column.is_some_and(|column| textwrap::core::display_width(&line[..*start]) + 1 >= column);
     let (start, end) = match line.char_indices().find(|(start, _)| is_reached(start)) {
         Some((start, first)) => {
-            let word = line[start..].split(|letter: char| !letter.is_alphanumeric() && letter != '_').next();
+            let word = line[start..].split(|letter| !is_in_word(letter)).next();
             (start, start + word.unwrap_or_default().len().max(first.len_utf8()))
         }
         None => (line.len() - line.trim_start().len(), line.len()),

@@ -141,8 +141,15 @@ pub(crate) fn std_use_warnings(style: Style) -> String {
         notes.push(Note::of("help", [format!("use {instead}")], 0));
         notes.push(Note::of("note", [format!("to silence this warning, end the line with `// {ALLOW}`")], 0));
         let (first, source_lines) = (place(uses[0]), SourceLines::Marked);
-        let diagnostic =
-            Diagnostic { is_warning: true, code, title, place: Some(&first), label: None, source_lines, notes };
+        let diagnostic = Diagnostic {
+            is_warning: true,
+            code,
+            title,
+            place: Some(&first),
+            source_lines,
+            notes,
+            ..Diagnostic::default()
+        };
         format!("\n{}", diagnostic.render(style))
     };
     by_kind().into_iter().map(warning).collect()

@@ -24,6 +24,7 @@ pub(crate) mod paths;
 pub(crate) mod pool;
 pub(crate) mod printed_lines;
 pub(crate) mod provided_code;
+pub(crate) mod record_budget;
 mod rerun;
 mod result;
 mod saved;
@@ -32,6 +33,7 @@ mod scenario;
 mod seeds;
 mod shrink;
 pub mod sources;
+pub(crate) mod statement;
 pub(crate) mod strictness;
 pub(crate) mod submission;
 mod swarm_scenario;
@@ -57,7 +59,7 @@ pub use self::seeds::{SeedRange, parse_seed};
 pub(crate) use self::shrink::Search;
 pub use self::shrink::{ShrinkBudget, ShrinkResult};
 pub use self::swarm_scenario::SwarmScenario;
-pub(crate) use self::variations::VariationBudget;
+pub(crate) use self::variations::{VariationBudget, Variations};
 
 /// Returns the value of an environment variable, unless it is unset or empty.
 pub(crate) fn variable(name: &str) -> Option<String> {

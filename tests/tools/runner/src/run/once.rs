@@ -19,15 +19,15 @@ use labsim::{Config, FailureKind, Trace};
 use story::{Origin, Story};
 
 use super::job::{Job, Mode};
+use super::record_budget::RecordSize;
 use super::result::{CausedBy, Failure, Outcome, ProcessState, Report, Run, Stats};
+use super::statement::{Change, Probe, Statement};
 use super::transcript::Transcript;
 use super::{determinism, logger, machine_delay, printed_lines, variable};
 
 /// How many threads a run may have at once. Linux lets a process map some 32,000 stacks, and
 /// another run may be in the same process.
 const THREAD_LIMIT: usize = 10_000;
-/// The most events in a record. About two thirds of them are `flow` events.
-const RECORD_LIMIT: usize = 800_000;
 
 /// How long to wait after the OS refuses to start a thread, so that other threads can end.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
@@ -78,7 +78,12 @@ pub(crate) fn until_known<E>(mut attempt: impl FnMut() -> Result<Report, E>) -> 
 /// Simulates a job and records its events. `trial`, if given, selects which random decisions (such as faults) happen.
 /// If the run fails, the report lists the events that led there.
 pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
-    let options = RunOptions { record: true, watching: Watching::Promises, trial, ..RunOptions::default() };
+    record_at_most(job, trial, RecordSize::Full)
+}
+
+/// Like [`record`], with a record of the given size.
+pub(crate) fn record_at_most(job: Job, trial: Option<&Trial>, size: RecordSize) -> (Report, Record) {
+    let options = RunOptions { size, ..RunOptions::recording(trial) };
     let (run, _, mut record) = attempt(job, options);
     let (mut story, mut origin) = explain(&run, &mut record);
 
@@ -86,7 +91,8 @@ pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     // that someone is watching must not happen twice.
     let is_watched = PRINTS_NOTES.load(Ordering::Relaxed) || crate::debug::moments::has_stop();
     let focus = story.as_ref().and_then(|story| story.since_us).map(Duration::from_micros);
-    if focus.is_some() && record.dropped > 0 && run.has_ended_cleanly() && !is_watched {
+    let may_repeat = run.has_ended_cleanly() && !is_watched && size.allows_repetition(&run.stats);
+    if focus.is_some() && record.dropped > 0 && may_repeat {
         let (again, _, focused) = attempt(job, RunOptions { focus, ..options });
         if again.is_same_as(&run) {
             record = focused;
@@ -95,6 +101,13 @@ pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
     }
     let transcript = run.failure().map(|_| Transcript::of(&record));
     (Report { story, origin, transcript, ..run.into() }, record)
+}
+
+/// Repeats a recorded run up to the critical section of `change`, and returns the statement that makes that change.
+pub(crate) fn probe(job: Job, trial: Option<&Trial>, change: &Change) -> (Run, Option<Statement>) {
+    let probe = Probe::new(change);
+    let (run, ..) = attempt(job, RunOptions { probe: Some(&probe), ..RunOptions::recording(trial) });
+    (run, probe.statement())
 }
 
 /// Completes the record of a run. If the run has failed, returns its story and the line to mark.
@@ -131,9 +144,17 @@ struct RunOptions<'a> {
     real: bool,
     trace: bool,
     record: bool,
+    size: RecordSize,
     /// The time around which a full record keeps its events.
     focus: Option<Duration>,
     watching: Watching,
+    probe: Option<&'a Probe>,
+}
+
+impl<'a> RunOptions<'a> {
+    fn recording(trial: Option<&'a Trial>) -> Self {
+        Self { record: true, watching: Watching::Promises, trial, ..Self::default() }
+    }
 }
 
 /// Runs a job once, and returns the result with its trace and its recorded events.
@@ -146,7 +167,9 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
     labsim::set_provided_code(course_config::layout::is_given);
     super::provided_code::hide_notes();
     let printed = printed_lines::source();
+    let probe = options.probe.cloned();
     let body = move || {
+        probe.iter().for_each(Probe::install);
         printed.into_iter().for_each(labsim::note::record_printed);
         if PRINTS_NOTES.load(Ordering::Relaxed) {
             labsim::note::print_as_written();
@@ -227,7 +250,7 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
         lock_order: true,
         trace: options.trace,
         record: options.record,
-        record_limit: RECORD_LIMIT,
+        record_limit: options.size.events(),
         stacks: variable("LAB_STACKS").is_some_and(|value| value != "0"),
         time_limit: options.trial.map_or(time, |trial| trial.time_limit.min(time)),
         step_limit: options.trial.map_or(u64::MAX, |trial| trial.step_limit).min(limits.step_limit),

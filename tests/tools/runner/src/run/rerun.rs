@@ -11,6 +11,7 @@ use grading::check::{Kind, Rule, RuleId};
 use super::job::Job;
 use super::pool::Pool;
 use super::pool::protocol::Task;
+use super::record_budget::RecordSize;
 use super::result::{Report, Run};
 
 impl Pool {
@@ -26,9 +27,18 @@ impl Pool {
         // simulation is quick, and its abandoned thread does no harm in another process.
         let has_left_simulation = run.finding().is_some_and(|finding| finding.rule == Some(Rule::OutsideWorld));
         let is_harmless = has_left_simulation && run.can_be_recorded() && !self.is_in_process();
-        let Some(mut rerun) = (run.has_ended_cleanly() || is_harmless).then(|| self.rerun(run.job)).flatten() else {
+        if !run.has_ended_cleanly() && !is_harmless {
             return run.into();
+        }
+        let task = match RecordSize::for_report(&run.stats) {
+            Some(RecordSize::Full) => Task::Recorded,
+            Some(RecordSize::Abridged) => Task::Abridged,
+            None => return Report { is_too_long: true, ..run.into() },
         };
+        let Some(mut rerun) = self.run_isolated(run.job, task) else { return run.into() };
+        if run.has_ended_cleanly() && rerun.run.is_cut_short() {
+            return Report { is_too_long: true, ..run.into() };
+        }
         let fails_alike = rerun.run.violation() == run.violation();
         if !run.has_ended_cleanly() {
             return if fails_alike { Report { run, ..rerun } } else { run.into() };

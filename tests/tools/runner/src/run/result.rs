@@ -17,6 +17,7 @@ use super::continuation::Continuation;
 use super::job::Job;
 use super::saved::Saved;
 use super::sources::quoted_path;
+use super::statement::{Change, Statement};
 use super::strictness;
 use super::swarm_scenario::SwarmScenario;
 use super::transcript::Transcript;
@@ -315,6 +316,12 @@ pub struct Report<J = Job> {
     /// Where the failure began, if that is not where it was noticed.
     #[serde(default)]
     pub(crate) origin: Option<story::Origin>,
+    /// The change of a field that the failure is about, if the run was recorded.
+    #[serde(default)]
+    pub(crate) change: Option<Change>,
+    /// The statement that has made that change, if it was found.
+    #[serde(default)]
+    pub(crate) statement: Option<Statement>,
     /// The program's own output, if the run was recorded and has failed.
     #[serde(default)]
     pub(crate) transcript: Option<Transcript>,
@@ -328,6 +335,9 @@ pub struct Report<J = Job> {
     pub symptom: Option<(RuleId, Duration)>,
     /// How the run ended when it was repeated in a fresh process, if that differs from the first result.
     pub isolated_ending: Option<String>,
+    /// True if recording the run would exceed the budget of a report.
+    #[serde(default)]
+    pub(crate) is_too_long: bool,
     /// The scenario file that fails in the same way, if the run is of a swarm test.
     #[serde(skip)]
     pub scenario: Option<SwarmScenario>,
@@ -343,6 +353,11 @@ impl Report {
             Some(origin) => origin.place.as_deref(),
             None => self.run.finding()?.place.as_deref(),
         }
+    }
+
+    /// Returns the statement that the report marks, unless it marks another kind of line.
+    pub(crate) fn marked_statement(&self) -> Option<&Statement> {
+        self.statement.as_ref().filter(|statement| self.marked_place() == Some(&statement.place))
     }
 }
 
@@ -370,7 +385,10 @@ impl From<Run> for Report {
             repairs: Vec::new(),
             symptom: None,
             isolated_ending: None,
+            is_too_long: false,
             origin: None,
+            change: None,
+            statement: None,
             transcript: None,
             scenario: None,
             variations: None,
@@ -388,11 +406,14 @@ impl<J> Report<J> {
             original,
             story,
             origin,
+            change,
+            statement,
             transcript,
             page,
             repairs,
             symptom,
             isolated_ending,
+            is_too_long,
             scenario,
             variations,
         } = self;
@@ -402,11 +423,14 @@ impl<J> Report<J> {
             original,
             story,
             origin,
+            change,
+            statement,
             transcript,
             page,
             repairs,
             symptom,
             isolated_ending,
+            is_too_long,
             scenario,
             variations,
         }

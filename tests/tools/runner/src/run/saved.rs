@@ -17,6 +17,7 @@ use super::job::{Job, TestCase};
 use super::once;
 use super::result::{Outcome, Report, Run};
 use super::sources::root;
+use super::statement::{Change, Statement};
 use crate::units::seconds;
 
 /// The folder in which a student keeps `.run` files, in the crate of any part.
@@ -118,6 +119,11 @@ impl Saved {
         }
         (report.saved, report.repairs) = (Some(self.clone()), repairs(&record, report.run.stats.servers));
         (report, record)
+    }
+
+    /// Replays the saved run in this process, to find the statement that makes `change`.
+    pub(crate) fn probe(&self, job: Job, change: &Change) -> (Run, Option<Statement>) {
+        once::probe(Job { seed: self.file.seed, ..job }, Some(&Trial::whole(self.file.kept.clone())), change)
     }
 
     /// Returns a variant of this saved run that should pass, because it leaves out one fault or preemption that the

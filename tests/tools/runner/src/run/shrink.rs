@@ -11,6 +11,7 @@ use super::job::Job;
 use super::paths::run_file_of;
 use super::pool::Pool;
 use super::pool::protocol::Task;
+use super::record_budget::RecordSize;
 use super::rerun::{fails_disk_check, is_cause_of, symptom};
 use super::result::{Original, Outcome, Report, Run};
 use super::saved::Saved;
@@ -32,6 +33,10 @@ const BYTES_PER_OPERATION: u64 = 50;
 /// cost of one RPC.
 pub(super) fn overhead(run: &Run, call_operations: u64) -> u64 {
     RUN_OPERATIONS + run.stats.bytes / BYTES_PER_OPERATION + run.stats.rpcs * call_operations
+}
+
+fn is_short(run: &Run) -> bool {
+    RecordSize::for_report(&run.stats) == Some(RecordSize::Full)
 }
 
 /// How much shrinking may cost.
@@ -74,6 +79,9 @@ pub(crate) struct Search<'a> {
     pub(crate) original: Run,
     budget: ShrinkBudget,
     cpu: Duration,
+    /// True while the search is for a report, and every failing run so far is too long for the recordings that a `.run`
+    /// file needs.
+    lacks_short_run: bool,
     /// The callback that shows progress to a user. If it is set, Ctrl-C ends only the search, and the smallest run so
     /// far is returned.
     pub(crate) on_progress: Option<ProgressCallback<'a>>,
@@ -89,13 +97,16 @@ impl<'a> Search<'a> {
     pub(crate) fn begin(pool: &'a mut Pool, job: Job, kept: Kept, budget: ShrinkBudget) -> Option<Self> {
         let task = Task::Trial { trial: Trial::whole(kept.clone()), checks_disks: true, wanted: None };
         let original = pool.run_batch(job, vec![task])?.pop()?.run;
-        Some(Self { pool, kept, original, budget, cpu: Duration::ZERO, on_progress: None })
+        Some(Self { pool, kept, original, budget, cpu: Duration::ZERO, lacks_short_run: false, on_progress: None })
     }
 
     /// Shrinks the run, without writing a file. Returns `None` if the shrunk run does not fail again in a new process.
     pub(crate) fn finish(mut self, path: &str) -> Option<ShrinkResult> {
         let job = self.original.job;
         let shrunk = shrink(self.kept.clone(), self.judge(&self.original), self.budget.steps, &mut self);
+        if self.lacks_short_run {
+            return None;
+        }
         let signal = self.on_progress.and_then(|_| take_signal());
         let (test, seed) = (job.case.stored(), job.seed);
         let file = RunFile { test, seed, kept: shrunk.kept, neighbour: shrunk.neighbour, ..RunFile::default() };
@@ -147,6 +158,7 @@ impl Runner for Search<'_> {
         let task = |trial: &Trial| Task::Trial { trial: trial.clone(), checks_disks, wanted: wanted.clone() };
         let reports = self.pool.run_batch(self.original.job, trials.iter().map(task).collect())?;
         self.cpu += reports.iter().map(|report| report.run.stats.cpu).sum();
+        self.lacks_short_run &= !reports.iter().any(|report| self.fails_alike(&report.run) && is_short(&report.run));
         (self.cpu <= self.budget.cpu).then(|| reports.iter().map(|report| self.judge(&report.run)).collect())
     }
 
@@ -160,12 +172,25 @@ impl Runner for Search<'_> {
 }
 
 impl Pool {
+    /// Prepares the report of a failed run. If the run is not shrunk, it is repeated with recording. `is_verbose` adds the
+    /// scenario file of a swarm test, which only a verbose report shows.
+    pub(crate) fn investigate(&mut self, run: Run, shrinks: bool, is_verbose: bool) -> Report {
+        let shrunk = shrinks.then(|| self.shrink(&run)).flatten();
+        let mut report = shrunk.map_or_else(|| self.explain(run.clone()), |shrunk| shrunk.report);
+        if is_verbose {
+            self.add_scenario(&mut report, &run, ShrinkBudget::REPORT);
+        }
+        report
+    }
+
     /// Shrinks a failed run within `ShrinkBudget::REPORT`, and writes the result to a `.run` file.
     ///
-    /// None if the run has no decision, damaged its process, or does not repeat; or if the file cannot be written.
+    /// Returns `None` if the run has no decision, damaged its process, does not repeat or remains very long, or if the
+    /// file cannot be written.
     pub fn shrink(&mut self, run: &Run) -> Option<ShrinkResult> {
-        let root = root().filter(|_| run.has_ended_cleanly())?;
-        let search = Search::begin(self, run.job, Kept::all(), ShrinkBudget::REPORT)?;
+        let root = root().filter(|_| run.has_ended_cleanly() && run.stats.steps <= ShrinkBudget::REPORT.steps)?;
+        let mut search = Search::begin(self, run.job, Kept::all(), ShrinkBudget::REPORT)?;
+        search.lacks_short_run = !is_short(&search.original);
         let repeats = run.is_same_as(&search.original) || is_cause_of(&search.original, run);
         if !repeats || search.original.decisions.names.is_empty() {
             return None;

@@ -1,9 +1,10 @@
 //! Checks whether the bug of a saved run is gone, once an edit has made the run pass. labsim chooses variations of the
-//! run, and a pool executes them until one fails with the saved run's finding code.
+//! run, and a pool executes them until one fails with the saved run's finding code or violates a safety rule. Any other
+//! failure counts too, but the search continues after it.
 
 use std::ops::ControlFlow;
 
-use grading::check::{CodeDefinition, Kind};
+use grading::check::{Class, CodeDefinition, Kind};
 use labsim::decision::Kept;
 
 use super::job::Job;
@@ -47,22 +48,22 @@ pub(crate) struct Variations {
     /// The path of the saved run.
     pub(crate) original: String,
     pub(crate) passed: u64,
-    /// The code of the first variation that failed differently, or that had the saved finding as a warning.
-    pub(crate) other_finding: Option<CodeDefinition>,
-    /// The file in which that variation was saved, if it failed.
-    pub(crate) other_file: Option<String>,
+    /// The code of the saved finding, if a variation had it as a warning.
+    pub(crate) warning: Option<CodeDefinition>,
+    /// True if a variation has failed with the saved run's finding code.
+    pub(crate) has_recurred: bool,
 }
 
 impl Pool {
-    /// Tries variations if the saved run in `replayed` has passed as a different run. Returns the report of the first
-    /// variation that fails like the saved run, or else `replayed`. The saved run's file is never changed.
+    /// Tries variations if the saved run in `replayed` has passed as a different run. Returns the report of a
+    /// variation that fails, or else `replayed`. The saved run's file is never changed.
     pub(crate) fn vary(&mut self, replayed: Report, budget: VariationBudget) -> Report {
         let run = &replayed.run;
         let has_changed = |saved: &&Saved| run.failure().is_none() && saved.file.needs_variations(run.stats.hash);
         let Some(saved) = replayed.saved.as_ref().filter(has_changed) else { return replayed };
 
-        let (variations, recurrence) = self.try_variations(saved, run, budget.operations);
-        let report = match recurrence {
+        let (variations, failure) = self.try_variations(saved, run, budget.operations);
+        let report = match failure {
             None => replayed,
             // If no file can be saved, the original file still leads to this failure.
             Some((kept, failed)) => self
@@ -76,10 +77,8 @@ impl Pool {
         let mut disk_codes = CodeDefinition::all().filter(|code| code.kind() == Kind::PromisedBeforePersisted);
         let checks_disks = disk_codes.any(|code| saved.failed_with(&code.finding("")));
         let call_operations = if checks_disks { CHECKED_CALL_OPERATIONS } else { CALL_OPERATIONS };
-        let mut variations =
-            Variations { original: saved.path.clone(), passed: 0, other_finding: None, other_file: None };
-        let mut recurrence = None;
-        let mut other = None;
+        let mut variations = Variations { original: saved.path.clone(), passed: 0, warning: None, has_recurred: false };
+        let mut failure = None;
         let mut cpu_left = ShrinkBudget::REPORT.cpu;
 
         saved.file.vary(operations, replay.decisions.has_variants, &mut |seed, trial| {
@@ -88,13 +87,18 @@ impl Pool {
             let Some(Report { run, .. }) = report.filter(|report| report.run.stats.steps < trial.step_limit) else {
                 return ControlFlow::Break(());
             };
-            if run.finding().is_some_and(|finding| saved.failed_with(finding)) {
-                recurrence = Some((trial.kept, run));
-                return ControlFlow::Break(());
-            }
-            if let Some(finding) = run.finding().or(run.warnings.iter().find(|warning| saved.failed_with(warning))) {
-                variations.other_finding.get_or_insert(finding.definition());
-                other.get_or_insert_with(|| (trial.kept, run.clone()));
+            if let Some(finding) = run.finding() {
+                variations.has_recurred = saved.failed_with(finding);
+                if variations.has_recurred || finding.class() == Class::Safety {
+                    failure = Some((trial.kept, run));
+                    return ControlFlow::Break(());
+                }
+                // A limit of this machine says nothing about the fix.
+                if failure.is_none() && !run.depends_on_machine() {
+                    failure = Some((trial.kept, run.clone()));
+                }
+            } else if let Some(warning) = run.warnings.iter().find(|warning| saved.failed_with(warning)) {
+                variations.warning.get_or_insert(warning.definition());
             } else if !saved.lacks_verdict(&run) {
                 variations.passed += 1;
             }
@@ -104,10 +108,7 @@ impl Pool {
             }
             ControlFlow::Continue(run.stats.steps + overhead(&run, call_operations))
         });
-        if let Some((kept, run)) = other.filter(|_| recurrence.is_none()) {
-            variations.other_file = self.save_variation(kept, &run, false).and_then(|report| Some(report.saved?.path));
-        }
-        (variations, recurrence)
+        (variations, failure)
     }
 
     /// Shrinks a failed variation and writes it to a new file.

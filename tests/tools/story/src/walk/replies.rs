@@ -129,13 +129,17 @@ impl<'a> Walk<'a> {
         let last = *entries.last()?;
         let is_doubled = run.finding.rule == Some(Rule::ExactlyOnce);
         let repeated = (is_doubled && entries.len() > 1).then_some(last);
-        // The difference may be a new ID or a harmless counter, so neither the clerk nor the service can be blamed.
+        // The difference may be a new ID or a harmless counter, so the clerk's line is only a place to start.
         let mut variants = earlier.variants.iter().filter(|(arrival, _)| run.is_committed(arrival));
         if is_doubled && variants.any(|(_, is_answered)| !is_answered || repeated.is_none()) {
-            self.show(Weight::Path, last.arrived().and_then(|request| self.trace.sending_of(request)));
+            let send = last.arrived().and_then(|request| self.trace.sending_of(request));
+            self.show(Weight::Path, send);
             self.story.mistake = Some("Twice".to_owned());
             self.guess("the clerk gives a retry a new ID, or the service does not recognize a retry by its ID");
-            return Some(Hop::Stop(Origin::unknown(Some("the call's requests in the log differ from each other"))));
+            let line = send.and_then(|send| run.stack_of(send).first().copied());
+            let stop = line.and_then(|(event, line)| self.mark_line(event, line, "one call sends different requests"));
+            let why = "the call's requests in the log differ from each other";
+            return stop.or(Some(Hop::Stop(Origin::unknown(Some(why)))));
         }
 
         let is_in_group = |reply: &Event<'_>| run.group_of(reply) == run.group_of(last);

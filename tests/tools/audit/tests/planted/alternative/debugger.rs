@@ -35,3 +35,14 @@ fn the_debugger_stops_at_the_mark_of_a_stall() {
     stall("waits-under-lock", "basic_3a").stops_in_gdb_at("`Execute` of S2 waits");
     stall("silent-tally", "basic_px").stops_in_gdb_at("`call` of C1 takes the lock");
 }
+
+#[test]
+#[ignore = "needs gdb and lldb, and builds the workspace with bugs"]
+fn the_debugger_stops_at_the_marked_statement() {
+    let workspace = Workspace::with("commits-past-request");
+    workspace.report("adversary_2b --seed 0");
+    for debugger in ["gdb", "lldb"] {
+        let session = workspace.debug(debugger, &[], &[]);
+        assert!(session.contains("state.commit_index = "), "{debugger}");
+    }
+}

@@ -143,8 +143,10 @@ fn a_reply_after_a_timeout_is_traced_to_its_section() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn an_attempt_counter_is_not_blamed_on_the_clerk() {
-    Report::of("attempts-counted", "unreliable_3a --seed 0").says("origin: unknown").has_no_mark();
+fn an_attempt_counter_does_not_prove_that_the_clerk_is_at_fault() {
+    Report::of("attempts-counted", "unreliable_3a --seed 0")
+        .says("place to start")
+        .says("or the service does not recognize a retry");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Tests the reports of runs that stop making progress.
 
 use crate::report::Report;
+use crate::workspace::Workspace;
 
 const SCREEN_LINES: usize = 40;
 
@@ -108,4 +109,14 @@ fn a_lost_wakeup_is_marked_where_it_should_have_been_sent() {
 fn endless_retries_are_marked_in_the_function_with_the_loop() {
     stall("old-configuration", "join_leave_basic_4a --no-shrink").marks_in("call_owner", ".call(");
     stall("endless-rounds", "basic_px").marks_in("run", "PREPARE");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn the_report_of_a_message_storm_follows_its_verdict_and_has_a_small_record() {
+    let arguments = "rejoin_2b --seed 0 --no-shrink";
+    Report::of_long_run("resends-at-once", arguments).says("error[message-storm]").says("= story: ");
+    let workspace = Workspace::with("resends-at-once");
+    let output = workspace.report(arguments);
+    assert!(output.contains("failed with error[message-storm]; preparing the report"));
 }

@@ -22,8 +22,7 @@ fn a_follower_that_keeps_its_own_vote_is_not_called_a_candidate() {
 fn a_mixed_snapshot_is_traced_to_its_sender() {
     Report::of("snapshot-read-late", "swarm_2d --seed 0")
         .marks("\"InstallSnapshot\"")
-        .says("sends snapshot data up to entry")
-        .says("= noticed after: ");
+        .says("sends snapshot data up to entry");
 }
 
 #[test]
@@ -56,7 +55,6 @@ fn a_late_promise_is_named() {
         .says("arrived during this round")
         .says("= guess: the clerk counts late promises")
         .says("= origin: unknown")
-        .says("= inputs: ")
         .has_no_mark();
 }
 
@@ -74,13 +72,18 @@ fn a_stale_read_is_traced_to_the_handler() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn a_repeated_write_shows_the_line_of_the_clerk_if_its_retry_differs() {
+fn a_repeated_write_is_marked_in_the_clerk_if_its_retry_differs() {
     Report::of("61", "unreliable_3a --seed 0")
-        .says("the call's requests in the log differ")
+        .says("place to start: one call sends different requests")
         .says("number: 2, key")
         .says("number: 5, key")
-        .says("(kvraft/src/clerk.rs:")
-        .has_no_mark();
+        .says("--> kvraft/src/clerk.rs:");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_write_that_gets_a_new_number_at_another_group_is_marked_in_the_clerk() {
+    Report::of("139", "adversary_4a --seed 0").says("--> kvraft/shards/src/clerk.rs:").says("place to start");
 }
 
 #[test]
@@ -99,10 +102,9 @@ fn a_reply_from_the_saver_thread_is_traced_to_its_handler() {
 #[ignore = "builds the workspace with bugs"]
 fn a_write_in_two_sessions_shows_both_requests_and_the_reply_between_them() {
     Report::of("write-resent-in-new-session", "swarm_3a --seed 0")
-        .says("the call's requests in the log differ")
+        .says("--> kvraft/src/clerk.rs:")
         .says("answers Ok(SessionExpired)")
         .says("sends Write(Request {")
-        .has_no_mark()
         .omits(" crashes ");
 }
 

@@ -60,8 +60,8 @@ fn command<'a>(finished: &'a Finished, name: &str) -> &'a str {
 
 #[test]
 fn the_output_beside_a_report_is_from_the_reported_run_or_is_labeled() {
-    let failed = Shell::new().test("", "").exits(101);
-    let label = "-- output of the shrunk run:\n";
+    let failed = Shell::new().test("LAB_VERBOSE=1", "").exits(101);
+    let label = "-- output of the reported run:\n";
     let (above, below) = failed.stdout.split_once(label).unwrap_or_else(|| panic!("{failed}"));
     let runs = Vec::from_iter(above.split("-- run shrinks_1a --seed "));
     let [before, first, second] = runs[..] else { panic!("two seeds should have labels: {failed}") };
@@ -69,6 +69,14 @@ fn the_output_beside_a_report_is_from_the_reported_run_or_is_labeled() {
     assert!(first.starts_with("0\n") && first.contains("seed 0 prints") && !first.contains("seed 1"), "{failed}");
     assert!(second.starts_with("1\n") && second.contains("seed 1 prints") && !second.contains("seed 0"), "{failed}");
     assert!(below.starts_with(SHRUNK_OUTPUT), "{failed}");
+}
+
+#[test]
+fn a_short_report_follows_the_verdict_and_quotes_the_shrunk_run() {
+    let failed = Shell::new().test("", "").exits(101).warns(&["seed 1 failed with error[panic]; preparing the report"]);
+    let (_, report) = failed.stdout.split_once("test result: FAILED").unwrap_or_else(|| panic!("{failed}"));
+    assert!(report.contains("= printed: 0.001 S0 seed 1 prints fault 2\n"), "{failed}");
+    assert!(!report.contains("fault 0") && !report.contains("seed 0"), "{failed}");
 }
 
 #[test]
@@ -80,12 +88,12 @@ fn a_run_that_prints_more_than_a_graded_run_may_is_still_shrunk() {
 
 #[test]
 fn the_commands_of_a_report_repeat_its_run() {
-    let shell = Shell::new();
+    let mut shell = Shell::new();
+    shell.0 = shell.0.with("LAB_VERBOSE", "1");
     let failed = shell.test("LAB_STRICT=heartbeat-late", "").exits(101);
     let again = command(&failed, "again");
     assert!(again.starts_with("LAB_RUN=") && again.contains(" LAB_STRICT=heartbeat-late cargo test "), "{again}");
-    let repeated =
-        shell.run(again).exits(101).prints(&[&format!("reported run, with times and servers:\n{SHRUNK_OUTPUT}")]);
+    let repeated = shell.run(again).exits(101).prints(&[&format!("reported run:\n{SHRUNK_OUTPUT}")]);
     assert!(!repeated.stdout.contains("fault 0") && !repeated.stdout.contains("a copy starts"), "{repeated}");
     assert_eq!(command(&repeated, "again"), again);
 

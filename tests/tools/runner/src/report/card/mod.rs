@@ -11,6 +11,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+pub(crate) use self::remarks::NO_VIEWS;
 use super::part_safety::{PartSafety, TestSafety};
 use super::points::{PartPoints, Points};
 use super::run_json::{RunLine, RunSummary, Verdict};

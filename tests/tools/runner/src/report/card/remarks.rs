@@ -8,6 +8,10 @@ use grading::watch::Goal;
 use super::{Card, Row, Tally, is_waste};
 use crate::run::TestCase;
 
+/// The note for a Raft that has passed tests without publishing a view.
+pub(crate) const NO_VIEWS: &str = "note: no server publishes its state (raft/docs/interface.md#publishing-your-state), so \
+                                   fewer rules are checked and bugs are detected later";
+
 impl Card {
     /// Returns the report card's lines that explain deductions other than those for failed runs: for warnings, wasted
     /// resources, and the cap after a safety violation. Lab parts with the same reason share a line.
@@ -105,10 +109,8 @@ impl Card {
     /// they may have had no time to publish it.
     pub(super) fn lack_of_views(&self, registry: &Registry) -> Option<String> {
         let has_views = self.rows.values().any(|row| row.goals.contains(&Goal::View));
-        let note = "note: no server publishes its state (raft/docs/interface.md#publishing-your-state), so fewer rules are \
-             checked and bugs are detected later";
         let has_passed =
             self.rows(registry).iter().any(|(case, row)| case.test.setup.servers > 0 && row.tally.passed() > 0);
-        (has_passed && !has_views && !self.lacks_goals).then(|| note.to_owned())
+        (has_passed && !has_views && !self.lacks_goals).then(|| NO_VIEWS.to_owned())
     }
 }

@@ -33,6 +33,7 @@ use self::worker_slot::{Launcher, WorkerKind, WorkerSlot};
 use super::determinism;
 use super::interrupt::interrupted;
 use super::job::{Job, Jobs, Mode};
+use super::record_budget::RecordSize;
 use super::result::Report;
 use super::saved::Saved;
 
@@ -168,21 +169,57 @@ impl Pool {
     /// Runs a job in a new worker process, so that no state of an earlier run can affect it. `task` says how to run it.
     /// Returns `None` after a signal such as Ctrl-C, or if the run gets no verdict.
     pub(super) fn run_isolated(&mut self, job: Job, task: Task) -> Option<Report> {
-        let alone = |pool: &mut Self, task| {
-            pool.slots.fill_with(WorkerSlot::default);
-            pool.run_batch(job, vec![task])?.pop()
-        };
-        let mut report = alone(self, task.clone())?;
+        self.slots.fill_with(WorkerSlot::default);
+        let mut report = self.run_one(job, task.clone())?;
         // Only now is it known that the run prints within its limit, and that its process survives it.
         let has_printed = self.has_shown_output || !report.run.output.is_empty();
-        if cfg!(unix) && has_printed && report.page.is_some() && report.run.has_ended_cleanly() {
-            let labeled = alone(self, Task::WithPrintedLines(Box::new(task)));
-            let labeled = labeled.filter(|labeled| labeled.run.is_same_as(&report.run));
-            report.transcript = labeled.and_then(|labeled| labeled.transcript).or(report.transcript);
-        } else if let Some(transcript) = &mut report.transcript {
-            transcript.includes_prints = !has_printed && !self.is_in_process();
+        let is_affordable = RecordSize::for_report(&report.run.stats) == Some(RecordSize::Full);
+        if report.page.is_some() && report.run.has_ended_cleanly() && is_affordable && !self.is_in_process() {
+            let shows_output = std::mem::take(&mut self.launcher.setting.shows_output);
+            if let Some(annotated) = self.annotated(&report, task, has_printed) {
+                report = Report { run: report.run, ..annotated };
+            }
+            self.launcher.setting.shows_output = shows_output;
+        }
+        if let Some(transcript) = &mut report.transcript {
+            transcript.includes_prints |= !has_printed && !self.is_in_process();
         }
         Some(report)
+    }
+
+    /// Repeats the recorded run of `report`, to mark the statement at fault and to label the lines that it prints. Returns
+    /// `None` if there is nothing to add, or if the run does not repeat.
+    fn annotated(&mut self, report: &Report, task: Task, has_printed: bool) -> Option<Report> {
+        let job = report.run.job;
+        if has_printed {
+            self.slots.fill_with(WorkerSlot::default); // The worker may still pass its output on.
+        }
+        let probe = report.change.clone().map(|change| Task::Probe(change, Box::new(task.clone())));
+        let statement = probe.and_then(|probe| self.run_one(job, probe)?.statement);
+        let labels_prints = has_printed && cfg!(unix);
+        if statement.is_none() && !labels_prints {
+            return None;
+        }
+
+        let mut task = task;
+        if let Some(statement) = statement {
+            task = Task::Marking(statement, Box::new(task));
+        }
+        if labels_prints {
+            self.slots.fill_with(WorkerSlot::default); // A program may print some lines only once in each process.
+            task = Task::WithPrintedLines(Box::new(task));
+        }
+        self.run_one(job, task).filter(|annotated| annotated.run.is_same_as(&report.run))
+    }
+
+    /// Runs one job. Returns `None` after a signal such as Ctrl-C, or if the run gets no verdict.
+    fn run_one(&mut self, job: Job, task: Task) -> Option<Report> {
+        self.run_batch(job, vec![task])?.pop()
+    }
+
+    /// Runs one job under its seed. The run may have no verdict. Returns `None` if no worker starts.
+    pub(crate) fn run_seed(&mut self, job: Job) -> Option<Report> {
+        self.collect([(job, Task::Seed)].into_iter(), &mut FailFast::disabled(), |_, _| {}).ok()?.pop()
     }
 
     /// Runs one job several times in parallel, once for each of `tasks`, and returns the results in order. Returns

@@ -17,6 +17,7 @@ use grading::watch::Strictness;
 use labsim::shrink::Trial;
 use serde::{Deserialize, Serialize};
 
+use crate::run::statement::{Change, Statement};
 use crate::run::{FailureSignature, Job, Mode, Report, Saved, ScenarioFile, TestCase};
 
 /// The largest size of a frame (one piece of a worker's reply), in bytes. POSIX guarantees that a pipe write of this
@@ -73,6 +74,8 @@ pub(crate) enum Task {
     Graded,
     /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,
+    /// Like `Recorded`, but keeps only the most important events of a very long run.
+    Abridged,
     /// Runs the test under its seed, and writes its trace (the scheduler's thread switches) to the temporary file of
     /// this name.
     Traced(String),
@@ -87,6 +90,10 @@ pub(crate) enum Task {
     Replay(Saved),
     /// Carries out a task that stores a page, and puts the lines that the run prints on that page.
     WithPrintedLines(Box<Task>),
+    /// Repeats the run of a task that stores a page, and looks for the statement that makes this change.
+    Probe(Change, Box<Task>),
+    /// Carries out a task that stores a page, and marks this statement in the report and on the page.
+    Marking(Statement, Box<Task>),
 }
 
 /// A message from a worker to its pool.

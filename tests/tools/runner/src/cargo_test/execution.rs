@@ -1,0 +1,179 @@
+//! Runs one test with its saved runs and its seeds.
+//!
+//! Rust's test harness shows everything that a failed test has printed, including the output of its passing seeds. The
+//! course's tests therefore run in a worker process, whose output a report can shorten. They run in this process if a user
+//! watches them. So do the student's own tests, whose `#[test]` function may share data with the run.
+
+use std::convert::Infallible;
+use std::sync::Once;
+use std::time::Duration;
+
+use grading::suites::{LabTest, Registry};
+
+use super::crash_reporter::{self, CrashReporter};
+use super::{closing, is_of_course, options};
+use crate::report::{self, Style};
+use crate::run::logger_detection::Logging;
+use crate::run::pool::protocol::Task;
+use crate::run::{
+    Job, Limits, Mode, Pool, Report, Run, Saved, SeedRange, Setting, VariationBudget, logger, once, strictness,
+    variable,
+};
+use crate::worker;
+
+/// How long to wait for the lock on standard output after a run, before concluding that a stuck thread of the run will
+/// never release it. The time is long because other tests print too, and the machine may be busy.
+const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The limit on what one run may print in a worker: 1 GiB.
+const WORKER_OUTPUT_KIB: u64 = 1 << 20;
+
+/// The runs of one test.
+pub(super) struct Execution {
+    test: &'static LabTest,
+    /// The worker that runs the seeds, or `None` if they run in this process.
+    worker: Option<Pool>,
+    crash_reporter: CrashReporter,
+}
+
+impl Execution {
+    pub(super) fn start(test: &'static LabTest) -> Self {
+        let may_use_worker = is_of_course(test) && !options::is_watched() && !options::measures_coverage();
+        let worker = own_pool(test).filter(|_| may_use_worker);
+        Self { test, worker, crash_reporter: CrashReporter::start() }
+    }
+
+    pub(super) fn is_in_process(&self) -> bool {
+        self.worker.is_none()
+    }
+
+    /// Runs the saved runs and the seeds that the `LAB_` environment variables select, and returns the first run that
+    /// fails. Returns `Err` for an invalid variable or `.run` file.
+    pub(super) fn first_failure(&mut self) -> Result<Option<Report>, String> {
+        let seeds = options::seeds()?;
+        let case = options::case(self.test)?;
+        let strictness = strictness::from_environment()?;
+        let shrinks = report::is_shrinking_wanted();
+        let (files, seeds, budget) = match variable("LAB_RUN") {
+            Some(path) => {
+                let saved = Saved::read(&path).map_err(|error| format!("LAB_RUN: {error}"))?;
+                if !saved.belongs_to(case) {
+                    report::to_stderr(&format!("skipped {case}: LAB_RUN is a saved run of {}\n", saved.file.test));
+                }
+                (vec![Ok(saved)], SeedRange { first: 0, end: 0 }, VariationBudget::for_named_file(shrinks))
+            }
+            None => {
+                let files = if seeds.len() == 1 { Vec::new() } else { Saved::all() };
+                let budget = VariationBudget::shared_by(files.len(), shrinks);
+                (files, seeds, budget)
+            }
+        };
+
+        let registry = Registry { parts: &[], tests: vec![self.test] };
+        for saved in files {
+            let Some(saved) = Some(saved?).filter(|saved| saved.belongs_to(case)) else { continue };
+            let report = self.replay(saved.find_job(&registry, strictness)?, saved, budget);
+            if report.run.failure().is_some() {
+                return Ok(Some(report));
+            }
+            report::to_stderr(&report::file_verdict_in(&report, Style::default().under_cargo_test()));
+            closing::add_pass(&report);
+        }
+        for seed in seeds.iter() {
+            let report = self.run(Job { case, seed, strictness });
+            if report.run.failure().is_some() {
+                return Ok(Some(report));
+            }
+            closing::add_pass(&report);
+            if self.is_in_process() && report.run.process.is_thread_abandoned() {
+                break; // The thread may still spin.
+            }
+        }
+        Ok(None)
+    }
+
+    fn run(&mut self, job: Job) -> Report {
+        self.crash_reporter.begins(job, None);
+        if let Some(report) = self.worker.as_mut().and_then(|worker| worker.run_seed(job)) {
+            return report;
+        }
+        self.worker = None;
+        label_output(&job.to_string());
+        let Ok(report) = once::until_known(|| Ok::<_, Infallible>(Run::once(job, Mode::Simulated).into()));
+        if !report.run.process.must_exit() {
+            // If the lock on the output is never free again, the test harness would wait for it too, and print nothing.
+            if !once::printing_works(PRINT_TIMEOUT) {
+                end_process(&format!(
+                    "test {} seed {} never released the lock on standard output\n",
+                    job.case, job.seed
+                ));
+            }
+            print!("{}", report::remarks(&report.run));
+        }
+        report
+    }
+
+    /// Replays a saved run, and tries variations if it passes. A worker can label the run's output with servers and times,
+    /// so it is preferred. A user who watches this process gets exactly one run in it.
+    fn replay(&mut self, job: Job, saved: Saved, budget: VariationBudget) -> Report {
+        self.crash_reporter.begins(job, Some(&saved.path));
+        let is_watched = options::is_watched();
+        let in_worker = own_pool(self.test).filter(|_| !is_watched).and_then(|mut pool| pool.replay(job, &saved));
+        let is_final = |report: &Report| report.run.has_ended_cleanly() || !self.is_in_process();
+        let replayed = in_worker.filter(is_final).unwrap_or_else(|| {
+            self.worker = None;
+            label_output(&saved.path);
+            worker::execute(job, Mode::Simulated, &Task::Replay(saved))
+        });
+        if is_watched {
+            return replayed;
+        }
+        own_pool(self.test).unwrap_or_else(|| worker::pool(&Setting::of(0))).vary(replayed, budget)
+    }
+}
+
+/// Returns a pool whose worker is the current `#[test]` in another process.
+pub(super) fn own_pool(test: &'static LabTest) -> Option<Pool> {
+    Some(pool_of(&options::test_function()?, test))
+}
+
+/// Returns a pool whose worker is the `#[test]` called `function`. The output of its runs is not shown, they stop at no
+/// breakpoint, and a run that dies harms no other test.
+pub(super) fn pool_of(function: &str, test: &'static LabTest) -> Pool {
+    // This process has no limit on output, so a run that can end here must also be able to end there.
+    let limits = Limits { output_kib: WORKER_OUTPUT_KIB, ..Limits::default() };
+    Pool::of_test(&Setting { limits, ..Setting::of(1) }, function, test.name)
+}
+
+/// Prints a line that names the `run` which begins now in this process, so that its output can be told from that of others.
+fn label_output(run: &str) {
+    if options::is_uncaptured() {
+        introduce_uncaptured_output();
+    }
+    println!("-- run {run}");
+}
+
+/// Has notes and log records printed too, and says once what the output will lack or mix.
+fn introduce_uncaptured_output() {
+    static INTRODUCED: Once = Once::new();
+    INTRODUCED.call_once(|| {
+        once::print_notes();
+        if let Logging::OwnLogger(logger) = logger::install() {
+            println!("note: `log` records are not printed as notes because {logger} may install its own logger");
+        }
+    });
+    static WARNED: Once = Once::new();
+    if closing::running_tests() > 1 && options::is_live() {
+        WARNED.call_once(|| println!("note: parallel tests mix their output; run one test, or add --test-threads=1"));
+    }
+}
+
+/// Prints `why` to standard error, past the harness's output capture, and exits the process.
+pub(super) fn end_process(why: &str) -> ! {
+    let lost = if options::is_live() { "" } else { "  any captured output is lost; use --nocapture to see it\n" };
+    report::to_stderr(&format!(
+        "{why}{lost}  this failure ended the test process, so the remaining tests did not run\n"
+    ));
+    crash_reporter::dismiss_all();
+    labsim::exit(101)
+}

@@ -1,0 +1,76 @@
+//! Reads the `LAB_` environment variables, and the flags of Rust's test harness.
+
+use std::sync::{LazyLock, Once};
+
+use grading::suites::LabTest;
+use plumbing::process_status::ProcessStatus;
+
+use super::CARGO_TEST_SEEDS;
+use crate::report;
+use crate::run::{SeedRange, TestCase, parse_seed, variable};
+
+/// Returns the name of the current `#[test]`, after which Rust's test harness names the thread.
+pub(super) fn test_function() -> Option<String> {
+    std::thread::current().name().filter(|name| *name != "main").map(str::to_owned)
+}
+
+/// Returns the seeds in `LAB_SEED` or `LAB_SEEDS`, or the default seeds.
+pub(super) fn seeds() -> Result<SeedRange, String> {
+    match (variable("LAB_SEED"), variable("LAB_SEEDS")) {
+        // A report's command must work in a shell that has exported `LAB_SEEDS`.
+        (Some(seed), seeds) => {
+            static NOTED: Once = Once::new();
+            if seeds.is_some() {
+                NOTED.call_once(|| report::to_stderr("note: LAB_SEEDS is ignored because LAB_SEED is set\n"));
+            }
+            parse_seed(&seed).map(SeedRange::only).map_err(|error| format!("LAB_SEED: {error}"))
+        }
+        (None, Some(seeds)) => seeds.parse().map_err(|error| format!("LAB_SEEDS: {error}")),
+        (None, None) => Ok(CARGO_TEST_SEEDS),
+    }
+}
+
+/// Returns the test case to run: all of `test`, or only one scenario of an adversary test if the variable `LAB_ONLY`
+/// gives its number.
+pub(super) fn case(test: &'static LabTest) -> Result<TestCase, String> {
+    let number = |value: String| value.trim().parse().map_err(|_| format!("`{value}` is not a number"));
+    let scenario = variable("LAB_ONLY").map(number).transpose();
+    scenario.and_then(|scenario| TestCase::new(test, scenario)).map_err(|error| format!("LAB_ONLY: {error}"))
+}
+
+pub(super) fn is_verbose() -> bool {
+    variable("LAB_VERBOSE").is_some_and(|value| value != "0")
+}
+
+/// Returns true if the harness shows output as it is printed.
+pub(super) fn is_live() -> bool {
+    has_flag("--nocapture")
+        || has_flag("--no-capture")
+        || variable("RUST_TEST_NOCAPTURE").is_some_and(|value| value != "0")
+}
+
+/// Returns true if the user has asked to see the output of all tests, either live or at the end.
+pub(super) fn is_uncaptured() -> bool {
+    static IS_UNCAPTURED: LazyLock<bool> = LazyLock::new(|| is_live() || has_flag("--show-output"));
+    *IS_UNCAPTURED
+}
+
+/// Returns true if the user follows the runs, in their output or in a debugger.
+pub(super) fn is_watched() -> bool {
+    is_uncaptured() || ProcessStatus::own().is_traced
+}
+
+/// Returns true if the test program measures code coverage. A worker is killed before it can write its counts.
+pub(super) fn measures_coverage() -> bool {
+    variable("LLVM_PROFILE_FILE").is_some()
+}
+
+/// Returns true if a program, such as an editor, reads the harness's output and shows it for each test.
+pub(super) fn is_read_by_program() -> bool {
+    let line = Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned())).join("=");
+    line.contains("--format=json") || line.contains("--format=junit")
+}
+
+fn has_flag(flag: &str) -> bool {
+    std::env::args_os().any(|word| word == flag)
+}

@@ -1,0 +1,108 @@
+//! Lists the findings that are about one field of a server's view, and detects a change of that field.
+
+use grading::check::{Code, Finding};
+use grading::raft_interface::View;
+use serde::{Deserialize, Serialize};
+
+const UNSAVED: &str = ", without a save in time";
+
+/// A field of a view, or one way in which a field can change.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(super) enum Field {
+    Term,
+    Role,
+    Vote,
+    /// A vote that was already given.
+    GivenVote,
+    RemovedEntries,
+    AddedEntries,
+    Snapshot,
+    CommitIndex,
+    AppliedIndex,
+    /// The match index for the peer with this number.
+    MatchIndex(u32),
+}
+
+impl Field {
+    /// Returns the field that `finding` is about. If the field's new value may be right, the text says what is missing.
+    #[rustfmt::skip] // The codes of one rule share a line.
+    pub(super) fn of(finding: &Finding) -> Option<(Self, &'static str)> {
+        use Code::*;
+        Some(match finding.code {
+            TermFalls => (Self::Term, ""),
+            VoteLeftOver => (Self::Term, ", but the vote remains"),
+            RoleKeptInNewTerm => (Self::Term, ", but the role remains"),
+            TooFewVotes | StaleVotesCounted | TwoLeaders => (Self::Role, ""),
+            NeedlessStepDown | CandidateInOldTerm | CandidateWithoutOwnVote => (Self::Role, ""),
+            VoteForShorterLog | StaleVoteGranted => (Self::Vote, ""),
+            SecondVote | SpareVoteChanged | VoteTakenBack => (Self::GivenVote, ""),
+
+            EntriesRemoved | SuffixDropped | LeaderRemovesEntries => (Self::RemovedEntries, ""),
+            GapAccepted | EntryNotSent | EntryNotOfLeader | CommandStoredDiffers => (Self::AddedEntries, ""),
+            SnapshotIndexFalls | OldSnapshotInstalled | StaleSnapshotInstalled => (Self::Snapshot, ""),
+
+            CommitPastLog | FollowerCommitsFirst | CommitAfterGap | CommitOfConflict | CommitOfOtherEntry
+            | CommandCommittedDiffers | LeaderCommitsOtherEntry | CommitIndexFalls
+            | CommitOfOldTerm | CommitByNextIndex | CommitWithoutMajority | CommitByStaleReplies | CommitUnjustified
+            | OwnUnsavedEntryCounted | CommitNotDurable => (Self::CommitIndex, ""),
+            AppliedIndexFalls | AppliedPastCommit => (Self::AppliedIndex, ""),
+            MatchIndexTooHigh | MatchIndexFalls | StaleMatchIndex
+            | CommittedEntriesCounted | UnstoredSnapshotCounted => (Self::MatchIndex(finding.peer?), ""),
+
+            TermNotSaved => (Self::Term, UNSAVED),
+            VoteNotSaved => (Self::Vote, UNSAVED),
+            EntryNotSaved => (Self::AddedEntries, UNSAVED),
+            SnapshotNotSaved => (Self::Snapshot, UNSAVED),
+            _ => return None,
+        })
+    }
+
+    /// Returns the kind of the recorded event that shows a change.
+    pub(super) fn event_kind(self) -> &'static str {
+        match self {
+            Self::Term => "term",
+            Self::Role => "role",
+            Self::Vote | Self::GivenVote => "vote",
+            Self::RemovedEntries => "truncate",
+            Self::AddedEntries => "append",
+            Self::Snapshot => "snapshot",
+            Self::CommitIndex => "commit",
+            Self::AppliedIndex => "applied",
+            Self::MatchIndex(_) => "progress",
+        }
+    }
+
+    pub(super) fn change_in_words(self) -> &'static str {
+        match self {
+            Self::Term => "the term changes",
+            Self::Role => "the role changes",
+            Self::Vote | Self::GivenVote => "the vote changes",
+            Self::RemovedEntries => "entries are removed",
+            Self::AddedEntries => "entries are added",
+            Self::Snapshot => "the snapshot changes",
+            Self::CommitIndex => "the commit index changes",
+            Self::AppliedIndex => "the applied index changes",
+            Self::MatchIndex(_) => "the match index changes",
+        }
+    }
+
+    /// Returns true if the field has changed between two consecutive views.
+    pub(super) fn differs(self, before: &View, after: &View) -> bool {
+        match self {
+            Self::Term => before.term != after.term,
+            Self::Role => before.role != after.role,
+            Self::Vote => before.voted_for != after.voted_for,
+            Self::GivenVote => before.voted_for.is_some() && before.voted_for != after.voted_for,
+            Self::RemovedEntries => after.changed_from.max(after.base.index + 1) <= before.last.index,
+            Self::AddedEntries => !after.changed.is_empty(),
+            Self::Snapshot => before.base != after.base,
+            Self::CommitIndex => before.commit_index != after.commit_index,
+            Self::AppliedIndex => before.last_applied != after.last_applied,
+            Self::MatchIndex(peer) => {
+                // A view may show the indexes only for a leader. They then appear with the role, but were set elsewhere.
+                let matched = |view: &View| Some(view.progress.iter().find(|it| it.server.0 == peer)?.matched);
+                matched(before).zip(matched(after)).is_some_and(|(before, after)| before != after)
+            }
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! Finds the statement that gave a field of a server's view its wrong value.
+//!
+//! The checks see a server's state only when its lock is released, so a finding has the line that took the lock. A more
+//! exact mark takes three runs:
+//!
+//! 1. The record of the failed run shows in which critical section the field changed. That is the [`Change`].
+//! 2. A second run probes that section, and compares the views before and after each write. It finds the [`Statement`].
+//! 3. A third run is recorded again, and its report and page mark the statement.
+//!
+//! If any step has no result, the report marks the lock. The finding itself always keeps the lock's line.
+
+mod field;
+mod source;
+
+use std::any::Any;
+use std::panic::Location;
+use std::sync::Arc;
+use std::time::Duration;
+
+use grading::check::Finding;
+use grading::raft_interface::View;
+use grading::student::student;
+use labsim::record::{Event, Record, flow, probe};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+use story::Origin;
+
+use self::field::Field;
+use self::source::Access;
+pub(crate) use self::source::function_start;
+use super::result::Report;
+use super::sources;
+
+/// A critical section that changes the field which a finding is about.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Change {
+    field: Field,
+    /// What the finding adds to a statement's label, if the field's value is not wrong by itself.
+    remark: String,
+    /// The number of the event in which the section takes its lock.
+    lock_event: u64,
+    /// The number of the event that shows the change.
+    event: u64,
+    /// The time at which the section ends.
+    at: Duration,
+    /// The line that takes the lock.
+    section: String,
+    /// False if the finding is a warning that explains the run's failure.
+    is_of_failure: bool,
+}
+
+/// The statement that has made a [`Change`], or the call inside which it was made.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Statement {
+    /// The location as `file:line:column`.
+    pub(crate) place: String,
+    /// What the statement does to the field.
+    pub(crate) label: String,
+    /// True if the assignment itself may be further down, as it is after a borrow.
+    pub(crate) is_before_assignment: bool,
+    /// The line that takes the lock.
+    pub(crate) section: String,
+}
+
+impl Change {
+    /// Finds the change that `finding` is about in the critical section that the report marks for it. `finding` is the
+    /// run's failure or one of its warnings.
+    pub(crate) fn of(finding: &Finding, report: &Report, record: &Record) -> Option<Self> {
+        let (field, remark) = Field::of(finding)?;
+        let is_of_failure = report.run.finding() == Some(finding);
+        let origin = report.origin.as_ref().filter(|_| is_of_failure);
+        let section = origin.map_or(&finding.place, |origin| &origin.place).as_deref()?;
+        let is_there = |event: &Event| event.text_of("place") == Some(section);
+        let is_lock = |event: &Event| event.kind == flow::KIND && event.text_of("action") == Some("lock");
+
+        // Many sections begin at that line. The marked one is the last that its thread entered before this event.
+        let anchor = match origin {
+            Some(origin) => record.event(origin.event?)?,
+            None if is_of_failure => record.events.iter().rfind(|event| event.kind == "fail")?,
+            None => record.events.iter().find(|event| is_warning_of(event, finding))?,
+        };
+        let in_thread = || record.events.iter().filter(|event| event.thread == anchor.thread && is_there(event));
+        let lock = in_thread().rfind(|event| event.number <= anchor.number && is_lock(event))?;
+        let in_section = in_thread().skip_while(|event| event.number <= lock.number);
+        let change = in_section.take_while(|event| !is_lock(event)).find(|event| event.kind == field.event_kind())?;
+        Some(Self {
+            field,
+            remark: remark.to_owned(),
+            lock_event: lock.number,
+            event: change.number,
+            at: change.at,
+            section: section.to_owned(),
+            is_of_failure,
+        })
+    }
+
+    /// Moves the marks of `report` from the critical section of this change to `statement`.
+    pub(crate) fn mark(&self, statement: &Statement, report: &mut Report) {
+        report.statement = Some(statement.clone());
+        if self.is_of_failure {
+            let is_proven = report.origin.as_ref().is_some_and(|origin| origin.is_proven);
+            let mut origin = Origin::start(&statement.place, &statement.label, Some(self.event));
+            origin.is_proven = is_proven;
+            report.origin = Some(origin);
+        }
+
+        let steps = report.story.as_mut().map_or(&mut [][..], |story| &mut story.steps);
+        let last = steps.last().map(|step| step.event);
+        for step in steps {
+            let is_elsewhere = step.place.as_deref().is_some_and(|place| place != without_column(&self.section));
+            let states_finding = self.is_of_failure && Some(step.event) == last && step.at == self.at && !is_elsewhere;
+            if step.event == self.event || states_finding {
+                step.place = Some(without_column(&statement.place).to_owned());
+            }
+        }
+    }
+}
+
+fn is_warning_of(event: &Event, warning: &Finding) -> bool {
+    event.kind == "warning" && event.at == warning.at && event.text_of("code") == Some(warning.definition().name())
+}
+
+fn without_column(place: &str) -> &str {
+    place.rsplit_once(':').map_or(place, |(line, _)| line)
+}
+
+/// Collects the views between the writes of one critical section, while a run is repeated.
+#[derive(Clone)]
+pub(super) struct Probe {
+    change: Change,
+    samples: Arc<Mutex<Samples>>,
+}
+
+#[derive(Default)]
+struct Samples {
+    last_view: Option<View>,
+    last_at: Duration,
+    /// The lines that accessed the state just before the field's last change.
+    writers: Vec<&'static Location<'static>>,
+}
+
+impl Probe {
+    pub(super) fn new(change: &Change) -> Self {
+        Self { change: change.clone(), samples: Arc::default() }
+    }
+
+    /// Adds the probe to the current run.
+    pub(super) fn install(&self) {
+        let field = self.change.field;
+        let samples = Arc::clone(&self.samples);
+        probe::start(self.change.lock_event, move |accesses, published: &dyn Any| {
+            let Some(view) = student().view(published) else { return };
+            let mut samples = samples.lock();
+            if samples.last_view.as_ref().is_some_and(|before| field.differs(before, &view)) {
+                samples.writers = accesses.to_vec();
+            }
+            samples.last_view = Some(view);
+            samples.last_at = labsim::elapsed();
+        });
+    }
+
+    /// Returns the statement that the run has found, unless the lock's line is at least as good a mark.
+    pub(super) fn statement(&self) -> Option<Statement> {
+        let Change { field, remark, at, section, .. } = &self.change;
+        let samples = self.samples.lock();
+        let has_diverged = samples.last_at != *at;
+        let writer = samples.writers.first().filter(|_| !has_diverged)?;
+        let file = writer.file().replace('\\', "/");
+        let place = format!("{file}:{}:{}", writer.line(), writer.column());
+        // A helper with `#[track_caller]` attributes its accesses to the line that calls it.
+        let is_in_lock_line = without_column(&place) == without_column(section);
+        if course_config::layout::is_given(&file) || is_in_lock_line {
+            return None;
+        }
+
+        let text = sources::compiled_file(&file)?;
+        let access = Access::at(&String::from_utf8_lossy(&text), writer.line() as usize)?;
+        let is_exact = samples.writers.iter().all(|other| other.line() == writer.line());
+        let words = match access {
+            Access::WholeState => return None,
+            _ if !is_exact => "here or soon after",
+            Access::Borrow => "through this borrow",
+            Access::Write => "here",
+        };
+        Some(Statement {
+            place,
+            label: format!("{} {words}{remark}", field.change_in_words()),
+            is_before_assignment: access == Access::Borrow || !is_exact,
+            section: section.clone(),
+        })
+    }
+}
