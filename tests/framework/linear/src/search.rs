@@ -20,6 +20,7 @@
 //!   must have a different result than it would have had otherwise.
 //! - A read's result must start with either the current string or a string that a put could still store before the read
 //!   returns.
+//! - An append that a read has seen is placed only where it leads to a prefix of some read's result.
 
 use std::time::Instant;
 
@@ -285,11 +286,14 @@ impl Search {
     /// or need not be tried. `dangling` has the key and its earlier value if the previous operation never returned;
     /// `op` must then depend on that operation.
     fn result(&mut self, op: u32, dangling: Option<(u32, State)>) -> Option<State> {
-        let Op { key, effect, has_twins, .. } = self.plan.ops[op as usize];
+        let Op { key, effect, has_twins, is_seen, .. } = self.plan.ops[op as usize];
         if !self.is_free(op) {
             return None;
         }
         let to = self.plan.machine.apply(self.states[key as usize], effect)?;
+        if is_seen && to == NOWHERE {
+            return None;
+        }
         if let Some((dangling_key, without)) = dangling
             && (key != dangling_key || self.plan.machine.apply(without, effect) == Some(to))
         {

@@ -1,7 +1,10 @@
 //! Prepares a history's events for the search, by turning them into numbered operations and lookup tables.
 
-use super::history::Operation;
+use std::collections::BTreeSet;
+
+use super::history::{Model, Operation, Outcome};
 use super::model::{Effect, Object, State, StateMachine, Table};
+use super::written_pieces::{Piece, Writes};
 
 /// The index that means "none" in the fields that refer to an operation or a queue.
 pub(super) const NONE: u32 = u32::MAX;
@@ -58,6 +61,8 @@ pub(super) struct Op {
     /// True if another completed operation does exactly the same to the same key. The search then has to try only one
     /// of them at a time.
     pub(super) has_twins: bool,
+    /// True if the operation is an append that some get must have seen.
+    pub(super) is_seen: bool,
     /// If the operation never returned, the index in `Plan::optional` of the queue of all such operations with the same
     /// key and effect. It is `NONE` for a completed operation.
     pub(super) class: u32,
@@ -160,6 +165,7 @@ impl Plan {
                 after,
                 leads: false,
                 has_twins: false,
+                is_seen: false,
                 class: NONE,
                 queue: NONE,
                 rank: NONE,
@@ -181,6 +187,9 @@ impl Plan {
         let optional = add_optional(&mut ops, open);
         mark_twins(&mut ops);
         let key_count = keys.len();
+        if object.model == Model::KeyValue && object.initial().is_empty() {
+            mark_seen_appends(history, &mut ops, key_count);
+        }
         let (queues, origins) = queues(&machine, &mut ops, key_count);
         Self { machine, ops, returned_count, optional, key_count, queues, origins, owner }
     }
@@ -205,6 +214,37 @@ fn add_optional(ops: &mut Vec<Op>, mut open: Vec<Op>) -> Vec<OpQueue> {
         ops.push(op);
     }
     optional
+}
+
+/// Marks the appends without which the result of some get cannot be explained.
+fn mark_seen_appends(history: &[Operation], ops: &mut [Op], key_count: usize) {
+    let mut indexes_by_key = vec![Vec::new(); key_count];
+    ops.iter().for_each(|op| indexes_by_key[op.key as usize].push(op.index));
+    let mut seen = BTreeSet::new();
+    for indexes in &indexes_by_key {
+        let writes = Writes::of(history, indexes);
+        // A text that was also put may have come from that put.
+        let is_only_appended = |piece: &&Piece<'_>| writes.writers(Piece { is_put: true, ..**piece }).is_empty();
+        for text in longest_results(history, indexes) {
+            let Some(read) = writes.divide(text).ok().filter(|read| read.is_only_way) else { continue };
+            let appends = read.pieces.iter().filter(is_only_appended).filter_map(|piece| writes.writer(*piece));
+            seen.extend(appends);
+        }
+    }
+    ops.iter_mut().for_each(|op| op.is_seen = seen.contains(&op.index));
+}
+
+/// Returns the results of the gets at `indexes`, except for those with which the next get's result begins.
+fn longest_results<'a>(history: &'a [Operation], indexes: &[usize]) -> Vec<&'a str> {
+    let mut results: Vec<&str> = Vec::new();
+    for index in indexes {
+        let Outcome::Value(Some(text)) = &history[*index].outcome else { continue };
+        results.pop_if(|last| text.starts_with(*last));
+        if results.last().is_none_or(|last| !last.starts_with(&**text)) {
+            results.push(text);
+        }
+    }
+    results
 }
 
 fn mark_twins(ops: &mut [Op]) {

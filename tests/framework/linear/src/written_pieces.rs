@@ -15,7 +15,7 @@ pub(super) struct Piece<'a> {
 impl<'a> Piece<'a> {
     /// Returns the piece that an operation writes, if it is a put or an append.
     pub(super) fn of(operation: &'a Operation) -> Option<Self> {
-        match &operation.call {
+        match operation.call.plain() {
             Call::Put { value, .. } => Some(Self { text: value, is_put: true }),
             Call::Append { value, .. } => Some(Self { text: value, is_put: false }),
             _ => None,

@@ -43,6 +43,18 @@ fn judged(history: &[Operation], limits: Limits) -> Judgement {
 }
 
 #[test]
+fn appends_that_wait_for_a_long_time_are_not_tried_before_every_put() {
+    let texts = Vec::from_iter((0..30).map(|client| format!("{client},")));
+    let mut history = Vec::from_iter((0..).zip(&texts).map(|(client, text)| append(client, "k", text, client, 900)));
+    let put = Call::Put { key: "k".into(), value: "new,".into() };
+    history.push(append(50, "k", "overwritten,", 100, 101));
+    history.push(Operation { call: put, ..append(50, "k", "", 102, 103) });
+    history.push(get(50, "k", &format!("new,{}", texts.concat()), 1000, 1001));
+    let judgement = check(Model::KeyValue, &history, &Limits { steps: Some(1000), ..Limits::default() });
+    assert_eq!(judgement.verdict, Verdict::Linearizable);
+}
+
+#[test]
 fn a_history_that_exceeds_a_limit_is_unknown() {
     let broken = judged(&hard(10), Limits::default());
     assert!(matches!(broken.verdict, Verdict::Broken(_)), "{broken:?}");
