@@ -15,6 +15,7 @@ pub(crate) fn adapt(files: &mut Files, course: &Course, parts: &[&Part]) -> Resu
     for (folder, name) in BTreeSet::from_iter(parts.iter().map(|part| (&part.package, part.package_name()))) {
         let path = Path::new(folder).join("Cargo.toml");
         remove_inherited_lints(files, &path)?;
+        enable_unit_tests(files, &path)?;
         list_allowed_crates(files, &path, name, &course.hand_in.dependencies)?;
     }
     remove_inherited_lints(files, Path::new(TESTS_MANIFEST))
@@ -24,6 +25,18 @@ pub(crate) fn adapt(files: &mut Files, course: &Course, parts: &[&Part]) -> Resu
 fn remove_inherited_lints(files: &mut Files, path: &Path) -> Result<(), String> {
     let mut manifest = read(files, path)?;
     manifest.retain(|key, table| key != "lints" || table.get("workspace").is_none());
+    write(files, path, &manifest);
+    Ok(())
+}
+
+/// The repository may build a solution's unit tests in another package, but a student's unit tests run in their own crate.
+fn enable_unit_tests(files: &mut Files, path: &Path) -> Result<(), String> {
+    let mut manifest = read(files, path)?;
+    let Some(library) = manifest.get_mut("lib").and_then(Item::as_table_mut) else { return Ok(()) };
+    library.remove("test");
+    if library.is_empty() {
+        manifest.remove("lib");
+    }
     write(files, path, &manifest);
     Ok(())
 }

@@ -100,6 +100,12 @@ fn the_alias_for_docs_names_only_the_students_crates_and_their_libraries() {
 }
 
 #[test]
+fn only_the_students_own_crates_run_their_unit_tests() {
+    assert!(!text(&starter("2a"), "raft/Cargo.toml").contains("test = false"));
+    assert!(text(&starter("3a"), "raft/Cargo.toml").contains("test = false"));
+}
+
+#[test]
 fn the_help_groups_the_commands_by_audience() {
     let lab = solution();
     let help = lab.run("--help").exits(0).prints(&["for students:\n  watch ", "for debugging:\n  replay "]);
