@@ -318,7 +318,7 @@ fn a_command_has_one_full_report_at_its_end_with_any_number_of_threads() {
     for part in [
         "error[deadlock] in twice_locks: LAB_SEED=0 cargo test -p course twice_locks -- --exact\n",
         "warning[wait-under-lock] in across_sleep_locks: LAB_SEED=0 LAB_STRICT=wait-under-lock cargo test ",
-        "It fails crash_panics, drop_panics:\nerror[panic]",
+        "It appears in crash_panics, drop_panics:\nerror[panic]",
     ] {
         assert!(ending.contains(part), "{part}: {ending}");
     }

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use labsim::time::Duration;
+use testbed::check::Code;
 
 use super::RaftGroup;
 use crate::events;
@@ -30,6 +31,12 @@ impl RaftGroup {
         self.shared.watchers.lock().distrust_clock(server_id(server));
         events::drifts(self.node(server).id().0 as usize, rate_ppm);
         self.node(server).set_clock_rate(rate_ppm);
+    }
+
+    /// Has the warning `code` reported even for a server that was paused, or whose clock drifts.
+    #[doc(hidden)]
+    pub fn never_excuse(&self, code: Code) {
+        self.shared.watchers.lock().never_excuse(code);
     }
 
     /// Makes the test's own service on a server put off its next message until `duration` has passed.

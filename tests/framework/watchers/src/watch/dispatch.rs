@@ -261,6 +261,11 @@ impl Watchers {
         self.model.excuses.drifted.insert(server);
     }
 
+    /// Reports the warning `code` even for a server that was paused, or whose clock drifts.
+    pub fn never_excuse(&mut self, code: Code) {
+        self.model.excuses.exceptions.push(code);
+    }
+
     /// Calls `callback` when a server publishes another role, commit index or configuration. It runs at the end of that
     /// critical section, and must not wait or lock.
     pub fn on_change(&mut self, callback: impl Fn(usize, StateChange) + Send + Sync + 'static) {

@@ -77,7 +77,8 @@ fn why_not_removable(open: &[PendingRequest], term: Term, first: Index, removed:
     match std::iter::once(prev).chain(open.brought()).find(conflicts) {
         None => {
             let (prev, count) = (prev.index, open.terms.len());
-            format!("there was no conflict with {request} (term {asked}, prev {prev}, {count} entries)")
+            let entries = if count == 1 { "entry" } else { "entries" };
+            format!("there was no conflict with {request} (term {asked}, prev {prev}, {count} {entries})")
         }
         Some(_) if asked != term => format!("{request} was from term {asked}, but its own term was {term}"),
         Some(conflict) => format!("the first conflict with {request} was at index {}", conflict.index),

@@ -11,7 +11,7 @@ use std::time::Duration;
 use raft_interface::ServerId;
 
 use crate::student::student;
-use testbed::check::{Class, Finding};
+use testbed::check::{Class, Code, Finding};
 
 /// The servers whose timing the rule checks do not judge, or did not judge for a while.
 #[derive(Debug, Default)]
@@ -20,6 +20,8 @@ pub(super) struct TimingExcuses {
     pub(super) resumed: BTreeMap<ServerId, Duration>,
     /// The servers whose clocks have drifted.
     pub(super) drifted: BTreeSet<ServerId>,
+    /// The warnings that are reported even for these servers.
+    pub(super) exceptions: Vec<Code>,
 }
 
 impl TimingExcuses {
@@ -31,9 +33,8 @@ impl TimingExcuses {
     /// Returns true if the finding is no safety violation, and is about a time in which its server could not be punctual.
     /// That time lasts for one election timeout after a pause, since a timer that was set before may expire until then.
     pub(super) fn cover(&self, finding: &Finding) -> bool {
-        let Some(server) = finding.node.map(ServerId).filter(|_| finding.class() != Class::Safety) else {
-            return false;
-        };
+        let is_excusable = finding.class() != Class::Safety && !self.exceptions.contains(&finding.code);
+        let Some(server) = finding.node.map(ServerId).filter(|_| is_excusable) else { return false };
         let is_near = |resumed: &Duration| {
             finding.since.unwrap_or(finding.at) <= resumed.saturating_add(student().election_timeout().end)
         };

@@ -161,7 +161,7 @@ impl Quorum {
             own.by_majority(|server| voters.contains(&server) || late.arrivals.contains_key(&server))
         };
         let Some(late) = self.late.get(leader).filter(|late| late.election == term && completes_majority(late)) else {
-            return Err(finding(Code::TooFewVotes));
+            return Err(finding(Code::TooFewVotes).detail(self.earlier_votes(term, leader, &voters)));
         };
         let mut finding = finding(Code::StaleVotesCounted);
         for (voter, (asked, arrival)) in late.arrivals.iter().filter(|(voter, _)| !voters.contains(voter)) {
@@ -171,6 +171,14 @@ impl Quorum {
         // A stale vote may have been dropped, or left unread in a channel. If a valid vote came after it, a threshold that
         // is too low explains the win just as well.
         Err(finding.guess_if(late.is_last, "the candidate counts late votes from another term"))
+    }
+
+    /// Lists the servers that are not among the `voters` of `term`, but have voted for `leader` in an earlier term.
+    fn earlier_votes(&self, term: Term, leader: ServerId, voters: &BTreeSet<ServerId>) -> String {
+        let earlier = self.votes.iter().filter(|((asked, candidate), _)| *asked < term && *candidate == leader);
+        let latest = BTreeMap::from_iter(earlier.flat_map(|((asked, _), all)| all.iter().map(move |it| (it, asked))));
+        let missing = latest.into_iter().filter(|(voter, _)| !voters.contains(voter));
+        missing.map(|(voter, asked)| format!("; {voter}'s vote was for term {asked}")).collect()
     }
 
     /// Checks a server that starts an election. Reports it if it already had a majority of votes in its previous
@@ -288,6 +296,14 @@ mod tests {
 
     fn campaigns(term: Term) -> View {
         View { role: RoleName::Candidate, ..view(S0, term, &[]) }
+    }
+
+    #[test]
+    fn too_few_votes_are_shown_with_the_votes_of_earlier_terms_2a() {
+        let mut watcher = Quorum::default();
+        watcher.votes.extend([((1, S0), [S1, S2].into()), ((2, S0), [S1].into()), ((3, S0), [S2].into())]);
+        let finding = watcher.judge_new_leader(&ClusterModel::new(5), 3, S0, Duration::ZERO).unwrap_err();
+        assert!(finding.message().ends_with("including its own; S1's vote was for term 2"), "{}", finding.message());
     }
 
     #[test]

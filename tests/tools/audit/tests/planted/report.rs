@@ -123,11 +123,11 @@ impl Report {
         self
     }
 
-    /// Checks that the error, without the commands that follow it, has fewer than `lines` lines.
+    /// Checks that the error, without the lines that name and repeat its run, has fewer than `lines` lines.
     #[track_caller]
     pub(crate) fn fits_in(self, lines: usize) -> Self {
         let (_, error) = self.text.split_once("error[").unwrap();
-        let (error, _) = error.split_once("= again:").expect("the report is complete");
+        let (error, _) = error.split_once("= run:").expect("the report is complete");
         assert!(error.lines().count() < lines);
         self
     }

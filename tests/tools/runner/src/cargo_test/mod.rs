@@ -116,7 +116,7 @@ fn run_test(test: &'static LabTest) {
 
     let failed = FailedTest::new(report, execution.is_in_process());
     if failed.is_in_process && failed.report.run.process.must_exit() {
-        execution::end_process(&failed.text());
+        execution::end_process(failed.text());
     }
     drop(execution);
     closing::add_failure(failed);

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use grading::check::{Class, Finding};
+use grading::check::{Class, Code, Finding};
 use grading::suites::{self, LabTest, Registry};
 use grading::watch::{Goal, Strictness};
 
@@ -42,10 +42,24 @@ impl Rank {
     }
 }
 
+/// What identifies a problem.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Name {
+    /// The words that begin the problem's line, such as `error[two-leaders]`.
+    title: String,
+    /// What a test has expected. All missed expectations have one code, although they are unrelated.
+    expectation: Option<String>,
+}
+
+impl Name {
+    fn of(title: String, finding: &Finding) -> Self {
+        Self { title, expectation: (finding.code == Code::ExpectationMissed).then(|| finding.headline()) }
+    }
+}
+
 /// A finding that one or more tests have.
 struct Problem<T> {
-    /// The words that begin the problem's line, such as `error[two-leaders]`. They identify the problem.
-    title: String,
+    name: Name,
     /// The tests with this problem, in the order of their ranks.
     tests: Vec<Rank>,
     /// The command that shows the problem in the first of those tests.
@@ -65,14 +79,14 @@ impl<T> Problem<T> {
     }
 
     fn line(&self) -> String {
-        format!("  {} in {}: {}\n", self.title, self.test_names(), self.command)
+        format!("  {} in {}: {}\n", self.name.title, self.test_names(), self.command)
     }
 }
 
 /// Adds a test's problem to a list, which stays sorted by rank. `details` returns the problem's command and findings, and is
 /// called only if the test outranks the others with this problem.
-fn add<T>(problems: &mut Vec<Problem<T>>, title: String, rank: Rank, details: impl FnOnce() -> (String, T)) {
-    match problems.iter_mut().find(|known| known.title == title) {
+fn add<T>(problems: &mut Vec<Problem<T>>, name: Name, rank: Rank, details: impl FnOnce() -> (String, T)) {
+    match problems.iter_mut().find(|known| known.name == name) {
         Some(known) => {
             // An earlier seed of the test may have had the same warning.
             let Err(position) = known.tests.binary_search(&rank) else { return };
@@ -83,10 +97,10 @@ fn add<T>(problems: &mut Vec<Problem<T>>, title: String, rank: Rank, details: im
         }
         None => {
             let (command, first) = details();
-            problems.push(Problem { title, tests: vec![rank], command, first });
+            problems.push(Problem { name, tests: vec![rank], command, first });
         }
     }
-    problems.sort_by(|one, other| (one.tests[0], &one.title).cmp(&(other.tests[0], &other.title)));
+    problems.sort_by(|one, other| (one.tests[0], &one.name).cmp(&(other.tests[0], &other.name)));
 }
 
 /// The results of all tests so far.
@@ -114,7 +128,8 @@ impl Results {
             _ => format!("error[{}]", finding.definition()),
         };
         let command = report::test_command(run.job, report::runs_of(&failed.report), false);
-        add(&mut self.errors, title, Rank::of(run.job.case.test, finding), || (command, Arc::clone(failed)));
+        let rank = Rank::of(run.job.case.test, finding);
+        add(&mut self.errors, Name::of(title, finding), rank, || (command, Arc::clone(failed)));
     }
 
     /// Adds a passing run of the current `#[test]`.
@@ -123,7 +138,7 @@ impl Results {
         let test = run.job.case.test;
         for warning in &run.warnings {
             let code = warning.definition();
-            add(&mut self.warnings, format!("warning[{code}]"), Rank::of(test, warning), || {
+            add(&mut self.warnings, Name::of(format!("warning[{code}]"), warning), Rank::of(test, warning), || {
                 let strict = Job { strictness: Strictness::only(code), ..run.job };
                 let style = Style::for_stderr(false).under_cargo_test();
                 let text = report::warnings(passed, style, |other| other.definition() == code);
@@ -152,7 +167,7 @@ impl Results {
             return lines;
         }
         format!(
-            "Later problems, with the commands that show them:\n{lines}\nFix this one first. It fails {}:\n",
+            "Later problems, with the commands that show them:\n{lines}\nFix this error first. It appears in {}:\n",
             first.test_names()
         )
     }
@@ -163,7 +178,10 @@ impl Results {
         match self.warnings.split_first() {
             Some((first, others)) if !shows_all && !others.is_empty() => {
                 let lines = String::from_iter(others.iter().map(Problem::line));
-                format!("Later warnings, with the commands that show them:\n{lines}\n{}", first.first)
+                format!(
+                    "Later warnings, with the commands that show them:\n{lines}\nFix this warning first:\n{}",
+                    first.first
+                )
             }
             _ => self.warnings.iter().map(|warning| &*warning.first).collect(),
         }
@@ -184,8 +202,6 @@ impl Results {
 
 #[cfg(test)]
 mod tests {
-    use grading::check::Code;
-
     use super::*;
     use crate::run::Run;
 
@@ -227,7 +243,7 @@ mod tests {
         ];
         let text = results_of(&failures).before_report();
         assert!(text.contains("\n  error[commit-past-log] in rejoin_2b, count_2b: LAB_SEED=0 cargo test "), "{text}");
-        assert!(text.ends_with("Fix this one first. It fails step_commits_2b, backup_2b:\n"), "{text}");
+        assert!(text.ends_with("Fix this error first. It appears in step_commits_2b, backup_2b:\n"), "{text}");
         assert_eq!(text.lines().count(), 5, "{text}");
         for turn in 0..2 * failures.len() {
             if turn == failures.len() {
@@ -236,6 +252,18 @@ mod tests {
             failures.rotate_left(1);
             assert_eq!((results_of(&failures).before_report(), chosen(&failures)), (text.clone(), "step_commits_2b"));
         }
+    }
+
+    #[test]
+    fn different_expectations_are_different_problems() {
+        let mut results = Results::default();
+        for (test, words) in [("step_leads_2a", "a leader"), ("step_kill_2a", "silence"), ("reelection_2a", "a leader")]
+        {
+            let report = Run::sample(test, 0, Some(Finding::quoting(Code::ExpectationMissed, words))).into();
+            results.add_failure(&Arc::new(FailedTest::new(report, false)));
+        }
+        let text = results.before_report();
+        assert!(text.contains("] in step_kill_2a: ") && text.ends_with("in step_leads_2a, reelection_2a:\n"), "{text}");
     }
 
     #[test]

@@ -20,7 +20,7 @@ use super::possible_causes::explanation;
 use super::run_facts::runs_of;
 use super::run_json::{FindingFields, RunSummary};
 use super::run_report::report_of;
-use super::source_excerpt::split_place;
+use super::source_excerpt::{Excerpt, split_place};
 use super::test_command::test_command;
 use crate::run::{Job, Report, Run, TestCase, strictness};
 
@@ -390,7 +390,10 @@ impl Bug {
         notes.push(Note::verbatim("report", [command]));
         let title = &first.sentence;
         let is_warning = self.is_warning;
-        Diagnostic { is_warning, code: &self.name, title, place, source_lines, notes, ..Diagnostic::default() }
+        // Without a label, the call of `lock` would seem to be at fault.
+        let marks_lock = place.and_then(Excerpt::at).is_some_and(|excerpt| excerpt.marked[1] == "lock");
+        let label = (marks_lock && matches!(source_lines, SourceLines::Marked)).then_some(story::Origin::SECTION);
+        Diagnostic { is_warning, code: &self.name, title, place, label, source_lines, notes, ..Diagnostic::default() }
             .render(style)
     }
 

@@ -48,9 +48,14 @@ pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     earlier_warnings(run, &|warning| may_cause(run, warning))
 }
 
-/// Formats the possible causes for a report that begins with the warning `leading`.
-pub(super) fn further_causes(run: &Run, leading: Option<&Finding>) -> Vec<String> {
-    earlier_warnings(run, &|warning| may_cause(run, warning) && !is_like(warning, leading))
+/// Formats the possible causes for a report that begins with the warning `leading`. With `omits_delays`, it leaves out
+/// the warnings that something was late, which add nothing once a report marks the reason.
+pub(super) fn further_causes(run: &Run, leading: Option<&Finding>, omits_delays: bool) -> Vec<String> {
+    let is_delay = |warning: &Finding| {
+        matches!(warning.code, Code::ApplyLate | Code::RetryLate | Code::HeartbeatLate | Code::FirstHeartbeatLate)
+    };
+    let is_new = |warning: &Finding| !(is_like(warning, leading) || omits_delays && is_delay(warning));
+    earlier_warnings(run, &|warning| may_cause(run, warning) && is_new(warning))
 }
 
 /// Formats the warnings of a run that are not offered as causes, for a report that begins with the warning `leading`.
@@ -72,7 +77,9 @@ fn disrupts(run: &Run, failure: &Finding, warning: &Finding) -> bool {
     let since = failure.waited_since.unwrap_or(failure.at.saturating_sub(CHECK_DELAY_MAX));
     let is_in_group = failure.group.is_none() || failure.group == warning.group;
     let is_there = if failure.node.is_some() { is_same_server(run, failure, warning) } else { is_in_group };
-    is_due && is_expectation && is_there && warning.at >= since
+    // An index that has fallen may stay too low. Outside of steps, late replies often lower it without any harm.
+    let lasts = warning.code == Code::MatchIndexFalls && test.handout_step().is_some();
+    is_due && is_expectation && is_there && (warning.at >= since || lasts)
 }
 
 /// True if the warning can make the test of `run` fail, whichever task that test is about.
@@ -239,6 +246,8 @@ mod tests {
         assert!(!explains("step_follows_2a", Code::Thrift, 9));
         assert!(!explains("step_one_vote_2a", Code::MajorityNotUsed, 9), "counting votes is a later task");
         assert!(explains("step_leads_2a", Code::MajorityNotUsed, 9));
+        assert!(explains("step_installs_2d", Code::MatchIndexFalls, 2));
+        assert!(!explains("snapshot_basic_2d", Code::MatchIndexFalls, 2));
     }
 
     #[test]

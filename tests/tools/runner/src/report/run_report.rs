@@ -135,15 +135,18 @@ fn render(
         .chain(story.beside.iter().map(String::as_str))
         .map(str::trim);
 
+    let has_marked_origin = report.origin.as_ref().is_some_and(|origin| origin.place.is_some());
+    let causes = further_causes(&report.run, leading, has_marked_origin && !style.is_verbose);
+
     let mut notes = vec![
         Note::of("origin", report.origin.as_ref().filter(|_| place.is_none()).map(|origin| &origin.label), 0),
-        Note::of("noticed after", noticed_after.filter(|_| place.is_none() || style.is_verbose), 0),
+        Note::of("noticed after", noticed_after.filter(|_| style.is_verbose), 0),
         Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", rule_of(finding), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.definition().reason()), 0),
         Note::of("story", run_facts::steps(story), MOMENT_WIDTH),
-        Note::of("possible cause", further_causes(&report.run, leading), 2),
+        Note::of("possible cause", causes, 2),
         Note::of("guess", story.hint.as_ref().or(finding.guess.as_ref()), 0),
         servers(finding, story, place.is_some(), style),
     ];
@@ -180,13 +183,16 @@ fn mark_label(report: &Report, finding: &Finding) -> String {
     words.map_or(trust.to_owned(), |words| format!("{trust}: {words}"))
 }
 
-/// Returns the table of the servers' states. A short report has it only after a wait that no marked line explains.
+/// Returns the table of the servers' states. A short report has it only if the test has expected something of
+/// the servers, and no marked line explains why that did not happen.
 fn servers(finding: &Finding, story: &Story, has_mark: bool, style: Style) -> Note {
     let table = if story.servers.is_empty() { &finding.servers } else { &story.servers };
     if style.is_verbose {
         return Note::verbatim("servers", table);
     }
-    let is_needed = finding.waited_since.is_some() && !has_mark;
+    let is_expectation =
+        finding.waited_since.is_some() || finding.code == Code::ExpectationMissed && !story.steps.is_empty();
+    let is_needed = is_expectation && !has_mark;
     Note::verbatim("servers", table.iter().filter(|_| is_needed)).cut()
 }
 
@@ -393,7 +399,7 @@ mod tests {
             let text = full_report(&report, Style::VERBOSE);
             assert!(text.contains(expected) && text.contains("= noticed after: noticed.rs:2:1"), "{text}");
             assert!(!text.contains("--> noticed.rs"), "{text}");
-            assert_eq!(full_report(&report, Style::default()).contains("noticed.rs"), place.is_none());
+            assert!(!full_report(&report, Style::default()).contains("noticed.rs"), "that code may be correct");
         }
     }
 

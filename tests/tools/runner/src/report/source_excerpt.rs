@@ -103,13 +103,14 @@ fn printable(line: &str) -> String {
 }
 
 /// Splits `line` around the text to highlight: the word at `column`, or the whole line if there is no such column. In a
-/// statement, that word includes the path to the field.
+/// statement, that word includes the path to the field. A statement that lends the state is highlighted as a whole.
 fn marked(line: &str, column: Option<usize>, focus: Focus) -> [String; 3] {
     let is_in_word =
-        |letter: char| letter.is_alphanumeric() || letter == '_' || focus != Focus::Section && "&*.".contains(letter);
+        |letter: char| letter.is_alphanumeric() || letter == '_' || focus != Focus::Section && "*.".contains(letter);
     let is_reached =
         |start: &usize| column.is_some_and(|column| textwrap::core::display_width(&line[..*start]) + 1 >= column);
-    let (start, end) = match line.char_indices().find(|(start, _)| is_reached(start)) {
+    let first = line.char_indices().find(|(start, _)| is_reached(start));
+    let (start, end) = match first.filter(|(_, letter)| focus == Focus::Section || *letter != '&') {
         Some((start, first)) => {
             let word = line[start..].split(|letter| !is_in_word(letter)).next();
             (start, start + word.unwrap_or_default().len().max(first.len_utf8()))
@@ -140,6 +141,8 @@ mod tests {
         for (file, place, word) in rows {
             assert_eq!(Excerpt::within(file, place).as_ref().map(|excerpt| &*excerpt.marked[1]), word, "{place}");
         }
+        let call = Excerpt::focused(b"fn f() {\n  advance(&mut s);\n}", "a.rs:2:11", Focus::Above).unwrap();
+        assert_eq!(call.marked[1], "advance(&mut s);");
         let cut = Excerpt::within(long.as_bytes(), "a.rs:1:1001").expect("it has that line");
         assert!(cut.marked.concat().len() < 2 * LINE_CHARS_MAX);
         assert_eq!(Excerpt::at("raft/src/no_such_file.rs:1:1"), None);

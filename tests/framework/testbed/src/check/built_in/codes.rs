@@ -183,7 +183,7 @@ codes! {
         "{node} kept entries {subject}[ at {at}]|, but |they followed entry {index} of term {actual}, and its \
          snapshot ends in term {expected}";
     AppliedPastCommit = "applied-past-commit", Some(Rule::AllServers1), Safety, Safety,
-        "{node} applied index {actual}[ at {at}], but its commit index was only {expected}";
+        "{node}'s last applied index was {actual}[ at {at}], but its commit index was only {expected}";
     AppliedWithOtherTerm = "applied-with-other-term", Some(Rule::AllServers1), Safety, Safety,
         "{node} delivered index {index} to its service with term {actual}[ at {at}]|, but |that log entry is from \
          term {expected}";
@@ -264,8 +264,8 @@ codes! {
     CommitWithoutMajority = "commit-without-majority", Some(Rule::Leaders4), Safety, Safety,
         FEW_COPIES;
     CommitOfOldTerm = "commit-of-old-term", Some(Rule::Leaders4), Safety, Safety,
-        "leader {node} committed index {index} in term {term}[ at {at}]|, but |a majority had acknowledged only up \
-         to entry {subject} of term {actual}";
+        "leader {node} committed index {index} in term {term}[ at {at}]|, but |a majority had acknowledged no \
+         entry of that term, only up to entry {subject} of term {actual}";
     AppliedWithoutMajority = "applied-without-majority", Some(Rule::Leaders4), Safety, Safety,
         "{actual} servers applied index {index}, although a majority cannot have stored it";
     DiskInconsistent = "disk-inconsistent", Some(Rule::Persistent), Safety, PromisedBeforePersisted,
@@ -330,8 +330,8 @@ codes! {
     TermNotSaved = "term-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
         "{node} told {peer} that its term was {term}[ at {at}]|, but |after a crash it would have {subject}";
     VoteNotSaved = "vote-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} told {peer} that it voted for S{actual} in term {term}[ at {at}]|, but |after a crash it would \
-         have {subject}";
+        "{node} sent {peer} a message that relies on its vote for S{actual} in term {term}[ at {at}]|, but |after a \
+         crash it would have {subject}";
     EntryNotSaved = "entry-not-saved", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
         "{node} told {peer} that it had entry {index} of term {expected}[ at {at}]|, but |after a crash it would \
          have {subject}";

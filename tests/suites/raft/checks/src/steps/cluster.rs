@@ -8,7 +8,7 @@
 //! Most steps only set up a situation and check that the servers make progress. The watchers check safety. Warnings do
 //! not fail a step, so a step needs its own check to reject a bug for which the watchers only report a warning.
 //!
-//! The watchers report no warnings for a server whose clock has ever been changed, or whose service was recently
+//! The watchers report almost no warnings for a server whose clock has ever been changed, or whose service was recently
 //! stalled. A step that is meant to trigger a warning needs a phase with a server that is affected by neither.
 
 use std::collections::BTreeMap;
@@ -109,6 +109,8 @@ impl State {
 impl<'a> Cluster<'a> {
     /// Starts the servers of `lab`. The `rules` apply from the very first message.
     pub(super) fn start(lab: &'a Lab, rules: &[(Route, Fate)]) -> Self {
+        // A step changes the clock of every leader that it chooses, and this warning can explain why that leader is stuck.
+        lab.never_excuse(Code::MatchIndexFalls);
         let state = Arc::new(Mutex::new(State { rates_ppm: vec![0; lab.count()], ..State::default() }));
         let (shared, weak, group) = (Arc::clone(&state), lab.downgrade(), lab.layout().clone());
         lab.network().observe(move |message| {

@@ -40,7 +40,7 @@ fn the_debugger_stops_at_the_mark_of_a_stall() {
 #[ignore = "needs gdb and lldb, and builds the workspace with bugs"]
 fn the_debugger_stops_at_the_marked_statement() {
     let workspace = Workspace::with("commits-past-request");
-    workspace.report("adversary_2b --seed 0");
+    workspace.report("step_catches_up_2b --seed 0");
     for debugger in ["gdb", "lldb"] {
         let session = workspace.debug(debugger, &[], &[]);
         assert!(session.contains("state.commit_index = "), "{debugger}");

@@ -115,8 +115,10 @@ fn endless_retries_are_marked_in_the_function_with_the_loop() {
 #[ignore = "builds the workspace with bugs"]
 fn the_report_of_a_message_storm_follows_its_verdict_and_has_a_small_record() {
     let arguments = "rejoin_2b --seed 0 --no-shrink";
-    Report::of_long_run("resends-at-once", arguments).says("error[message-storm]").says("= story: ");
+    Report::of_long_run("resends-at-once", arguments)
+        .says("too long to record completely")
+        .marks_in("answered", ".lock()");
     let workspace = Workspace::with("resends-at-once");
     let output = workspace.report(arguments);
-    assert!(output.contains("failed with error[message-storm]; preparing the report"));
+    assert!(output.contains("failed with error[no-progress]; preparing the report"));
 }

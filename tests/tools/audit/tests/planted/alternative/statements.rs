@@ -8,7 +8,7 @@ const ASSIGNMENT: &str = "state.commit_index = ";
 #[test]
 #[ignore = "builds the workspace with bugs"]
 fn an_assignment_through_the_guard_is_marked_in_the_report_and_in_its_story() {
-    Report::of("commits-past-request", "adversary_2b --seed 0")
+    Report::of("commits-past-request", "step_catches_up_2b --seed 0")
         .marks_in("append_entries", ASSIGNMENT)
         .says("the commit index changes here")
         .ends_story_at_mark();
@@ -25,9 +25,9 @@ fn the_page_marks_the_statement_and_the_json_keeps_the_line_of_the_lock() {
     };
     let first_place = |json: &str| json.split("\"place\":\"").nth(1).unwrap().split('"').next().unwrap().to_owned();
 
-    let json = workspace.report("adversary_2b --seed 0 --json");
+    let json = workspace.report("step_catches_up_2b --seed 0 --json");
     assert!(source_at(&first_place(&json)).contains(".lock()"));
-    workspace.lab("replay adversary_2b --seed 0 --html statement.html".split(' '));
+    workspace.lab("replay step_catches_up_2b --seed 0 --html statement.html".split(' '));
     let page = std::fs::read_to_string(workspace.folder().join("statement.html")).unwrap();
     let (_, excerpts) = page.split_once("\"excerpts\":").unwrap();
     assert!(source_at(&first_place(excerpts)).contains(ASSIGNMENT));
@@ -43,7 +43,7 @@ fn a_change_inside_a_method_is_marked_at_its_call() {
 #[test]
 #[ignore = "builds the workspace with bugs"]
 fn a_reborrow_of_the_whole_state_keeps_the_mark_on_the_lock() {
-    Report::of("always-truncates", "backup_2b --seed 0").marks_in("append_entries", ".lock()");
+    Report::of("always-truncates", "adversary_2b --seed 0").marks_in("append_entries", ".lock()");
 }
 
 #[test]

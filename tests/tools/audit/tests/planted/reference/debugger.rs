@@ -88,7 +88,7 @@ fn a_debugger_stops_at_the_marked_line_and_does_not_change_the_run() {
         let report = workspace.report(run);
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("it's a \"run\" $HOME.run");
-        std::fs::copy(words_after(&report, "cargo lab debug ")[0], &file).unwrap();
+        std::fs::copy(words_after(&report, "= again: cargo lab run ")[0], &file).unwrap();
         let file = file.to_str().unwrap();
 
         check_session(&workspace, "gdb", file, field, &report);

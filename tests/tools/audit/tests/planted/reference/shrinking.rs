@@ -129,7 +129,7 @@ fn a_report_is_of_a_small_run_and_each_command_takes_its_file() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
+fn a_rare_safety_violation_costs_half_of_the_part_and_its_report_fits_one_screen() {
     let student = Student::with_bug();
     let parts = [
         "a safety violation, which caps a part at 50%",
@@ -144,7 +144,9 @@ fn a_rare_safety_violation_costs_half_of_the_part_and_fits_one_screen() {
     let points: u32 = tests::suites::all().filter(|test| test.part.name == "2b").map(|test| test.points).sum();
     let half = format!(" {:.1}/{points} ", f64::from(points) / 2.0);
     assert!(text.lines().any(|line| line.starts_with("total") && line.contains(&half)), "{text}");
-    assert!(text.lines().count() <= 40 && text.lines().all(|line| line.len() <= 80), "{text}");
+    let (report, card) = text.split_once("\n\n").expect("the score card follows the report");
+    assert!(report.lines().count() <= 40 && card.lines().count() <= 10, "{text}");
+    assert!(text.lines().all(|line| line.len() <= 80), "{text}");
     assert!(text.contains("again: cargo lab run target/lab/adversary_2b-0.run\n"), "{text}");
 }
 

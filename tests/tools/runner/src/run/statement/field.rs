@@ -44,7 +44,8 @@ impl Field {
             CommitPastLog | FollowerCommitsFirst | CommitAfterGap | CommitOfConflict | CommitOfOtherEntry
             | CommandCommittedDiffers | LeaderCommitsOtherEntry | CommitIndexFalls
             | CommitOfOldTerm | CommitByNextIndex | CommitWithoutMajority | CommitByStaleReplies | CommitUnjustified
-            | OwnUnsavedEntryCounted | CommitNotDurable => (Self::CommitIndex, ""),
+            | CommitNotDurable => (Self::CommitIndex, ""),
+            OwnUnsavedEntryCounted => (Self::CommitIndex, ", but the code that added the entry has not saved it"),
             AppliedIndexFalls | AppliedPastCommit => (Self::AppliedIndex, ""),
             MatchIndexTooHigh | MatchIndexFalls | StaleMatchIndex
             | CommittedEntriesCounted | UnstoredSnapshotCounted => (Self::MatchIndex(finding.peer?), ""),
