@@ -268,6 +268,12 @@ fn a_failure_that_ends_the_process_does_not_blame_a_parallel_test() {
 }
 
 #[test]
+fn a_failure_that_ends_the_process_lists_the_earlier_failures() {
+    let output = run_plainly("crash_panics exit_endings --test-threads=1 --nocapture").exits(FAILED);
+    assert_eq!(output.stderr.matches(" in crash_panics: LAB_SEED=0 cargo test ").count(), 1, "{output}");
+}
+
+#[test]
 fn the_last_line_after_a_death_names_the_run() {
     for name in programs(UnderCargo::Dies).map(|program| program.test.name) {
         let output = run(&cli(), name);

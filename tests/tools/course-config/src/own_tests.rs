@@ -80,6 +80,11 @@ impl TestTarget {
         })
     }
 
+    /// Returns true if the program may run a `LabTest` in a `#[should_panic]` test.
+    pub fn may_expect_failure(&self) -> bool {
+        self.source.contains("cargo_test_of") && self.source.contains("should_panic")
+    }
+
     /// Returns true if the program may run a `LabTest` with this name.
     pub fn may_define_lab_test(&self, name: &str) -> bool {
         let spellings = [format!("\"{name}\""), format!("fn {name}(")];

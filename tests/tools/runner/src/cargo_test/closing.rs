@@ -7,6 +7,7 @@ use std::io::Write;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, LazyLock};
 
+use course_config::own_tests::TestTarget;
 use parking_lot::Mutex;
 use plumbing::test_arguments::TestArguments;
 
@@ -53,6 +54,11 @@ pub(super) fn add_pass(passed: &Report) {
 
 /// Adds the failure of the current `#[test]`. Its report is printed now if every test gets one.
 pub(super) fn add_failure(failed: FailedTest) {
+    // Only the harness knows whether a test was meant to fail, and then it hides the test's output.
+    let is_own = !is_of_course(failed.report.run.job.case.test);
+    if is_own && own_test::targets().iter().any(TestTarget::may_expect_failure) {
+        return print!("{}", failed.text());
+    }
     let failed = Arc::new(failed);
     let mut results = RESULTS.lock();
     results.add_failure(&failed);
@@ -71,10 +77,18 @@ fn reports_each_test() -> bool {
     options::is_verbose() || options::is_read_by_program() || !*IS_ARRANGED
 }
 
+/// Prints one line for each problem so far, because a running test is about to end the process.
+pub(super) fn list_earlier_failures() {
+    let lines = RESULTS.try_lock().map_or(String::new(), |mut results| std::mem::take(&mut *results).error_lines());
+    if !lines.is_empty() {
+        report::to_stderr(&format!("\nProblems of other tests, with the commands that show them:\n{lines}\n"));
+    }
+}
+
 fn close() {
     // A test that ends the process reports itself.
     if running_tests() > 0 {
-        return;
+        return list_earlier_failures();
     }
     // The exiting thread may have lost its thread-local data already.
     match exit_hook::MAY_START_WORK.then(|| std::thread::Builder::new().spawn(print_results)) {

@@ -38,7 +38,8 @@ pub(super) struct Execution {
 
 impl Execution {
     pub(super) fn start(test: &'static LabTest) -> Self {
-        let may_use_worker = is_of_course(test) && !options::is_watched() && !options::measures_coverage();
+        let may_use_worker =
+            is_of_course(test) && !options::is_watched() && !options::measures_coverage() && options::has_watchdog();
         let worker = own_pool(test).filter(|_| may_use_worker);
         Self { test, worker, crash_reporter: CrashReporter::start() }
     }
@@ -94,7 +95,9 @@ impl Execution {
 
     fn run(&mut self, job: Job) -> Report {
         self.crash_reporter.begins(job, None);
-        if let Some(report) = self.worker.as_mut().and_then(|worker| worker.run_seed(job)) {
+        // A worker has no verdict if the machine has starved or killed it.
+        let in_worker = self.worker.as_mut().and_then(|worker| worker.run_seed(job));
+        if let Some(report) = in_worker.filter(|report| !report.run.is_unknown()) {
             return report;
         }
         self.worker = None;
@@ -170,6 +173,7 @@ fn introduce_uncaptured_output() {
 
 /// Prints `why` to standard error, past the harness's output capture, and exits the process.
 pub(super) fn end_process(why: &str) -> ! {
+    closing::list_earlier_failures();
     let lost = if options::is_live() { "" } else { "  any captured output is lost; use --nocapture to see it\n" };
     report::to_stderr(&format!(
         "{why}{lost}  this failure ended the test process, so the remaining tests did not run\n"

@@ -65,6 +65,11 @@ pub(super) fn measures_coverage() -> bool {
     variable("LLVM_PROFILE_FILE").is_some()
 }
 
+/// Returns false if the user has turned off the limits on real time, which a worker would still have.
+pub(super) fn has_watchdog() -> bool {
+    variable("LAB_WATCHDOG").is_none_or(|value| value != "off")
+}
+
 /// Returns true if a program, such as an editor, reads the harness's output and shows it for each test.
 pub(super) fn is_read_by_program() -> bool {
     let line = Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned())).join("=");

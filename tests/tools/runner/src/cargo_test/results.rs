@@ -159,6 +159,10 @@ impl Results {
         self.errors.first().map(|problem| &problem.first)
     }
 
+    pub(super) fn error_lines(&self) -> String {
+        self.errors.iter().map(Problem::line).collect()
+    }
+
     /// Returns the lines that precede the report of the first failure: one for each other problem, and a heading.
     pub(super) fn before_report(&self) -> String {
         let Some((first, others)) = self.errors.split_first() else { return String::new() };

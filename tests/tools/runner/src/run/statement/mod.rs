@@ -135,8 +135,8 @@ pub(super) struct Probe {
 struct Samples {
     last_view: Option<View>,
     last_at: Duration,
-    /// The lines that accessed the state just before the field's last change.
-    writers: Vec<&'static Location<'static>>,
+    /// For each change of the field, the lines that accessed the state just before it.
+    changes: Vec<Vec<&'static Location<'static>>>,
 }
 
 impl Probe {
@@ -152,7 +152,7 @@ impl Probe {
             let Some(view) = student().view(published) else { return };
             let mut samples = samples.lock();
             if samples.last_view.as_ref().is_some_and(|before| field.differs(before, &view)) {
-                samples.writers = accesses.to_vec();
+                samples.changes.push(accesses.to_vec());
             }
             samples.last_view = Some(view);
             samples.last_at = labsim::elapsed();
@@ -164,7 +164,12 @@ impl Probe {
         let Change { field, remark, at, section, .. } = &self.change;
         let samples = self.samples.lock();
         let has_diverged = samples.last_at != *at;
-        let writer = samples.writers.first().filter(|_| !has_diverged)?;
+        let writers = samples.changes.last().filter(|_| !has_diverged)?;
+        let writer = writers.first()?;
+        // If several statements change the field, any of them may be the wrong one.
+        if samples.changes.iter().any(|other| other.first() != Some(writer)) {
+            return None;
+        }
         let file = writer.file().replace('\\', "/");
         let place = format!("{file}:{}:{}", writer.line(), writer.column());
         // A helper with `#[track_caller]` attributes its accesses to the line that calls it.
@@ -175,17 +180,18 @@ impl Probe {
 
         let text = sources::compiled_file(&file)?;
         let access = Access::at(&String::from_utf8_lossy(&text), writer.line() as usize)?;
-        let is_exact = samples.writers.iter().all(|other| other.line() == writer.line());
+        let is_exact = writers.iter().all(|other| other.line() == writer.line());
         let words = match access {
             Access::WholeState => return None,
             _ if !is_exact => "here or soon after",
+            Access::WriteOrBorrow => "here or soon after",
             Access::Borrow => "through this borrow",
             Access::Write => "here",
         };
         Some(Statement {
             place,
             label: format!("{} {words}{remark}", field.change_in_words()),
-            is_before_assignment: access == Access::Borrow || !is_exact,
+            is_before_assignment: access != Access::Write || !is_exact,
             section: section.clone(),
         })
     }

@@ -12,6 +12,8 @@ const BORROWS: [&str; 6] = ["= &mut ", "in &mut ", "match &mut ", "ref mut ", "_
 pub(super) enum Access {
     /// The line assigns a field, or calls a function that does.
     Write,
+    /// The line calls a function that may assign the field, or may leave that to its result or to a closure.
+    WriteOrBorrow,
     /// The line borrows a field, which later lines assign.
     Borrow,
     /// The line passes the whole state to code that could be anywhere, so it says less than the lock's line.
@@ -23,7 +25,7 @@ impl Access {
     pub(super) fn at(source: &str, number: usize) -> Option<Self> {
         let lines = Vec::from_iter(source.lines());
         let row = number.checked_sub(1)?;
-        let code = lines.get(row)?.split("//").next()?.trim();
+        let code = &statement_up_to(lines.get(..=row)?);
         let function = function_start(&lines, row).map_or(String::new(), |start| lines[start..=row].join(" "));
         let signature = function.split('{').next()?;
 
@@ -33,8 +35,22 @@ impl Access {
         }
         let is_binding = BINDINGS.iter().any(|start| code.starts_with(start));
         let is_borrow = BORROWS.iter().any(|word| code.contains(word)) || !code.contains('(');
-        Some(if is_binding && is_borrow || lends_state { Self::Borrow } else { Self::Write })
+        if is_binding && is_borrow || lends_state {
+            return Some(Self::Borrow);
+        }
+        let has_closure = code.contains(", |") || code.contains("(|");
+        Some(if is_binding || has_closure { Self::WriteOrBorrow } else { Self::Write })
     }
+}
+
+/// Returns the code of the last of `lines`, preceded by the earlier lines of the same statement.
+fn statement_up_to(lines: &[&str]) -> String {
+    let mut codes = lines.iter().rev().map(|line| line.split("//").next().unwrap_or_default().trim());
+    let last = codes.next();
+    let earlier = codes.take_while(|code| !code.is_empty() && !code.ends_with([';', '{', '}', ',']));
+    let mut parts = Vec::from_iter(last.into_iter().chain(earlier));
+    parts.reverse();
+    parts.join(" ")
 }
 
 /// Returns the position of the line that begins the function around the line at `row`.
@@ -61,6 +77,9 @@ fn calls_parameter(code: &str, signature: &str) -> bool {
 /// Returns true for a statement such as `let state = &mut *guard;`.
 fn reborrows_state(code: &str) -> bool {
     let Some((_, value)) = code.trim_end_matches(';').rsplit_once("= ") else { return false };
+    if value.starts_with('(') && value.contains("&mut *") {
+        return true; // A tuple contains the reborrow.
+    }
     let guard = value.strip_prefix("&mut ").or_else(|| value.strip_suffix(".deref_mut()"));
     guard.is_some_and(|guard| guard.starts_with('*') && guard.ends_with(')') || !guard.contains(['.', '[']))
 }
@@ -73,7 +92,8 @@ mod tests {
     use super::*;
 
     fn access(signature: &str, line: &str) -> Access {
-        Access::at(&format!("impl Raft {{\n    {signature} {{\n        {line}\n    }}\n}}"), 3).unwrap()
+        let source = format!("impl Raft {{\n    {signature} {{\n        {line}\n    }}\n}}");
+        Access::at(&source, 2 + line.lines().count()).unwrap()
     }
 
     #[test]
@@ -81,13 +101,19 @@ mod tests {
         for line in [
             "s.commit = last.index;",
             "s.log.truncate(index); // let t = &mut *s;",
-            "let won = s.count_vote(peer);",
             "step_down(&mut s, term);",
             "advance(&mut *s);",
             "s.peers.get_mut(&peer).unwrap().matched = last;",
             "s.learn(peer);",
         ] {
             assert_eq!(access("fn handle(&self, learn: impl FnOnce(&mut State))", line), Access::Write, "{line}");
+        }
+    }
+
+    #[test]
+    fn a_call_with_a_result_or_a_closure_may_only_lead_to_the_assignment() {
+        for line in ["let won = s.count_vote(peer);", "let state = s.as_state();", "with(&mut s, |state| {"] {
+            assert_eq!(access("fn handle(&self)", line), Access::WriteOrBorrow, "{line}");
         }
     }
 
@@ -115,6 +141,8 @@ mod tests {
             ("fn handle(&self)", "let State { log, commit, .. } = &mut *guard;"),
             ("fn handle(&self)", "let s: &mut State = &mut guard;"),
             ("fn handle(&self)", "let s = guard.deref_mut();"),
+            ("fn handle(&self)", "let s =\n&mut *guard;"),
+            ("fn handle(&self)", "let (s, end) = (&mut *guard, args.end());"),
         ] {
             assert_eq!(access(signature, line), Access::WholeState, "{line}");
         }
