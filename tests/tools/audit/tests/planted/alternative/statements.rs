@@ -48,6 +48,14 @@ fn a_reborrow_of_the_whole_state_keeps_the_mark_on_the_lock() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
+fn two_statements_that_change_the_field_keep_the_mark_on_the_lock() {
+    let report =
+        Workspace::with("commit-index-reset").report("swarm_2b --seeds 1 --no-shrink --strict=commit-index-falls");
+    assert!(report.contains("error[commit-index-falls]") && !report.contains("the commit index changes"));
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
 fn a_helper_that_calls_a_closure_keeps_the_mark_on_the_lock() {
     Report::of("half-commits", "step_commits_2b --seed 0").marks_in("answered", ".lock()");
 }

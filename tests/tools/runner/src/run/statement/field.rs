@@ -11,6 +11,7 @@ const UNSAVED: &str = ", without a save in time";
 pub(super) enum Field {
     Term,
     Role,
+    /// A new vote. A new term may clear the old one just before.
     Vote,
     /// A vote that was already given.
     GivenVote,
@@ -92,7 +93,7 @@ impl Field {
         match self {
             Self::Term => before.term != after.term,
             Self::Role => before.role != after.role,
-            Self::Vote => before.voted_for != after.voted_for,
+            Self::Vote => after.voted_for.is_some() && before.voted_for != after.voted_for,
             Self::GivenVote => before.voted_for.is_some() && before.voted_for != after.voted_for,
             Self::RemovedEntries => after.changed_from.max(after.base.index + 1) <= before.last.index,
             Self::AddedEntries => !after.changed.is_empty(),
