@@ -138,9 +138,12 @@ fn render(
     let has_marked_origin = report.origin.as_ref().is_some_and(|origin| origin.place.is_some());
     let causes = further_causes(&report.run, leading, has_marked_origin && !style.is_verbose);
 
+    // The line at which a check has failed may be correct, so it is shown only for want of any other.
+    let has_location = place.is_some() || story.steps.iter().any(|step| step.place.is_some());
+
     let mut notes = vec![
         Note::of("origin", report.origin.as_ref().filter(|_| place.is_none()).map(|origin| &origin.label), 0),
-        Note::of("noticed after", noticed_after.filter(|_| style.is_verbose), 0),
+        Note::of("noticed after", noticed_after.filter(|_| !has_location || style.is_verbose), 0),
         Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", rule_of(finding), 0),
@@ -399,7 +402,7 @@ mod tests {
             let text = full_report(&report, Style::VERBOSE);
             assert!(text.contains(expected) && text.contains("= noticed after: noticed.rs:2:1"), "{text}");
             assert!(!text.contains("--> noticed.rs"), "{text}");
-            assert!(!full_report(&report, Style::default()).contains("noticed.rs"), "that code may be correct");
+            assert_eq!(full_report(&report, Style::default()).contains("noticed.rs"), place.is_none());
         }
     }
 
