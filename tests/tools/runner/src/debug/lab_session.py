@@ -130,7 +130,7 @@ class Session(ABC):
         arguments = [*self.plan["arguments"], f"--stop={stop['moment']}"]
         if not self.launch(arguments, stops=True):
             return "The run ended before this moment. Check it with `cargo lab run --check-determinism`."
-        if stop["section"] and not self.enter_section(*stop["section"], stop["statement"]):
+        if stop["section"] and not self.enter_section(stop["section"], stop["statement"]):
             # The thread never gets that far, so show it where it takes the lock.
             self.launch(arguments, stops=True)
         threads = self.threads()
@@ -147,7 +147,7 @@ class Session(ABC):
     def own_frames(self) -> list[Frame]:
         return [frame for frame in self.frames() if self.is_own(frame.path)]
 
-    def enter_section(self, file: str, line: int, statement: tuple[str, int] | None) -> bool:
+    def enter_section(self, section: tuple[str, int], statement: tuple[str, int] | None) -> bool:
         """Runs from inside `lock` to `statement`, or to the section's start. Returns false if the run ends first."""
         own = self.own_frames()
         holder = next((frame for frame in own if not frame.returns_guard()), None)
@@ -159,6 +159,7 @@ class Session(ABC):
             return self.run_thread_to(target, anywhere_on_line=True)
         if not self.run_thread_to(holder, anywhere_on_line=False):
             return False
+        file, line = section
         marked = next((frame for frame in own if frame.path.match(file) and frame.line == line), holder)
         if marked.index > holder.index and re.search(r"\|[\w :&]+\|", marked.source()):
             # A helper has taken the lock, and the critical section is the closure on the marked line.
