@@ -43,9 +43,9 @@ pub(crate) struct Arrived {
 
 impl Arrival {
     pub(crate) fn new(call: CallId, leg: Leg, bytes: Vec<u8>) -> Self {
-        let CallId { caller, server, method, nth, .. } = call;
+        let CallId { method, nth, .. } = call;
         let is_reply = leg == Leg::Reply;
-        let (from, to) = if is_reply { (server, caller) } else { (caller, server) };
+        let (from, to) = call.ends(leg);
         // Each call reserves three message numbers, one for each `Leg`.
         Self { from, to, method, is_reply, bytes, number: 3 * nth + leg as u64, is_changed: false, is_lost: false }
     }

@@ -36,9 +36,14 @@ impl CallId {
         Stream::new(labsim::seed().unwrap_or_default(), name, self.pair_id(), self.nth)
     }
 
+    /// Returns the sender and the receiver of a message.
+    pub(crate) fn ends(self, leg: Leg) -> (Node, Node) {
+        if leg == Leg::Reply { (self.server, self.caller) } else { (self.caller, self.server) }
+    }
+
     /// Asks the link whether it drops, delays or duplicates the given message. Only requests can be duplicated.
     pub(crate) fn fate_on_link(self, leg: Leg) -> Fate {
-        let (from, to) = if leg == Leg::Reply { (self.server, self.caller) } else { (self.caller, self.server) };
+        let (from, to) = self.ends(leg);
         links::send_as(from, to, leg == Leg::Request, &|| self.describe(leg))
     }
 

@@ -44,27 +44,15 @@ impl Deadline {
     }
 
     /// Waits for a message to arrive: first for `delay`, then for as long as the link is held. If the deadline expires
-    /// first, stops early and returns false.
+    /// first, stops early and returns false. Calls `on_hold` if the link is held.
     #[inline]
-    pub(crate) fn wait_for_arrival(self, from: Node, to: Node, delay: Duration) -> bool {
+    pub(crate) fn wait_for_arrival(self, from: Node, to: Node, delay: Duration, on_hold: &dyn Fn()) -> bool {
         if !delay.is_zero() {
             let is_in_time = self.sleep(delay);
             if !is_in_time {
                 return false;
             }
         }
-        if links::is_instant(from, to) {
-            return true;
-        }
-        self.wait_for_release(from, to)
-    }
-
-    /// Waits for as long as the link is held. If the deadline expires first, stops early and returns false.
-    fn wait_for_release(self, from: Node, to: Node) -> bool {
-        let Some(deadline) = self.0 else {
-            links::wait_until_released(from, to);
-            return true;
-        };
-        links::is_released_before(from, to, deadline)
+        links::is_instant(from, to) || links::wait_while_held(from, to, self.0, on_hold)
     }
 }

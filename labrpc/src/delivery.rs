@@ -4,6 +4,7 @@
 //! waits while the request is in transit, and `spawn_handler` starts a thread on the server. The reply returns through
 //! a channel to `call.rs`, which decides whether it reaches the caller.
 
+use std::panic::Location;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -15,7 +16,8 @@ use labsim::{links, record, thread};
 
 use crate::arrival_faults::Arrived;
 use crate::call_id::{CallId, Leg};
-use crate::call_trace::{CallTrace, LossCause};
+use crate::call_trace::CallTrace;
+use crate::cause::Cause;
 use crate::network_state::{NetworkState, Server};
 use crate::observe::{CallPhase, Message};
 use crate::packet::Packet;
@@ -43,8 +45,9 @@ pub(crate) enum RequestStatus {
 }
 
 impl Delivery {
-    /// Sends `request` so that it arrives after `delay + link_delay`. If `duplicate_link_delay` is set, also sends a
-    /// copy, which runs the handler a second time.
+    /// Sends `request` so that it arrives after `delay + link_delay`. If `duplicate` is set, also sends a copy, which
+    /// runs the handler a second time. It has the layer that makes the copy, and the copy's own `link_delay`.
+    #[track_caller]
     pub(crate) fn start(
         network: &Arc<NetworkState>,
         call: CallId,
@@ -52,15 +55,16 @@ impl Delivery {
         request: Packet,
         delay: Duration,
         link_delay: Duration,
-        duplicate_link_delay: Option<Duration>,
+        duplicate: Option<(Cause, Duration)>,
     ) -> Self {
         // The request and its duplicate share one channel, and the caller uses only the first response.
         let (reply_tx, reply_rx) = channel::bounded(1);
         let Packet { bytes: args, trace, .. } = request;
         let network = Arc::downgrade(network);
         let request = Box::new(Request { call, network, args, leg: Leg::Request, is_changed: false, reply_tx, trace });
-        if let Some(link_delay) = duplicate_link_delay {
-            spawn_carrier(Box::new(request.duplicate()), delay + link_delay);
+        if let Some((layer, link_delay)) = duplicate {
+            let trace = request.trace.duplicate(layer, delay + link_delay, Location::caller());
+            spawn_carrier(Box::new(request.duplicate(trace)), delay + link_delay);
         }
         if links::is_instant(call.caller, call.server) {
             // The link neither delays nor holds messages, so skip the carrier thread and start the handler's thread
@@ -118,12 +122,12 @@ impl Request {
         let _ = self.reply_tx.try_send(Response::Reply(reply));
     }
 
-    fn duplicate(&self) -> Self {
-        let Self { call, network, args, reply_tx, trace, .. } = self;
+    fn duplicate(&self, trace: CallTrace) -> Self {
+        let Self { call, network, args, reply_tx, .. } = self;
         let network = Weak::clone(network);
         let args = args.clone();
         let reply_tx = reply_tx.clone();
-        Self { call: *call, network, args, leg: Leg::Duplicate, is_changed: false, reply_tx, trace: trace.duplicate() }
+        Self { call: *call, network, args, leg: Leg::Duplicate, is_changed: false, reply_tx, trace }
     }
 }
 
@@ -133,15 +137,12 @@ fn spawn_carrier(request: Box<Request>, delay: Duration) {
     thread::spawn_off_node("message", move || {
         let CallId { caller, server, .. } = request.call;
         links::travel(delay);
-        links::wait_until_released(caller, server);
+        links::wait_while_held(caller, server, None, &|| request.trace.record_hold(request.leg));
 
-        // Look up the server only now, because it may have restarted while the request was in transit. If there is no
-        // live server, dropping the request records the loss.
-        let server = request.network.upgrade().and_then(|network| network.server(server));
-        if let Some(server) = server
-            && server.is_alive()
-        {
-            spawn_handler(&server, Duration::ZERO, request);
+        // Look up the server only now, because it may have restarted while the request was in transit.
+        match request.network.upgrade().and_then(|network| network.server(server)) {
+            Some(server) if server.is_alive() => spawn_handler(&server, Duration::ZERO, request),
+            _ => request.trace.record_loss(Cause::ServerGone),
         }
     });
 }
@@ -153,7 +154,7 @@ fn spawn_handler(server: &Arc<Server>, delay: Duration, mut request: Box<Request
         // The node may have crashed and restarted since the service was looked up. This thread then belongs to the new
         // incarnation, which must not run the old one's handlers.
         if !server.is_alive() {
-            return request.trace.record_loss(LossCause::Crashed);
+            return request.trace.record_loss(Cause::ServerGone);
         }
 
         // Arrival faults may drop or corrupt the request before the server sees it.
@@ -161,7 +162,7 @@ fn spawn_handler(server: &Arc<Server>, delay: Duration, mut request: Box<Request
         let arrived = network.apply_arrival_faults(request.call, request.leg, std::mem::take(&mut request.args));
         drop(network); // A blocked handler must not keep the network alive.
         let Some(Arrived { bytes: args, is_changed }) = arrived else {
-            return request.trace.record_loss(LossCause::Dropped);
+            return request.trace.record_loss(Cause::ArrivalFault);
         };
         request.is_changed = is_changed;
         request.trace.record_request_arrival(args.len());
@@ -190,14 +191,14 @@ impl ReplySink for Request {
     fn refuse(self: Box<Self>, why: String) {
         // Unless a fault corrupted the arguments, the caller and the handler disagree on their type, which is a bug.
         assert!(self.is_changed, "{why}");
-        self.trace.record_loss(LossCause::Dropped);
+        self.trace.record_loss(Cause::Corrupted);
     }
 
     fn abandon(self: Box<Self>) {
         // Notify the caller only if the server dropped the responder during normal operation. The caller detects a
         // crash through its periodic checks instead.
         if Node::current() == Some(self.call.server) && !record::is_dying() && !std::thread::panicking() {
-            self.trace.record_loss(LossCause::Dropped);
+            self.trace.record_loss(Cause::Abandoned);
             let _ = self.reply_tx.try_send(Response::Abandoned);
         }
     }

@@ -68,7 +68,9 @@
 //! | `arrival_faults.rs` | faults that modify or drop an arriving message |
 //! | `diversion.rs` | dropping, delaying or duplicating one specific message |
 //! | `unreliable.rs` | the delays and losses of an unreliable network |
+//! | `cause.rs` | what can lose, delay or duplicate a message |
 //! | `call_trace.rs` | the events recorded for a call |
+//! | `no_reply.rs` | why and when a call fails |
 //! | `network_state.rs` | a network's servers, settings and counters |
 //! | `deadline.rs` | call timeouts |
 //! | `packet.rs` | an encoded message in transit |
@@ -86,6 +88,7 @@ mod arrival_faults;
 mod call;
 mod call_id;
 mod call_trace;
+mod cause;
 mod client_end;
 mod codec;
 mod compat;
@@ -96,6 +99,7 @@ mod diversion;
 mod error;
 mod network;
 mod network_state;
+mod no_reply;
 mod observe;
 mod packet;
 mod route;

@@ -1,23 +1,15 @@
 //! An encoded request or reply in transit. When a packet arrives or is lost, it records the corresponding event.
 
-use std::time::Duration;
-
 use crate::call_id::CallId;
-use crate::call_trace::{CallTrace, LossCause};
+use crate::call_trace::CallTrace;
+use crate::cause::Cause;
+use crate::no_reply::{NoReply, Wait};
 
 pub(crate) struct Packet {
     pub(crate) bytes: Vec<u8>,
     /// True if this is the empty reply that a server sends for an unknown method.
     pub(crate) is_refusal: bool,
     pub(crate) trace: CallTrace,
-}
-
-/// The reason why a call produced no reply.
-pub(crate) enum NoReply {
-    /// The server has no such method.
-    Refused,
-    /// The request or the reply was lost. The caller has to wait this much longer before its call fails.
-    LostAfter(Duration),
 }
 
 impl Packet {
@@ -27,9 +19,10 @@ impl Packet {
     }
 
     /// Records the loss and discards the packet. Always returns an error, which makes the call fail after `wait`.
-    pub(crate) fn lose(self, cause: LossCause, wait: Duration) -> Result<Self, NoReply> {
+    #[track_caller]
+    pub(crate) fn lose(self, cause: Cause, wait: Wait) -> Result<Self, NoReply> {
         self.trace.record_loss(cause);
-        Err(NoReply::LostAfter(wait))
+        Err(NoReply::lost(cause, wait))
     }
 
     /// Records that this reply reached the caller. Returns the reply, or an error if the server refused the call.

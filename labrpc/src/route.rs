@@ -3,7 +3,6 @@
 use std::panic::Location;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
 use labsim::node::Node;
 use labsim::{links, record, sync};
@@ -16,8 +15,9 @@ use crate::codec::{decode_message, decode_reply, encode_message};
 use crate::deadline::Deadline;
 use crate::error::CallError;
 use crate::network_state::NetworkState;
+use crate::no_reply::{Lost, NoReply};
 use crate::observe::{CallPhase, Message};
-use crate::packet::{NoReply, Packet};
+use crate::packet::Packet;
 
 /// The caller, server and network behind a simulated `ClientEnd`, plus a count of the calls between the two nodes.
 #[derive(Clone, Debug)]
@@ -35,8 +35,8 @@ enum CallOutcome<R> {
     Replied(R),
     /// The call fails immediately.
     Failed(CallError),
-    /// The request or reply was lost. The call fails with `CallError::Lost` after this additional wait.
-    LostAfter(Duration),
+    /// The request or reply was lost. The call fails with `CallError::Lost` after an additional wait.
+    Lost(CallId, Lost),
 }
 
 impl Route {
@@ -55,8 +55,9 @@ impl Route {
         match self.try_call(method, args, deadline, Location::caller()) {
             CallOutcome::Replied(reply) => Ok(reply),
             CallOutcome::Failed(error) => Err(error),
-            CallOutcome::LostAfter(wait) => {
-                deadline.sleep(wait);
+            CallOutcome::Lost(id, lost) => {
+                let is_in_time = deadline.sleep(lost.wait());
+                lost.record(id, !is_in_time);
                 Err(CallError::Lost)
             }
         }
@@ -77,13 +78,14 @@ impl Route {
         let result = match self.try_call(method, args, Deadline::NEVER, site) {
             CallOutcome::Replied(reply) => Ok(reply),
             CallOutcome::Failed(error) => Err(error),
-            CallOutcome::LostAfter(wait) => {
+            CallOutcome::Lost(id, lost) => {
                 // A partitioned leader can have hundreds of threads waiting here. If it crashes, returning from
                 // those threads is much faster than unwinding them.
-                let is_alive = links::travel_unless_killed(wait);
+                let is_alive = links::travel_unless_killed(lost.wait());
                 if !is_alive {
                     return;
                 }
+                lost.record(id, false);
                 Err(CallError::Lost)
             }
         };
@@ -139,7 +141,7 @@ impl Route {
                 record_unknown_method(&network, id, site);
                 CallOutcome::Failed(CallError::Refused)
             }
-            Err(NoReply::LostAfter(wait)) => CallOutcome::LostAfter(wait),
+            Err(NoReply::Lost(lost)) => CallOutcome::Lost(id, lost),
         }
     }
 }

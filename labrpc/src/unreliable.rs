@@ -11,15 +11,15 @@ use labsim::decision::Kind;
 use crate::call_id::{CallId, Leg};
 
 /// An unreliable network delays a request by less than this many milliseconds.
-const REQUEST_DELAY_MS: u64 = 27;
+pub(crate) const REQUEST_DELAY_MS: u64 = 27;
 /// The probability that an unreliable network loses a request. A reply is lost with the same probability.
-const LOSS_PROBABILITY: f64 = 0.1;
+pub(crate) const LOSS_PROBABILITY: f64 = 0.1;
 /// The probability that a reply is held back for a long time, if the network's `long_reordering` is on.
-const REORDER_PROBABILITY: f64 = 2.0 / 3.0;
+pub(crate) const REORDER_PROBABILITY: f64 = 2.0 / 3.0;
 /// The minimum delay of a reordered reply, in milliseconds.
-const REORDER_MS_MIN: u64 = 200;
+pub(crate) const REORDER_MS_MIN: u64 = 200;
 /// The upper limit, in milliseconds, of the additional random delay of a reordered reply.
-const REORDER_MS: u64 = 2000;
+pub(crate) const REORDER_MS: u64 = 2000;
 
 /// How long a message is delayed, and whether it is lost.
 #[derive(Clone, Copy, Default)]

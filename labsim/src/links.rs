@@ -211,24 +211,28 @@ pub fn travel_unless_killed(duration: Duration) -> bool {
 /// Blocks while the link's `held` flag is set. Call this before delivering a message.
 #[track_caller]
 pub fn wait_until_released(from: Node, to: Node) {
-    let wait = |world: &World| {
-        let mut checking = gate(world).checking.lock();
-        while world.links.with_link(from.id(), to.id(), |link| link.held) {
-            gate(world).released.wait(&mut checking);
-        }
-    };
-    record::quietly(|| dispatch::on_world(wait));
+    wait_while_held(from, to, None, &|| ());
 }
 
 /// Like [`wait_until_released`], but gives up at `deadline`. Returns false if the link is still held at that point.
 #[must_use = "a message on a link that is still held must not be delivered"]
 #[track_caller]
 pub fn is_released_before(from: Node, to: Node, deadline: Instant) -> bool {
+    wait_while_held(from, to, Some(deadline), &|| ())
+}
+
+/// Like [`is_released_before`], but the deadline is optional. Calls `on_hold` each time that it finds the link held.
+#[doc(hidden)]
+#[track_caller]
+pub fn wait_while_held(from: Node, to: Node, deadline: Option<Instant>, on_hold: &dyn Fn()) -> bool {
     let wait = |world: &World| {
         let mut checking = gate(world).checking.lock();
         while world.links.with_link(from.id(), to.id(), |link| link.held) {
-            if gate(world).released.wait_until(&mut checking, deadline).timed_out() {
-                return false;
+            on_hold();
+            match deadline {
+                None => gate(world).released.wait(&mut checking),
+                Some(deadline) if gate(world).released.wait_until(&mut checking, deadline).timed_out() => return false,
+                Some(_) => {}
             }
         }
         true

@@ -26,13 +26,12 @@ const PAGES: [&str; 9] = [
 ];
 
 /// The example programs whose output the documentation quotes, each with its crate.
-const EXAMPLES: [(&str, &str); 9] = [
+const EXAMPLES: [(&str, &str); 8] = [
     ("fairness", "labsim"),
     ("crash", "labsim"),
     ("echo", "labrpc"),
     ("failures", "labsim"),
     ("lost_update", "labsim"),
-    ("one_call", "labrpc"),
     ("step_cost", "labsim"),
     ("streams", "labsim"),
     ("unwinding", "labsim"),

@@ -13,6 +13,7 @@
 //! | `misuse_messages.rs` | calling with a lock held, unknown methods and wrong types |
 //! | `isolation_and_leaks.rs` | memory isolation between nodes, and cleanup after a run |
 //! | `recorded_events.rs` | the events recorded for each call |
+//! | `explanations.rs` | what the record says about each way to lose, delay or duplicate a message |
 //! | `determinism.rs` | reproducible runs and independent random streams |
 //! | `fault_shrinking.rs`, `fault_effects.rs` | removing faults by shrinking, and user-defined faults |
 //! | `nonblocking_calls.rs` | `call_then` and `method_later` |
@@ -23,6 +24,7 @@
 mod crashes;
 mod delays_and_losses;
 mod determinism;
+mod explanations;
 mod fault_effects;
 mod fault_shrinking;
 mod handlers;

@@ -2,7 +2,7 @@
 "use strict";
 const assert = require("node:assert/strict");
 const fs = require("node:fs");
-const { count, drawn, eventsOfKind, press, text } = require("./reader.js");
+const { count, drawn, eventsOfKind, press, text, texts } = require("./reader.js");
 
 const theViolatedRuleIsSelected = async (page) => {
   assert.match(await text(page, "#steps li:last-child .now"), /withdraws its vote|has no vote in that term/);
@@ -98,7 +98,11 @@ const aMessageSaysWhatTheNetworkDid = async (page, file, address) => {
   }
   const cuts = (await eventsOfKind(page, "cut")).filter(({ number }) => number < found.cut);
   assert.ok(cuts.length < 2 * 4, "a partition of five servers cuts at least four links in both directions");
-  assert.match(await text(page, "#about"), /lost: the link is cut .* some links are cut/);
+  assert.match(await text(page, "#about"), /lost: the link from S\d to S\d is cut .* some links are cut/);
+  assert.match(await text(page, "#life"), /^Call \d+.*stage 1: .*link: the (request|reply) is lost, because .*call\.rs:\d+.*returns Lost.*The handler/);
+  await press(page, "i");
+  assert.match(await text(page, "#what-if-help"), /^This message is lost because the link from S\d to S\d is cut\. That is not a random loss/);
+  assert.equal(await page.locator("#what-if-lines").isVisible(), false);
 };
 
 const eventsAreFilteredAndEntriesNamed = async (page) => {
@@ -163,6 +167,29 @@ const aShrunkRunOffersTheWholeRun = async (page) => {
   assert.equal(await page.locator("#fate").isVisible(), false);
 };
 
+// `call_commands.rs` has found that the message arrives once the decision with this name is deleted.
+const aShrunkRunOffersItsFileWithoutALoss = async (page, file, address) => {
+  const { event, name } = JSON.parse(fs.readFileSync(new URL(address.replace(/html$/, "json"))));
+  await page.goto(`${address}#event=${event}&heartbeats`);
+  await page.locator("#ask").click();
+  assert.match(await text(page, "#what-if-help"), /drops 10% of all messages\. To see the run without this loss/);
+  const saved = await page.evaluate(() => readRun(JSON.parse(document.getElementById("run").textContent)).header.run);
+  const offered = new Set((await text(page, "#what-if-lines")).split("\n"));
+  assert.deepEqual(saved.split("\n").filter((line) => !offered.has(line)).map((line) => /\[(.*)\]$/.exec(line)?.[1]), [name]);
+};
+
+const labelsDescribeTheArrowsBesideThem = async (page) => {
+  const [labels, beside] = await page.evaluate(() => {
+    const { beats, messages } = drawnOf(readRun(JSON.parse(document.getElementById("run").textContent)));
+    const isBeside = ({ event }) => messages.some(({ sent }) => sent.leg === "request" && sent.from === event.from && Math.abs(sent.at - event.at) < 500);
+    return [beats.flatMap((count) => count.labels), beats.filter(isBeside).length];
+  });
+  assert.equal(beside, 0, "no count of hidden messages stands at the start of an arrow");
+  assert.ok(labels.length > 0 && labels.every((label) => label.includes("hidden")), `${labels}`);
+  await press(page, "Home");
+  assert.ok((await texts(page, "#picture .saying")).includes("asks for a vote"), "a request is labelled without zooming");
+};
+
 const aPauseIsDrawn = async (page) => {
   await page.locator("#steps button", { hasText: "is paused" }).click();
   assert.equal(await count(page, "#picture rect.paused"), 1);
@@ -200,6 +227,8 @@ const uses = [
   ...["test", "own", "swarm", "clients"].map((name) => [`red/what-if-${name}.html`, aMessageOffersItsLines]),
   ["red/what-if-markup.html", theLinesOfAFileStayText],
   ["red/what-if-shrunk.html", aShrunkRunOffersTheWholeRun],
+  ["red/what-if-loss.html", aShrunkRunOffersItsFileWithoutALoss],
+  ["backup_2b.html", labelsDescribeTheArrowsBesideThem],
   ["red/what-if-own.html", aPauseIsDrawn],
   ["red/warning.html", aWarningIsMarked],
   ["red/waits.html", thePossibleCauseComesFirst],

@@ -11,7 +11,7 @@ use labsim::record::{Event, Record, Value};
 use serde::Serialize;
 
 /// The framework's kinds of events that the page shows, or needs to reconstruct the servers' states.
-const SHOWN: [&str; 42] = [
+const SHOWN: [&str; 43] = [
     "append",
     "applied",
     "apply",
@@ -32,6 +32,7 @@ const SHOWN: [&str; 42] = [
     "invoke",
     "link",
     "loss",
+    "no_reply",
     "note",
     "order",
     "pause",
@@ -83,7 +84,12 @@ const ALWAYS_SHOWN: [&str; 14] = [
 ];
 /// The fields of the framework's events that are not written to the HTML page. `kind` is among them because a finding's
 /// field of that name would clash with the kind of its event.
-const LEFT_OUT: [&str; 13] = [
+const LEFT_OUT: [&str; 18] = [
+    "decided_at",
+    "delay_us",
+    "delays",
+    "duplicate_hold",
+    "hold",
     "waker",
     "stack",
     "provided",
@@ -161,12 +167,13 @@ enum Causes {
     Several(Vec<u64>),
 }
 
-/// An array with the value of one field for each event of one kind. If all values are strings, it holds their indexes
-/// in the string table.
+/// An array with the value of one field for each event of one kind. If all values are strings or all are lists of
+/// strings, it holds their indexes in the string table.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Column<'a> {
     Texts { texts: Vec<Option<usize>> },
+    Lists { lists: Vec<Option<Vec<usize>>> },
     Values(Vec<Option<&'a Value>>),
 }
 
@@ -259,7 +266,7 @@ fn outside_groups(record: &Record, header: &serde_json::Value, shown: &[&Event])
         name.rsplit_once('S').map(|(group, _)| group)
     };
     let is_outside = |event: &&&Event| match event.kind {
-        "send" | "deliver" | "loss" | "duplicate" => group_of(event, "from") != group_of(event, "to"),
+        "send" | "deliver" | "loss" | "duplicate" | "no_reply" => group_of(event, "from") != group_of(event, "to"),
         kind => matches!(kind, "invoke" | "result"),
     };
     shown.iter().filter(is_outside).map(|event| event.number).collect()
@@ -303,6 +310,16 @@ fn column<'a>(values: Vec<Option<&'a Value>>, strings: &mut Strings<'a>) -> Colu
         Value::Shared(text) => Some(&**text),
         _ => None,
     };
+    let list = |value: &'a Value| match value {
+        Value::List(items) => items.iter().map(text).collect::<Option<Vec<_>>>(),
+        _ => None,
+    };
+    if values.iter().flatten().all(|value| list(value).is_some()) {
+        let mut places = |list: Vec<&'a str>| list.into_iter().map(|text| strings.place(text)).collect();
+        return Column::Lists {
+            lists: values.into_iter().map(|value| value.and_then(list).map(&mut places)).collect(),
+        };
+    }
     if values.iter().flatten().any(|value| text(value).is_none()) {
         return Column::Values(values);
     }

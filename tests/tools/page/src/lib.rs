@@ -14,10 +14,11 @@
 //! | `scripts/columns.js`, `groups.js`, `parties.js` | Build the columns, contents and headers for named groups |
 //! | `scripts/lab_hooks.js` | Defines the extension points for lab scripts |
 //! | `scripts/calls.js`, `followed_call.js` | Trace a client call, its attempts and the related lab events |
-//! | `scripts/about.js` | Describes a message or a mark in the diagram |
+//! | `scripts/arrow_labels.js` | Chooses the arrows that have room for a label |
+//! | `scripts/about.js`, `call_life.js` | Describe a message or a mark in the diagram, and the RPC of a message |
 //! | `scripts/states.js`, `story.js`, `locks.js`, `overview.js`, `events.js` | Render the panels around the diagram |
 //! | `scripts/source.js` | Shows the student's source lines |
-//! | `scripts/what_if.js` | Generates a scenario file that drops or delays a message |
+//! | `scripts/what_if.js` | Generates a file that drops, delays or restores a message |
 //! | `scripts/tracks.js`, `timers.js`, `flights.js` | Track nodes, links, election timers and messages for the player |
 //! | `scripts/pace.js`, `seats.js` | Decide when the player shows each event and where it draws each node |
 //! | `scripts/scene.js`, `stage.js`, `roster.js` | Compute a player frame, and render its SVG and the servers' logs |
@@ -39,7 +40,7 @@ use self::event_packing::pack;
 const FRAME: &str = include_str!("page.html");
 const STYLE: &str = concat!(include_str!("page.css"), include_str!("player.css"));
 /// The page's JavaScript sources, in dependency order.
-const SCRIPTS: [&str; 30] = [
+const SCRIPTS: [&str; 32] = [
     include_str!("scripts/data.js"),
     include_str!("scripts/fold.js"),
     include_str!("scripts/marks.js"),
@@ -49,7 +50,9 @@ const SCRIPTS: [&str; 30] = [
     include_str!("scripts/groups.js"),
     include_str!("scripts/axis.js"),
     include_str!("scripts/about.js"),
+    include_str!("scripts/arrow_labels.js"),
     include_str!("scripts/draw.js"),
+    include_str!("scripts/call_life.js"),
     include_str!("scripts/locks.js"),
     include_str!("scripts/states.js"),
     include_str!("scripts/parties.js"),

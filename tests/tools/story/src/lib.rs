@@ -7,9 +7,10 @@
 //! | Module | Purpose | Uses |
 //! |---|---|---|
 //! | [`events`] | Decodes, links and describes events, and reads and writes event files | |
+//! | `rpcs` | Follows each RPC from its request to its result | `events` |
 //! | `facts` | Answers questions about a run, such as where an entry came from | `events` |
 //! | `walk` | Tells the story of a broken rule, and finds its origin | `facts` |
-//! | `stall` | Finds what is blocked, what repeats and what is silent while a run makes no progress | `facts` |
+//! | `stall` | Finds what is blocked, what repeats and what is silent while a run makes no progress | `facts`, `rpcs` |
 //! | `explain` | Explains deadlocks, timeouts, timers, traffic and panics | `walk` |
 //! | `overview` | Describes a run as a whole: its faults, its servers and its highlights | `facts` |
 //! | `assembly.rs` | Combines these into a story | all |
@@ -32,6 +33,7 @@ mod facts;
 mod findings;
 mod origin;
 mod overview;
+mod rpcs;
 mod stall;
 mod story;
 #[cfg(test)]
@@ -44,6 +46,7 @@ pub use self::origin::Origin;
 pub use self::overview::diagram_labels::labelled;
 pub use self::overview::fault_summary::{between_faults, repairs};
 pub use self::overview::run_divergence::{diff, first_effect};
+pub use self::rpcs::{explain_call, write_calls};
 use self::story::step;
 pub use self::story::{Fact, Field, LockOrder, NamedLock, Relation, Step, Story, stepped};
 #[doc(hidden)]

@@ -5,6 +5,8 @@ mod adversary_with_cluster_settings;
 mod blocked_threads;
 mod bug_files;
 mod build_consistency;
+mod call_commands;
+mod call_explanations;
 mod changed_paths;
 mod copied_file_freshness;
 mod course_file;

@@ -9,6 +9,9 @@ const whyLost = {
   cut: "the link is cut", crashed: "a server has crashed", lost: "the network is unreliable", late: "the caller stopped waiting",
 };
 
+// Older recordings have only a word for the cause.
+const reasonOf = ({ reason, why }) => reason ?? whyLost[why] ?? why;
+
 // A message that takes this many microseconds has waited: an unreliable network alone takes less.
 const SLOW = 50000;
 
@@ -29,7 +32,7 @@ const aboutMessage = (run, message) => {
     sent.says,
   ];
   const arrives = (event, at) => `${at > 0 ? "a copy " : ""}arrives after ${((event.at - sent.at) / 1000).toFixed(1)} ms${event.overtaken ? ", overtaken by a later message" : ""}`;
-  const fates = [...arrived.map(arrives), ...losses.map(({ why }) => `lost: ${whyLost[why] ?? why}`)];
+  const fates = [...arrived.map(arrives), ...losses.map((loss) => `lost: ${reasonOf(loss)}`)];
   const what = [`${sent.method} ${sent.leg}`, ...contents.filter(Boolean)].join(", ");
   return `${nameOf(run, sent.from)} to ${nameOf(run, sent.to)}: ${what}; ${fates.join("; ") || "still in flight when the run ended"}`;
 };

@@ -62,7 +62,7 @@ const readRun = (packed) => {
       const { row } = table;
       table.row += 1;
       for (const [name, column] of table.columns) {
-        const value = column.texts ? text(column.texts[row]) : column[row];
+        const value = column.texts ? text(column.texts[row]) : column.lists ? (column.lists[row]?.map(text) ?? null) : column[row];
         if (value !== null) event[name] = value;
       }
     }

@@ -108,6 +108,11 @@ const pictureOf = (run, drawn, axis, colour) => {
     return add("rect", { ...shape, fill: bar.look === "down" ? hatched(fill, 1) : fill });
   };
 
+  // In a storm, words about each arrival would hide the lines. The first zoom shows all of them.
+  const isNotable = ({ sent, arrived }, event) => [sent, ...arrived].some(({ number }) => stepOf.has(number)) || event !== arrived[0] || event.at - sent.at >= SLOW;
+  // Named groups choose their own words.
+  const roomy = drawn.columns ? new Set() : roomyArrowsOf(drawn, axis, (message, event) => isNotable(message, event) && fateOf(message, event) !== "");
+
   const drawMessage = (add, columnX, message) => {
     const { sent, arrived, losses: [lost] } = message;
     const towards = drawn.columnOf(sent.to) > drawn.columnOf(sent.from) ? 1 : -1;
@@ -123,19 +128,18 @@ const pictureOf = (run, drawn, axis, colour) => {
       const slope = Math.atan2(endY - y, endX - x);
       const corner = (turn) => `${endX - 8 * Math.cos(slope + turn)} ${endY - 8 * Math.sin(slope + turn)}`;
       add("path", { class: "arrow", style, d: `M${endX} ${endY}L${corner(0.42)}L${corner(-0.42)}Z` });
-      // In a storm these words would hide the lines: the first zoom shows all of them.
-      const fate = axis.stretch > 1.5 || isStep || event !== arrived[0] || event.at - sent.at >= SLOW ? fateOf(message, event) : "";
-      const words = [(axis.stretch > 1.5 || message.hasWords || (fate && message.words)) && (message.words ?? sayingOf(event)), fate].filter(Boolean).join(", ");
-      // In the last gap between two columns or halfway between two parties, and near the end of a long line.
-      const gaps = message.words ? 1 : Math.max(1, Math.abs(drawn.columnOf(sent.to) - drawn.columnOf(sent.from)));
-      const share = Math.min(0.5 / gaps, 120 / (endY - y));
+      const fate = axis.stretch > 1.5 || isNotable(message, event) ? fateOf(message, event) : "";
+      const words = [(axis.stretch > 1.5 || roomy.has(event) || message.hasWords || (fate && message.words)) && (message.words ?? sayingOf(event)), fate].filter(Boolean).join(", ");
+      // Between two parties, the label is halfway.
+      const share = labelShare(message.words ? 1 : Math.abs(drawn.columnOf(sent.to) - drawn.columnOf(sent.from)), endY - y);
       if (words) add("text", { class: "saying", x: endX + (x - endX) * share, y: endY + (y - endY) * share - 5 }, words);
     }
     if (arrived.length > 0) return;
     const [endX, endY] = [x + 28 * towards, y + 9];
     add("path", { class: `${names} lost`, d: `M${x} ${y}L${endX} ${endY}` });
     add("path", { class: "reach", d: `M${x} ${y}L${endX + 5 * towards} ${endY}` });
-    if (message.hasWords) add("text", { class: `saying ${towards > 0 ? "after" : "before"}`, x: endX + 9 * towards, y: endY + 4 }, `${message.words}${lost ? ", lost" : ""}`);
+    const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : roomy.has(sent) && `${sayingOf(sent)} to ${nameOf(run, sent.to)}`;
+    if (words) add("text", { class: `saying ${towards > 0 ? "after" : "before"}`, x: endX + 9 * towards, y: endY + 4 }, words);
     else if (lost && axis.stretch > 1.5) add("text", { class: "saying", x: endX + 30 * towards, y: endY + 4 }, lost.why);
     const cross = `M${endX - 4} ${endY - 4}l8 8m0 -8l-8 8`;
     const tip = `M${endX} ${endY}l${-7 * towards} -6m${7 * towards} 6l${-8 * towards} 2`;

@@ -1,7 +1,7 @@
 // All events, as lines that can be searched.
 
 const ROW = 20;
-const HIDDEN = new Set(["number", "at", "node", "thread", "kind", "causes", "place", "digest", "digests", "finding", "label", "labels", "joins", "sentence"]);
+const HIDDEN = new Set(["number", "at", "node", "thread", "kind", "causes", "place", "digest", "digests", "finding", "label", "labels", "joins", "sentence", "life", "conclusion", "reason"]);
 
 const nodeOf = (run, event) => {
   const node = event.target ?? event.server ?? event.node;

@@ -12,6 +12,8 @@ const start = () => {
   let view, drawn, axis, geometry, picture, drawStates, drawOverview;
   // The name of the group that is open only because the chosen event lies inside it.
   let revealed;
+  // The event that the reader has reached by following the story. The story explains it, so its call is not shown.
+  let told;
 
   const measure = (width = scroll.clientWidth, isOnPaper = false) => {
     geometry = geometryOf(run, drawn, width, isOnPaper);
@@ -87,6 +89,7 @@ const start = () => {
       player.cancel();
       if (mayOpen && drawn.columns) reveal(event, step >= 0);
       Object.assign(chosen, { event: number, step, after });
+      showLife(run, view.play || number === told ? undefined : event);
       show(number);
       showStory(chosen);
       showCall(drawn.followed, chosen);
@@ -97,7 +100,11 @@ const start = () => {
       writeAddress(chosen, view, playback);
       draw();
     },
-    step: (at, mayOpen) => steps[at] && choose.event(steps[at].event, at, mayOpen),
+    step: (at, mayOpen) => {
+      if (!steps[at]) return;
+      told = steps[at].event;
+      choose.event(told, at, mayOpen);
+    },
     next: (by) => {
       player.pause();
       const near = by > 0 ? steps.findIndex(({ event }) => event > chosen.event) : steps.findLastIndex(({ event }) => event < chosen.event + (chosen.after ?? 0));
@@ -218,6 +225,7 @@ const start = () => {
   scroll.addEventListener("click", (event) => {
     if (event.detail > 1) return showEvents(chosen.event);
     const [call, words] = [callAt(run, run.eventOf(eventUnder(event))), wordsUnder(event)];
+    told = undefined;
     choose.event(eventUnder(event) || axis.eventAt(event.clientY - scroll.getBoundingClientRect().top + scroll.scrollTop), undefined, false);
     if (call && call !== drawn.followed) change({ call: call.invoke.number });
     if (words) document.getElementById("about").textContent = words;

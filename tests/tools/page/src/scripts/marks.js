@@ -57,6 +57,9 @@ const messagesOf = (run, clients = new Map()) => {
   return [...messages.values()];
 };
 
+// The requests that a server sends within this many microseconds belong to one round.
+const ROUND = 1000;
+
 // Of the messages, those to draw, and the heartbeats that are only counted.
 const sorted = (run, named, all, ofClient) => {
   const led = effective(run);
@@ -66,6 +69,12 @@ const sorted = (run, named, all, ofClient) => {
   const isRequest = ({ sent }) => sent.method === "AppendEntries" && sent.leg === "request";
   // A client asks one server after the other until one accepts its call.
   const idle = new Set(all.filter((message) => (isRequest(message) || ofClient(message)) && !calls.has(callOf(message))).map(callOf));
+  // A round is drawn completely or not at all. Otherwise, the count of its heartbeats would stand beside its other arrows.
+  const roundOf = ({ sent }, offset = 0) => `${sent.from} ${Math.floor(sent.at / ROUND) + offset}`;
+  const rounds = new Set(all.filter((message) => message.sent.leg === "request" && !idle.has(callOf(message))).map((message) => roundOf(message)));
+  for (const message of all.filter(isRequest)) {
+    if ([-1, 0, 1].some((offset) => rounds.has(roundOf(message, offset)))) idle.delete(callOf(message));
+  }
   return {
     messages: all.filter((message) => !idle.has(callOf(message))),
     heartbeats: all.filter((message) => idle.has(callOf(message)) && isRequest(message)),
@@ -234,10 +243,9 @@ const counted = (run, heartbeats, marks, messages, cuts) => {
     const all = `${count} ${what}${count === 1 ? "" : "s"}`;
     // Within a group, a server goes by its short name.
     const to = `to ${[...group.missed].sort((a, b) => a - b).map((node) => nameOf(run, node).split("/").at(-1)).join(" ")}`;
-    // A number stays, that something was lost, and for whom.
-    const labels = lost === 0 ? [all, `${count} ${what === "heartbeat" ? "beat" : "msg"}${count === 1 ? "" : "s"}`]
-      : lost < count ? [`${all}, ${lost} ${to} lost`, `${lost} of ${count} lost, ${to}`, `${lost}/${count} \u00d7 ${to}`]
-      : [`${all}, only ${to}, lost`, `${all} ${to}, lost`, `${count} ${to} lost`, `${count} \u00d7 ${to}`];
+    // Even the shortest form says that the messages are not drawn, and who has missed some.
+    const labels = lost === 0 ? [`${all} hidden`, `${count} hidden`]
+      : [`${all} hidden, ${lost} ${to} lost`, `${count} hidden, ${lost} ${to} lost`, `${count} hidden, \u00d7 ${to}`];
     return { ...group, labels };
   });
 };

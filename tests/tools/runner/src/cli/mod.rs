@@ -6,6 +6,7 @@
 mod course_commands;
 mod debug;
 mod diff;
+mod event_log;
 mod explain;
 mod harm;
 mod history;

@@ -2,26 +2,26 @@
 //!
 //! When `lab replay` is given a file of recorded events, it displays them without rerunning the test.
 
-use std::borrow::Cow;
 use std::fs::File;
-use std::io::{BufReader, BufWriter, ErrorKind, Write};
+use std::io::{BufReader, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use clap::{Args, ValueEnum};
+use clap::Args;
 use guide::stub::Stub;
 use labsim::node::NodeId;
 use labsim::record::Record;
 use labsim::shrink::RunFile;
 
+use super::event_log::{Log, LogOptions, print_record};
 use super::run_selector::RunSelector;
 use super::{exit_code, print, workspace};
 use crate::report::{self, Style};
 use crate::run::logger_detection::Logging;
 use crate::run::paths::page_of;
-use crate::run::{Report, ScenarioFile, logger, provided_code, variable};
+use crate::run::{Report, ScenarioFile, logger, variable};
 use grading::suites::Registry;
-use story::events::{LogFormat, find_server, read_ndjson, topology, why, write_log};
+use story::events::{LogFilter, find_server, read_ndjson, topology, why};
 
 /// Replay one run and record its events.
 #[derive(Args)]
@@ -37,44 +37,11 @@ pub(super) struct Replay {
     /// Open the run page in a browser. It is saved in target/lab unless you pass --html
     #[arg(long)]
     open: bool,
-    /// Print the recorded events in this format. The report goes to standard error
-    #[arg(long, value_enum)]
-    log: Option<Log>,
+    #[command(flatten)]
+    log: LogOptions,
     /// Print a detailed report for a failure or warning
     #[arg(short, long)]
     verbose: bool,
-}
-
-/// The format in which `--log` prints a run's events.
-#[derive(Clone, Copy, ValueEnum)]
-enum Log {
-    /// Print each event's time in milliseconds, topic, server and text, as expected by MIT's log coloring scripts
-    Dslogs,
-    /// Print events in columns: number, seconds, node, kind, thread and text
-    Short,
-}
-
-impl Log {
-    fn print(self, record: &Record) -> Result<(), String> {
-        let format = match self {
-            Self::Dslogs => LogFormat::Dslogs,
-            Self::Short => LogFormat::Short,
-        };
-        let mut shown = Cow::Borrowed(record);
-        if record.events.iter().any(provided_code::is_hidden_note) {
-            shown.to_mut().events.retain(|event| !provided_code::is_hidden_note(event));
-        }
-        print_record(|out| write_log(format, &shown, out))
-    }
-}
-
-/// Lets `write` print a run's events to standard output. A closed pipe is not an error.
-fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Result<(), String> {
-    let mut out = BufWriter::new(std::io::stdout().lock());
-    match write(&mut out).and_then(|()| out.flush()) {
-        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(format!("could not print the events: {error}")),
-        _ => Ok(()),
-    }
 }
 
 /// Opens the output file for the HTML page, or returns `None` if neither `--html` nor `--open` (`is_opened`) was given.
@@ -108,17 +75,20 @@ pub(super) fn show(page: &Path) {
     }
 }
 
-/// Replay a run and show when and why a field of a server's state, such as its term, changed.
+/// Replay a run and explain one RPC, or each change to a field of a server's state, such as its term.
 #[derive(Args)]
 pub(super) struct Why {
     #[command(flatten)]
     run: RunSelector,
+    /// The number of the RPC to explain, as `replay --log calls` lists it
+    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["server", "field"])]
+    call: Option<u64>,
     /// The server to trace, such as 0 or S0, or g1/S0 for a server in a named group
-    #[arg(long)]
-    server: String,
+    #[arg(long, required_unless_present = "call")]
+    server: Option<String>,
     /// The state field to trace: term, role, vote, log, snapshot, commit, applied, saved, match or timer
-    #[arg(long)]
-    field: String,
+    #[arg(long, required_unless_present = "call")]
+    field: Option<String>,
 }
 
 /// An output file that is opened before the run, so that a bad path is reported immediately. An existing file keeps its
@@ -156,7 +126,7 @@ impl OutputFile {
 
 impl Replay {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
-        let is_shown = self.html.is_some() || self.open || self.log.is_some();
+        let is_shown = self.html.is_some() || self.open || self.log.is_requested();
         if is_shown && self.ndjson.is_none() && self.run.is_record() {
             return self.draw();
         }
@@ -177,7 +147,7 @@ impl Replay {
             ));
         }
         let prints_ndjson = self.ndjson.as_ref().is_some_and(|path| path.as_os_str() == "-");
-        if self.log.is_some() && prints_ndjson {
+        if self.log.is_requested() && prints_ndjson {
             return Err("`--log` and `--ndjson -` cannot both write to standard output; use --ndjson FILE".to_owned());
         }
         let ndjson = self.ndjson.filter(|_| !prints_ndjson).map(OutputFile::open).transpose()?;
@@ -194,15 +164,16 @@ impl Replay {
             html.map(|file| file.write(|to| report::write_run_page(&result, &record, to))),
         ];
         // If the record goes to standard output, the report goes to standard error.
-        if prints_ndjson || self.log.is_some() {
-            let done = match self.log {
-                None => print_record(|out| report::write_run_record(&result, &record, out)),
-                Some(log) => log.print(&record),
+        if prints_ndjson || self.log.is_requested() {
+            let done = if prints_ndjson {
+                print_record(|out| report::write_run_record(&result, &record, out))
+            } else {
+                self.log.print(&record)
             };
             eprint!("{}", describe(&result, &record, Style::for_stderr(self.verbose)));
             done?;
         } else {
-            Log::Short.print(&own_output(&record))?;
+            Log::Short.print(&own_output(&record), &LogFilter::default())?;
             print(&describe(&result, &record, Style::for_stdout(self.verbose)));
         }
         note_dropped_events(&record);
@@ -237,9 +208,7 @@ impl Replay {
         if let Some(why) = &recorded.ends_at {
             eprintln!("note: {shown} is shown only up to {why}");
         }
-        if let Some(log) = self.log {
-            log.print(&recorded.record)?;
-        }
+        self.log.print(&recorded.record)?;
         Ok(exit_code(recorded.broken().map(|broken| broken.kind)))
     }
 }
@@ -248,23 +217,29 @@ impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let (result, record) = self.run.choose(registry)?.recorded();
         let Some(record) = record else { return Ok(without_record(&result, false)) };
-        let node = find_server(&record, result.run.stats.servers, &self.server)?;
-        let topology = topology(&record, result.run.stats.servers);
-        if topology.locate(NodeId(node as u32)).is_some_and(|(group, _)| !group.is_raft) {
-            let server = &record.nodes[node];
-            return Err(format!(
-                "`why` traces only Raft state, and {server} does not run Raft; try `replay --log short`"
-            ));
-        }
-        let lines = why(&record, record.nodes.len(), node, &self.field)?;
-        let mut text = lines.iter().map(|line| format!("{line}\n")).collect::<String>();
-        if lines.is_empty() {
-            text = format!("{}'s {} did not change in this run\n", record.nodes[node], self.field);
-        }
+        let text = match (self.call, self.server.zip(self.field)) {
+            (Some(call), _) => story::explain_call(&record, call)?,
+            (None, Some((server, field))) => field_changes(&record, result.run.stats.servers, &server, &field)?,
+            (None, None) => unreachable!("clap requires either a call, or a server and a field"),
+        };
         print(&text);
         note_dropped_events(&record);
         Ok(exit(&result))
     }
+}
+
+/// Lists the changes to a field of a server's state. `servers` is the number of servers in the test's setup.
+fn field_changes(record: &Record, servers: usize, server: &str, field: &str) -> Result<String, String> {
+    let node = find_server(record, servers, server)?;
+    let server = &record.nodes[node];
+    if topology(record, servers).locate(NodeId(node as u32)).is_some_and(|(group, _)| !group.is_raft) {
+        return Err(format!("`why` traces only Raft state, and {server} does not run Raft; try `replay --log short`"));
+    }
+    let lines = why(record, record.nodes.len(), node, field)?;
+    if lines.is_empty() {
+        return Ok(format!("{server}'s {field} did not change in this run\n"));
+    }
+    Ok(lines.iter().map(|line| format!("{line}\n")).collect())
 }
 
 /// Returns a record with only the lines that the program has printed, and its records of the `log` crate.

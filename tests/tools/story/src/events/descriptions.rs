@@ -72,6 +72,18 @@ pub fn words(record: &Record, event: &Event) -> String {
     }
 }
 
+/// Describes an event for a log, on one line. A message begins with the number of its call, which can be searched for.
+pub(super) fn logged_words(record: &Record, event: &Event) -> String {
+    let text = match TypedEvent::decode(event).what {
+        What::Send(sent) => format!("call {} to {}: {}", sent.call, machine(record, sent.to), message(&sent)),
+        What::Deliver(arrived) => {
+            format!("call {} from {}: {}", arrived.call, machine(record, arrived.from), message(&arrived))
+        }
+        _ => words(record, event),
+    };
+    text.replace('\n', " ")
+}
+
 /// Describes the contents of a message in one line of text.
 pub(crate) fn message(message: &Message<'_>) -> String {
     let Message { method, term, .. } = *message;
@@ -121,6 +133,12 @@ pub(crate) fn seconds(moment: Duration) -> String {
     format!("{}.{:03}", moment.as_secs(), moment.subsec_millis())
 }
 
+/// Formats a duration in milliseconds, with a decimal if it is short.
+pub(crate) fn millis(duration: Duration) -> String {
+    let decimals = usize::from(duration < Duration::from_millis(10));
+    format!("{:.decimals$} ms", duration.as_secs_f64() * 1000.0)
+}
+
 /// Returns the name of the thread in which an event happened.
 pub(super) fn thread<'a>(record: &'a Record, event: &Event) -> &'a str {
     record.threads.get(event.thread as usize).map_or("", |thread| &thread.name)
@@ -128,7 +146,7 @@ pub(super) fn thread<'a>(record: &'a Record, event: &Event) -> &'a str {
 
 /// Formats an event as a line with its time in seconds, its node, its thread and what happened.
 pub(super) fn line(record: &Record, event: &Event) -> String {
-    let mut what = words(record, event).replace('\n', " ");
+    let mut what = logged_words(record, event);
     let typed = TypedEvent::decode(event);
     if let Some(place) = typed.place() {
         let line = source_line(place);
@@ -143,7 +161,7 @@ pub(super) fn line(record: &Record, event: &Event) -> String {
 }
 
 /// The width of a column of node names.
-pub(super) fn node_width(record: &Record) -> usize {
+pub(crate) fn node_width(record: &Record) -> usize {
     record.nodes.iter().map(String::len).fold(4, usize::max)
 }
 

@@ -14,7 +14,7 @@
 //! | `sentences.rs` | Formats an event as a sentence of a story |
 //! | `cause_chains.rs` | Lists each change to a state field along with its cause |
 //! | `ndjson.rs`, `read.rs` | Write and read a recorded run as JSON lines |
-//! | `text_log.rs` | Writes a recorded run as a text log for other tools |
+//! | `text_log.rs`, `log_filter.rs` | Write a recorded run as a text log for other tools, and narrow that log |
 //!
 //! [`complete()`] adds the following fields:
 //!
@@ -40,6 +40,7 @@ mod cause_chains;
 mod decode;
 pub(crate) mod descriptions;
 mod links;
+mod log_filter;
 mod ndjson;
 mod read;
 pub(crate) mod sentences;
@@ -52,18 +53,20 @@ pub use self::cause_chains::{chain, why};
 pub use self::decode::node_of;
 pub(crate) use self::decode::rewriting::add_fields;
 pub(crate) use self::decode::{
-    Action, Body, Ending, Held, Key, LossCause, Message, Promise, Thread, TypedEvent, Wait, What, role_of, server_id,
+    Action, Body, Ending, Explanation, Held, Key, LossCause, Message, Promise, Thread, TypedEvent, Wait, What, role_of,
+    server_id,
 };
 pub use self::descriptions::words;
 pub use self::links::derived_fields::complete;
 pub(crate) use self::links::derived_fields::{LinkChange, link_changes};
+pub use self::log_filter::LogFilter;
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub(crate) use self::read::finding_of;
 pub use self::read::{Recorded, read_ndjson};
 pub(crate) use self::server_groups::GroupRecord;
 pub use self::server_groups::{find_server, topology};
 pub(crate) use self::state_replay::{ClusterState, ServerState};
-pub use self::text_log::{LogFormat, write_log};
+pub use self::text_log::{LogFormat, write_filtered_log, write_log};
 pub(crate) use self::trace::{Event, Trace};
 #[doc(hidden)]
 pub use crate::compat::{Fold, Life};

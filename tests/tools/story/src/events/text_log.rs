@@ -14,8 +14,8 @@ use grading::topology::Topology;
 use labsim::node::NodeId;
 use labsim::record::{Event, Record};
 
-use super::descriptions::{exactly, node, node_width, thread, words};
-use super::{TypedEvent, node_of, topology};
+use super::descriptions::{exactly, logged_words, node, node_width, thread};
+use super::{LogFilter, TypedEvent, node_of, topology};
 
 /// The format in which the events of a run are written as a text log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,6 +33,21 @@ pub enum LogFormat {
 ///
 /// Returns any error from writing to `to`.
 pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::Result<()> {
+    write_filtered_log(format, record, &LogFilter::default(), to)
+}
+
+/// Like [`write_log`], but writes only the events that pass `filter`.
+///
+/// # Errors
+///
+/// Returns any error from writing to `to`.
+#[doc(hidden)]
+pub fn write_filtered_log(
+    format: LogFormat,
+    record: &Record,
+    filter: &LogFilter,
+    to: &mut dyn Write,
+) -> io::Result<()> {
     let events = Vec::from_iter(record.events.iter().filter(|event| !TypedEvent::decode(event).is_for_tracing()));
     let leads_on = |event: &&Event| !matches!(event.kind, "timer" | "thread" | "thread_end" | "lock_wait" | "preempt");
     let led_on: BTreeSet<u64> =
@@ -45,7 +60,7 @@ pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::
         "thread" | "thread_end" => !callers.contains(&event.thread),
         kind => kind != "preempt",
     };
-    for event in events.into_iter().filter(is_shown) {
+    for event in events.into_iter().filter(is_shown).filter(|event| filter.admits(event)) {
         match format {
             LogFormat::Dslogs => write_dslogs(record, &named_groups, event, to)?,
             LogFormat::Short => write_short(record, event, to)?,
@@ -58,7 +73,7 @@ pub fn write_log(format: LogFormat, record: &Record, to: &mut dyn Write) -> io::
 /// its node number as the column: `003051 VOTE N3 shard/S0 votes for S2 in term 1`.
 fn write_dslogs(record: &Record, named_groups: &Topology, event: &Event, to: &mut dyn Write) -> io::Result<()> {
     let Some(topic) = topic(event) else { return Ok(()) };
-    let (node, what) = (node(record, event), words(record, event).replace('\n', " "));
+    let (node, what) = (node(record, event), logged_words(record, event));
     let is_server = node.strip_prefix('S').is_some_and(|id| id.parse::<u32>().is_ok());
     let column = node_of(event).filter(|node| named_groups.locate(NodeId(*node as u32)).is_some());
     // Clients and the test itself have no column.
@@ -97,7 +112,7 @@ fn topic(event: &Event) -> Option<&'static str> {
         ("append" | "truncate", _) => "LOG2",
         ("commit" | "applied" | "apply", _) => "CMIT",
         ("sync", _) => "PERS",
-        ("loss" | "duplicate", _) => "DROP",
+        ("loss" | "duplicate" | "no_reply", _) => "DROP",
         ("timer", _) => "TIMR",
         ("call" | "return" | "invoke" | "result", _) => "CLNT",
         ("check" | "cut" | "heal" | "link" | "crash" | "restart" | "pause" | "resume" | "boot", _) => "TEST",
@@ -119,6 +134,6 @@ fn is_tag(rest: &str) -> bool {
 fn write_short(record: &Record, event: &Event, to: &mut dyn Write) -> io::Result<()> {
     let (number, at, node, kind) = (event.number, exactly(event.at), node(record, event), event.kind);
     let name: String = thread(record, event).chars().take(20).collect();
-    let what = words(record, event).replace('\n', " ");
+    let what = logged_words(record, event);
     writeln!(to, "{number:>7} {at:>11} {node:<width$} {kind:<10} {name:<20} {what}", width = node_width(record))
 }

@@ -6,7 +6,7 @@ use grading::check::Finding;
 use labsim::record::Record;
 use raft_interface::{ServerId, Term};
 
-use super::{Key, Message, TypedEvent, What, cause_chains, descriptions, links};
+use super::{Key, LogFilter, Message, TypedEvent, What, cause_chains, descriptions, links};
 
 pub(crate) type Event<'a> = &'a TypedEvent<'a>;
 
@@ -183,6 +183,15 @@ impl<'a> Trace<'a> {
 }
 
 impl TypedEvent<'_> {
+    pub(crate) fn passes(&self, filter: &LogFilter) -> bool {
+        filter.admits(self.raw)
+    }
+
+    /// Returns true if this event has `cause` among its direct causes.
+    pub(crate) fn is_caused_by(&self, cause: Event<'_>) -> bool {
+        self.raw.causes.contains(&cause.number)
+    }
+
     /// Returns true if `finding` cites this event, and the event is of a kind that matters to its rule.
     pub(crate) fn is_evidence_for(&self, finding: &Finding) -> bool {
         cause_chains::is_evidence(self.raw, finding)

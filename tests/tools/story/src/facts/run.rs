@@ -7,7 +7,7 @@ use grading::topology::{GroupLayout, Topology};
 use labsim::node::NodeId;
 use raft_interface::{EntryId, Index, ServerId};
 
-use crate::events::What::{Boot, Crash, End, Flow, Other, Restart, Role, Waits, Warning};
+use crate::events::What::{Boot, Crash, Duplicate, End, Flow, NoReply, Other, Restart, Role, Waits, Warning};
 use crate::events::{ClusterState, Event, ServerState, Trace, TypedEvent};
 
 /// The recorded events of a run, up to a finding.
@@ -122,8 +122,10 @@ impl<'a> Run<'a> {
     /// Returns the event that the check was looking at when it raised the finding.
     pub(crate) fn noticed(&self) -> Option<Event<'a>> {
         let mut own = self.trace.in_thread_before(self.end).take_while(|event| event.at == self.end.at);
-        own.find(|event| !matches!(event.what, Flow(_) | Waits(_) | Other | Warning | End))
-            .filter(|_| !self.finding.is_omission)
+        own.find(|event| {
+            !matches!(event.what, Flow(_) | Waits(_) | Duplicate { .. } | NoReply { .. } | Other | Warning | End)
+        })
+        .filter(|_| !self.finding.is_omission)
     }
 
     /// Returns the events at the times that the finding cites.

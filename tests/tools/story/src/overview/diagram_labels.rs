@@ -9,6 +9,7 @@
 //! | Any later change in the same mark | `joins` | Always `true` |
 //! | `send` | `label` | A summary of the Raft message |
 //! | A change in which servers can reach a majority | `isolated` | The group's live servers that cannot reach one |
+//! | The events of an RPC | `life`, `conclusion`, `decision` | See `rpcs/life.rs` |
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -21,6 +22,7 @@ use crate::events::What::{
     Append, Commit, Crash, Link, Members, Pause, Restart, Resume, Role, Snapshot, Term, Truncate, Values, Vote, Warning,
 };
 use crate::events::{Body, ClusterState, Event, GroupRecord, Trace, add_fields};
+use crate::rpcs;
 
 /// The time window within which a leader's appends of new commands are merged into one labelled mark in the HTML page's
 /// diagram.
@@ -39,6 +41,7 @@ struct Mark<'a> {
 pub fn labelled(record: &Record, servers: usize) -> Record {
     let mut copy = record.clone();
     add_fields(&mut copy, GroupRecord::all(record, servers).iter().flat_map(labels).collect());
+    add_fields(&mut copy, rpcs::fields_for_page(record));
     copy
 }
 

@@ -74,13 +74,7 @@ impl<'a> Stall<'a> {
 
     /// Returns how much of the stall is covered by at least one of `waits`, which are in order.
     fn time_covered(&self, waits: &[Event<'_>]) -> Duration {
-        let mut total = Duration::ZERO;
-        let mut reached = self.since;
-        for wait in waits {
-            total += self.end_of(wait).saturating_sub(wait.at.max(reached));
-            reached = reached.max(self.end_of(wait));
-        }
-        total
+        self.time_within(waits.iter().map(|wait| wait.at..self.end_of(wait)))
     }
 
     /// Describes the threads that have work to do, owe a reply or a result, or are named by the finding.

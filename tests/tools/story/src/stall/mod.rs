@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `threads.rs` | Describes what a thread is doing at the end of the stall |
 //! | `blocked.rs` | Finds threads that wait although others need them |
+//! | `calling.rs` | Finds calls that keep a server from sending to its other peers |
 //! | `repeating.rs` | Finds exchanges that repeat without effect |
 //! | `silent.rs` | Finds threads that have exited, and servers that have stopped sending |
 //! | `raft.rs` | Sharpens these searches with Raft's rules. The other files only tell Raft's messages and code from the rest |
@@ -14,12 +15,14 @@
 //! Boundary: A wait or an exchange that also occurs while all is well is not a clue, and neither is provided code.
 
 mod blocked;
+mod calling;
 mod raft;
 mod repeating;
 mod silent;
 mod threads;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use grading::check::{Class, Code, Kind, WrongFact};
@@ -44,6 +47,8 @@ const LINES_MAX: usize = 6;
 enum Rank {
     HeldLock,
     Exit,
+    /// A thread waits for one peer's reply before it calls the next peer.
+    BlockingCall,
     /// A thread has work to do, such as a message in its channel.
     PendingWork,
     Silence,
@@ -137,8 +142,9 @@ impl<'a> Stall<'a> {
     }
 
     fn best_clues(&self) -> Vec<Clue<'a>> {
-        // A held lock can make a server miss any deadline, whereas the other searches assume a lack of progress.
+        // A held lock or a blocking call can make a server miss any deadline. The other searches assume a lack of progress.
         let mut clues = self.held_locks();
+        clues.extend(self.blocking_calls());
         let finding = self.run.finding;
         if finding.waited_since.is_some() || matches!(finding.kind, Kind::Liveness | Kind::Stuck | Kind::Deadlock) {
             let others = [self.exits(), self.blocked_threads(), self.silences(), self.repetitions()];
@@ -207,6 +213,17 @@ impl<'a> Stall<'a> {
     /// Returns true if `event` happened long before the end of the stall.
     fn is_old(&self, event: Event<'_>) -> bool {
         event.at + self.long <= self.run.end.at
+    }
+
+    /// Returns how much of the stall is covered by at least one of `periods`, which are in the order of their starts.
+    fn time_within(&self, periods: impl Iterator<Item = Range<Duration>>) -> Duration {
+        let mut total = Duration::ZERO;
+        let mut reached = self.since;
+        for period in periods {
+            total += period.end.saturating_sub(period.start.max(reached));
+            reached = reached.max(period.end);
+        }
+        total
     }
 
     /// Returns true if the node of `event` should be making progress.

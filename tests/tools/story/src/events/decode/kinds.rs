@@ -70,6 +70,8 @@ pub(super) fn decode(event: &Event) -> What<'_> {
             let why = loss_cause(text("why"));
             What::Loss { call: number("call"), is_request: text("leg") == "request", to: server("to"), why }
         }
+        "duplicate" => What::Duplicate { call: number("call") },
+        "no_reply" => What::NoReply { call: number("call"), why: loss_cause(text("cause")) },
         "diversion" => {
             What::Diversion { call: number("call"), is_request: text("leg") == "request", fate: text("fate") }
         }

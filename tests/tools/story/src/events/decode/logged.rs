@@ -2,6 +2,7 @@
 
 use labsim::record::Event;
 
+use super::TypedEvent;
 use super::fields::numbers;
 
 /// Describes an event in words, without its time, node and thread.
@@ -9,10 +10,13 @@ pub(in crate::events) fn words(event: &Event) -> String {
     let text = |name| event.text_of(name).unwrap_or_default();
     let call = event.number_of("call").unwrap_or_default();
     let first_line = text("message").lines().next().unwrap_or_default();
+    let cause = || TypedEvent::decode(event).short_cause();
     match event.kind {
-        "loss" => format!("{} {} of call {call} is lost: {}", text("method"), text("leg"), text("why")),
+        "loss" if TypedEvent::decode(event).is_loss_in_server() => format!("call {call} gets no reply ({})", cause()),
+        "loss" => format!("call {call} loses its {} ({})", text("leg"), cause()),
+        "no_reply" => format!("call {call} returns Lost ({})", cause()),
         "clock" => format!("its clock runs at {}% of normal speed", event.number_of("percent").unwrap_or_default()),
-        "duplicate" => format!("{} of call {call} is duplicated", text("method")),
+        "duplicate" => format!("call {call} has its request duplicated ({})", cause()),
         "diversion" => format!("call {call}: the scenario {}", text("fate")),
         "recovery" => "the final recovery check begins".to_owned(),
         "recovered" => "the recovery check has passed".to_owned(),

@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `kinds.rs` | Decodes the fields that depend on an event's kind into a [`What`] |
 //! | `fields.rs` | Reads the fields that many kinds share, such as locations and links |
+//! | `fates.rs` | Reads the fields that explain a loss, a delay or a duplicate |
 //! | `logged.rs` | Describes the fields that only logs and pages show |
 //! | `rewriting.rs` | Validates, renumbers and adds fields |
 //!
 //! If a field is missing because the file is old or corrupt, it defaults to zero or `None`.
 
+mod fates;
 mod fields;
 mod kinds;
 pub(super) mod logged;
@@ -21,6 +23,7 @@ use labsim::record::Event;
 use raft_config::Configuration;
 use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term};
 
+pub(crate) use self::fates::Explanation;
 pub use self::fields::node_of;
 pub(crate) use self::fields::{Ending, Held, Key, Thread, Wait, findings, from_micros};
 pub(crate) use self::kinds::{role_of, server_id};
@@ -88,6 +91,9 @@ pub(crate) enum What<'a> {
     Send(Message<'a>),
     Deliver(Message<'a>),
     Loss { call: u64, is_request: bool, to: ServerId, why: LossCause },
+    Duplicate { call: u64 },
+    /// A call returns `Lost`.
+    NoReply { call: u64, why: LossCause },
     Diversion { call: u64, is_request: bool, fate: &'a str },
     Link { from: ServerId, to: ServerId, is_cut: bool, is_held: Option<bool> },
     Write { file: &'a str, before: u64, after: u64 },
@@ -205,6 +211,16 @@ impl<'a> TypedEvent<'a> {
     /// Returns the message that is sent or delivered in this event.
     pub(crate) fn message(&self) -> Option<Message<'a>> {
         self.sent().or(self.arrived())
+    }
+
+    /// Returns the number of the RPC that this event belongs to.
+    pub(crate) fn call(&self) -> Option<u64> {
+        use What::{Deliver, Diversion, Duplicate, Loss, NoReply, Send};
+        match self.what {
+            Send(message) | Deliver(message) => Some(message.call),
+            Loss { call, .. } | Duplicate { call } | NoReply { call, .. } | Diversion { call, .. } => Some(call),
+            _ => None,
+        }
     }
 
     pub(crate) fn does(&self, action: Action) -> bool {

@@ -50,7 +50,7 @@ pub(in crate::events) fn renumber_fields(event: &mut Event, renumber: &impl Fn(u
 
 /// True if events of this kind concern a message or a link, so that their fields `from` and `to` are node numbers.
 fn has_ends(kind: &str) -> bool {
-    matches!(kind, "send" | "deliver" | "loss" | "duplicate" | "cut" | "heal" | "link")
+    matches!(kind, "send" | "deliver" | "loss" | "duplicate" | "no_reply" | "cut" | "heal" | "link")
 }
 
 fn renumber_field(name: &str, value: &mut Value, has_ends: bool, renumber: &impl Fn(u64) -> u64) {

@@ -1,0 +1,156 @@
+//! Tests the commands that follow RPCs: `lab replay --log`, its filters, and `lab why --call`.
+
+use std::fs;
+
+use course::cli_testing::Cli;
+use serde_json::{Value, json};
+
+use super::html_pages::failure_path;
+use super::lab_command::solution;
+use super::root;
+
+const LOSSY: &str = "unreliable_agree_2c --seed 1";
+
+/// Returns the words of each line of a log.
+fn rows(log: &str) -> Vec<Vec<&str>> {
+    log.lines().map(|line| line.split_whitespace().collect()).collect()
+}
+
+/// Returns the number of the first call whose line in `list` contains `words`.
+fn call_with<'a>(list: &'a str, words: &str) -> &'a str {
+    let line = list.lines().find(|line| line.contains(words)).unwrap_or_else(|| panic!("no {words:?} in:\n{list}"));
+    line.split_whitespace().next().unwrap()
+}
+
+#[test]
+fn the_list_has_one_line_for_each_call_and_leads_to_its_explanation() {
+    let lab = solution();
+    let list = lab.run(&format!("replay {LOSSY} --log calls --ndjson run.ndjson")).exits(0).stdout;
+    let calls = serde_json::from_str::<Value>(lab.read("run.ndjson").lines().next().unwrap()).unwrap();
+    let numbers = Vec::from_iter(rows(&list).iter().skip(1).map(|row| row[0].parse::<u64>().unwrap()));
+    assert_eq!(numbers, Vec::from_iter(1..=calls["rpcs"].as_u64().unwrap()));
+    assert_eq!(lab.run("replay run.ndjson --log calls").exits(0).stdout, list, "a file has the same calls");
+
+    let why = |result| lab.run(&format!("why {LOSSY} --call {}", call_with(&list, result))).exits(0);
+    why("request lost (rules)").prints(&[
+        "(raft/src/",
+        "stage 3, rules: the request is lost, because an unreliable network drops 10% of all messages (labrpc/src/call.rs:",
+        "the call returns Lost after ",
+        "The handler never ran.",
+    ]);
+    why("reply lost (rules)").prints(&[
+        "stage 4: the handler replies",
+        "stage 6, rules: the reply",
+        "The handler ran once.",
+    ]);
+    lab.run(&format!("why {LOSSY} --call 99999")).rejects("its calls are 1 to ");
+    lab.run(&format!("why {LOSSY} --call 1 --field term")).rejects("cannot be used with");
+}
+
+#[test]
+fn every_line_about_a_message_has_the_number_of_its_call() {
+    let log = solution().run(&format!("replay {LOSSY} --log short")).stdout;
+    for kind in ["send", "deliver", "loss", "no_reply"] {
+        let lines = Vec::from_iter(log.lines().filter(|line| line.split_whitespace().nth(3) == Some(kind)));
+        let is_numbered =
+            |line: &&str| line.split_once(" call ").is_some_and(|(_, rest)| rest.starts_with(char::is_numeric));
+        assert!(!lines.is_empty() && lines.iter().all(is_numbered), "{kind}");
+    }
+    assert!(log.contains(" returns Lost (rules)") && log.contains(" to S3: RequestVote: term 1"));
+}
+
+#[test]
+fn any_log_can_be_narrowed_by_server_method_and_time() {
+    let lab = solution();
+    lab.run("replay reelection_2a --seed 0 --ndjson run.ndjson").exits(0);
+    let log = |flags: &str| lab.run(&format!("replay run.ndjson --log {flags}")).exits(0).stdout;
+    let list = log("calls");
+    type Condition = fn(&[&str]) -> bool;
+    let filters: [(&str, Condition); 4] = [
+        ("--server S1", |row| row[2..4].contains(&"S1")),
+        ("--server 0,s2", |row| !row[2..4].contains(&"S1")),
+        ("--method requestvote", |row| row.contains(&"RequestVote:")),
+        ("--time 500ms..1.5", |row| (0.5..1.5).contains(&row[1].parse::<f64>().unwrap())),
+    ];
+    for (flags, is_kept) in filters {
+        let expected = Vec::from_iter(rows(&list).into_iter().skip(1).filter(|row| is_kept(row)));
+        assert!((1..list.lines().count() - 1).contains(&expected.len()), "{flags} must matter");
+        assert_eq!(rows(&log(&format!("calls {flags}")))[1..], expected, "{flags}");
+    }
+
+    let between = log("short --server S0,S2");
+    assert!(rows(&between).iter().all(|row| row[2] != "S1") && !between.contains(" to S1:"));
+    assert!(between.contains(" to S0:") && between.contains("candidate -> leader"));
+    let votes = log("dslogs --method RequestVote");
+    assert!(
+        votes.contains(" VOTE ")
+            && rows(&votes).iter().all(|row| ["VOTE", "DROP"].contains(&row[1]) && row[3] == "call")
+    );
+
+    lab.run("replay run.ndjson --log calls --server S7").rejects("its nodes are S0, S1, S2");
+    lab.run("replay run.ndjson --log short --method Vote").rejects("its methods are AppendEntries, RequestVote");
+    lab.run("replay run.ndjson --log short --time 3").rejects("such as 1.5..2");
+    lab.run("replay run.ndjson --server S0").rejects("--log");
+}
+
+#[test]
+fn a_call_can_be_explained_in_any_lab() {
+    let others = Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR"));
+    for (lab, test) in [(&solution(), "adversary_3a --only 0"), (&others, "tickets_0a"), (&others, "two_groups_2c")] {
+        let list = lab.run(&format!("replay {test} --seed 0 --log calls")).exits(0).stdout;
+        let first = &rows(&list)[1];
+        let life = lab.run(&format!("why {test} --seed 0 --call {}", first[0])).exits(0).stdout;
+        let parts = [&format!("of {} calls ", first[2]), &format!(" on {} (", first[3]), ".rs:", "The handler "];
+        assert!(parts.iter().all(|part| life.contains(part)), "{life}");
+    }
+}
+
+#[test]
+fn deleting_the_decision_of_a_loss_from_a_saved_run_changes_its_call() {
+    // The file keeps the losses that the rules draw for the first requests on each link, and no other fault.
+    let links = (0..5_u64).flat_map(|from| (0..5).map(move |to| from << 32 | 1 << 28 | to));
+    let decisions = links.flat_map(|link| (0..4).map(move |nth| format!("0.1 a loss [loss {link:x} {nth}]\n")));
+    let header = "labsim run, version 1\ntest: unreliable_agree_2c\nseed: 1\nall: scenario size operation pause\n";
+    let saved = header.to_owned() + &String::from_iter(decisions);
+    let lab = solution();
+    lab.write("shrunk.run", &saved);
+    let events = lab.run("replay shrunk.run --ndjson - --html page.html").json();
+    let loss = events.iter().rfind(|event| event["kind"] == "loss").unwrap();
+    let name = events
+        .iter()
+        .filter_map(|event| event["fields"]["name"].as_str())
+        .rfind(|name| name.starts_with("loss"))
+        .unwrap();
+
+    lab.write("what-if.run", saved.replace(&format!("0.1 a loss [{name}]\n"), ""));
+    let why = |file| lab.run(&format!("why {file} --call {}", loss["fields"]["call"]));
+    why("shrunk.run").prints(&["the request is lost"]);
+    why("what-if.run").prints(&["The handler ran once."]);
+
+    // The browser checks that the page offers the same change.
+    fs::write(failure_path("what-if-loss.html"), lab.read("page.html")).unwrap();
+    fs::write(failure_path("what-if-loss.json"), json!({"event": loss["causes"][0], "name": name}).to_string())
+        .unwrap();
+}
+
+/// Each `console` block of these pages is a command and its output, in which `..` stands for any text.
+#[test]
+fn the_manual_shows_what_the_commands_print() {
+    let lab = solution();
+    lab.write(
+        "raft/scenarios/lossy.scenario",
+        &fs::read_to_string(root().join("raft/scenarios/lossy.scenario")).unwrap(),
+    );
+    let pages =
+        ["labrpc/README.md", "labrpc/docs/exercises.md"].map(|page| fs::read_to_string(root().join(page)).unwrap());
+    let blocks = Vec::from_iter(pages.iter().flat_map(|page| page.split("```console\n$ cargo lab ").skip(1)));
+    assert!(blocks.len() >= 5);
+    for block in blocks {
+        let (command, shown) = block.split_once("```").unwrap().0.split_once('\n').unwrap();
+        let printed = Vec::from_iter(lab.run(command).exits(0).stdout.split_whitespace().map(str::to_owned)).join(" ");
+        let mut rest = &printed[..];
+        for part in Vec::from_iter(shown.split_whitespace()).join(" ").split("..").map(str::trim) {
+            rest = rest.split_once(part).unwrap_or_else(|| panic!("`{command}` does not print {part:?}:\n{printed}")).1;
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Reads the fields with which labrpc explains what happens to a message. Its `call_trace.rs` lists them.
+
+use std::time::Duration;
+
+use labsim::record::{Field, Value};
+
+use super::fields::{from_micros, is};
+use super::{LossCause, TypedEvent, What};
+
+const LAYERS: [&str; 4] = ["link", "rules", "diversion", "arrival fault"];
+/// The stage in which a request is delivered and handled.
+const HANDLING_STAGE: u64 = 4;
+
+/// Explains a loss, a delay, a duplicate or the failure of a call.
+#[derive(Clone, Copy)]
+pub(crate) struct Explanation<'a> {
+    by: &'a str,
+    /// A clause that can follow "because".
+    pub(crate) reason: &'a str,
+    pub(crate) stage: Option<u64>,
+    /// The line of labrpc that has decided.
+    pub(crate) place: Option<&'a str>,
+    pub(crate) delay: Duration,
+}
+
+impl<'a> Explanation<'a> {
+    fn read(fields: &'a [Field]) -> Option<Self> {
+        let field = |name| fields.iter().find(|(known, _)| *known == name).map(|(_, value)| value);
+        let text = |name| match field(name)? {
+            Value::Text(text) => Some(&**text),
+            Value::Shared(text) => Some(&**text),
+            _ => None,
+        };
+        let stage = if let Some(Value::Number(stage)) = field("stage") { Some(*stage) } else { None };
+        let delay = match field("delay_us") {
+            Some(Value::Fraction(micros)) => from_micros(*micros).unwrap_or_default(),
+            Some(Value::Number(micros)) => Duration::from_micros(*micros),
+            _ => Duration::ZERO,
+        };
+        Some(Self { by: text("by")?, reason: text("reason")?, stage, place: text("decided_at"), delay })
+    }
+
+    fn nested(value: &'a Value) -> Option<Self> {
+        if let Value::Fields(fields) = value { Self::read(fields) } else { None }
+    }
+
+    /// Returns the layer of the network that is responsible, if any.
+    pub(crate) fn layer(&self) -> Option<&'a str> {
+        LAYERS.contains(&self.by).then_some(self.by)
+    }
+
+    pub(crate) fn is_timeout(&self) -> bool {
+        self.by == "timeout"
+    }
+}
+
+impl<'a> TypedEvent<'a> {
+    /// Explains this loss, duplicate or failed call. Older files have no explanations.
+    pub(crate) fn explanation(&self) -> Option<Explanation<'a>> {
+        Explanation::read(&self.raw.fields)
+    }
+
+    /// Returns the delay that each layer adds to the message that is sent in this event.
+    pub(crate) fn delays(&self) -> Vec<Explanation<'a>> {
+        let Some(Value::List(delays)) = self.raw.field("delays") else { return Vec::new() };
+        delays.iter().filter_map(Explanation::nested).collect()
+    }
+
+    /// Explains why the message that is sent in this event has to wait on its link, if it does.
+    pub(crate) fn hold(&self) -> Option<Explanation<'a>> {
+        Explanation::nested(self.raw.field("hold")?)
+    }
+
+    /// Like [`hold`](Self::hold), for the message's duplicate.
+    pub(crate) fn duplicate_hold(&self) -> Option<Explanation<'a>> {
+        Explanation::nested(self.raw.field("duplicate_hold")?)
+    }
+
+    /// Returns true if this event sends the reply of a server that lacks the method.
+    pub(crate) fn is_refusal(&self) -> bool {
+        is(self.raw, "refused")
+    }
+
+    /// Returns true if this is the loss of a request that has arrived, and to which no reply has been sent.
+    pub(crate) fn is_loss_in_server(&self) -> bool {
+        let is_in_stage = self.explanation().is_some_and(|explanation| explanation.stage == Some(HANDLING_STAGE));
+        is_in_stage && matches!(self.what, What::Loss { is_request: false, .. })
+    }
+
+    /// Returns true if a request that has arrived turns out to be corrupt in this event, so its handler does not run.
+    pub(crate) fn is_corrupt_request(&self) -> bool {
+        self.is_loss_in_server() && self.explanation().is_some_and(|explanation| explanation.layer().is_some())
+    }
+
+    /// Names the cause of this loss, duplicate or failed call in a word or two.
+    pub(crate) fn short_cause(&self) -> &'a str {
+        let why = if let What::Loss { why, .. } | What::NoReply { why, .. } = self.what { Some(why) } else { None };
+        match (why, self.explanation()) {
+            (Some(LossCause::Cut), _) => "cut link",
+            (Some(LossCause::Crashed), Some(Explanation { by: "server", .. })) => "server down",
+            (Some(LossCause::Crashed), _) => "crash",
+            (_, Some(explanation)) if explanation.is_timeout() => "timeout",
+            (Some(LossCause::Unawaited), _) => "late",
+            (_, explanation) => explanation.map_or("network", |explanation| explanation.by),
+        }
+    }
+
+    /// Returns the name of this decision, as a saved run spells it, if it is one that can lose a message.
+    pub(crate) fn losing_decision(&self) -> Option<&'a str> {
+        let name = self.raw.text_of("name").filter(|_| matches!(self.what, What::Decision))?;
+        (name.starts_with("loss ") || name.starts_with("fault ")).then_some(name)
+    }
+}

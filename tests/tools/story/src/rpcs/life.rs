@@ -1,0 +1,207 @@
+//! Tells what happens to one RPC, by the stages in labrpc's README. `lab why` and the page show the same lines.
+
+use std::collections::BTreeMap;
+
+use labsim::record::{Field, Record, Value};
+
+use super::{Outcome, Rpc, Rpcs, reply_words};
+use crate::events::What::{Deliver, Duplicate, Loss, NoReply, Send};
+use crate::events::descriptions::{message, millis, seconds, source_line};
+use crate::events::{Event, Explanation, LossCause, Trace};
+
+/// Tells the life of the call with this number, on several lines.
+///
+/// # Errors
+///
+/// If the record has no such call.
+#[doc(hidden)]
+pub fn explain_call(record: &Record, number: u64) -> Result<String, String> {
+    let trace = Trace::new(record);
+    let rpcs = Rpcs::new(&trace);
+    let Some(rpc) = rpcs.by_number.get(&number) else { return Err(missing_call(&rpcs, number)) };
+    let mut text = format!("call {number}: {}\n", message(&rpc.request).replace('\n', " "));
+    for event in &rpc.events {
+        let mut time = seconds(event.at);
+        for line in rpcs.lines(rpc, event) {
+            text += &format!("{:>8}  {line}\n", std::mem::take(&mut time));
+        }
+    }
+    Ok(text + &rpcs.conclusion(rpc) + "\n")
+}
+
+fn missing_call(rpcs: &Rpcs<'_>, number: u64) -> String {
+    match rpcs.by_number.keys().next_back() {
+        None => "this run makes no calls".to_owned(),
+        Some(last) if (1..*last).contains(&number) && !rpcs.trace.is_complete() => {
+            format!(
+                "call {number} is not in the record, because the run is too long; `replay --log calls` lists the rest"
+            )
+        }
+        Some(last) => {
+            format!("this run has no call {number}; its calls are 1 to {last}, as `replay --log calls` shows")
+        }
+    }
+}
+
+/// Returns the fields from which the page tells the life of any call, each with the number of its event.
+///
+/// Each event of a call has its lines in `life`, and the request has the `conclusion`. If a shrunk run keeps a loss as
+/// a decision of its own, the loss has that decision's name in `decision`.
+pub(crate) fn fields_for_page(record: &Record) -> Vec<(u64, Field)> {
+    let trace = Trace::new(record);
+    let rpcs = Rpcs::new(&trace);
+    let mut fields = Vec::new();
+    for rpc in rpcs.iter() {
+        fields.push((rpc.send.number, ("conclusion", rpcs.conclusion(rpc).into())));
+        for event in &rpc.events {
+            let lines = rpcs.lines(rpc, event).into_iter().map(Value::from);
+            fields.push((event.number, ("life", Value::List(lines.collect()))));
+        }
+    }
+
+    // The thread that loses a message has taken the decision to do so since it last sent or lost one.
+    let mut decisions = BTreeMap::new();
+    for event in &trace.events {
+        if let Some(name) = event.losing_decision() {
+            decisions.insert(event.thread, name);
+        } else if matches!(event.what, Send(_) | Loss { .. })
+            && let Some(name) = decisions.remove(&event.thread)
+            && matches!(event.what, Loss { why: LossCause::Dropped, .. })
+        {
+            fields.push((event.number, ("decision", name.to_owned().into())));
+        }
+    }
+    fields
+}
+
+impl<'a> Rpcs<'a> {
+    /// Describes one event of a call.
+    fn lines(&self, rpc: &Rpc<'a>, event: Event<'a>) -> Vec<String> {
+        let server = self.trace.name(rpc.request.to);
+        let took = millis(rpc.time_until(event));
+        let line = match event.what {
+            Send(sent) => return self.departure(rpc, event, if sent.is_request { "request" } else { "reply" }),
+            Duplicate { .. } => {
+                let delay = event.explanation().map(|it| format!(", and the copy takes {}", millis(it.delay)));
+                let copied =
+                    explained(event.explanation(), &format!("the request is duplicated{}", delay.unwrap_or_default()));
+                let held = rpc.send.duplicate_hold().map(|hold| explained(Some(hold), "the copy will have to wait"));
+                return [copied].into_iter().chain(held).collect();
+            }
+            Deliver(arrived) if arrived.is_request => {
+                let is_first =
+                    rpc.events.iter().find(is!(Deliver(_))).is_some_and(|first| first.number == event.number);
+                let is_handled = rpc.handled_arrivals().any(|arrival| arrival.number == event.number);
+                format!(
+                    "stage 4: the request arrives at {server}{}{}{}",
+                    if is_first { "" } else { " again" },
+                    self.pause_between(rpc.send, event),
+                    if is_handled { ", and the handler starts" } else { "" },
+                )
+            }
+            Deliver(_) => {
+                let reply = rpc.sending_of(event);
+                let result = if reply.is_some_and(|it| it.is_refusal()) { "Refused" } else { "the reply" };
+                let pause = reply.map(|reply| self.pause_between(reply, event)).unwrap_or_default();
+                format!("stage 8: the reply arrives{pause}, and the call returns {result} after {took}")
+            }
+            Loss { .. } if event.is_loss_in_server() => explained(event.explanation(), "no reply is sent"),
+            Loss { why: LossCause::Unawaited, .. } if rpc.is_about_second_reply(event) => {
+                "stage 6: the second reply is discarded, because only the first reply to a call counts".to_owned()
+            }
+            Loss { is_request, .. } => {
+                let lost = format!("the {} is lost", if is_request { "request" } else { "reply" });
+                match event.explanation() {
+                    None => format!("{lost} ({})", event.short_cause()),
+                    explanation => explained(explanation, &lost),
+                }
+            }
+            NoReply { .. } => {
+                // The line about the loss has already named the layer.
+                let stage = event.explanation().and_then(|it| it.stage);
+                let stage = stage.map(|stage| format!("stage {stage}: ")).unwrap_or_default();
+                format!(
+                    "{stage}the call returns Lost after {took}{}",
+                    event.explanation().map(because).unwrap_or_default()
+                )
+            }
+            _ => return Vec::new(),
+        };
+        vec![line]
+    }
+
+    /// Describes how a request or a reply is sent, and what delays it.
+    fn departure(&self, rpc: &Rpc<'a>, send: Event<'a>, leg: &str) -> Vec<String> {
+        let server = self.trace.name(rpc.request.to);
+        let first = match send.sent().filter(|sent| !sent.is_request) {
+            Some(_) if send.is_refusal() => {
+                format!("stage 4: {server} refuses the call, because it has no such method")
+            }
+            Some(reply) => format!("stage 4: the handler replies: {}", reply_words(reply)),
+            None => {
+                let caller = self.trace.full_name(self.trace.thread_name(send), send.node);
+                format!("stage 1: {caller} calls {} on {server}{}", rpc.request.method, located(send.site()))
+            }
+        };
+        let delayed = |delay: Explanation<'_>| {
+            explained(Some(delay), &format!("the {leg} is delayed by {}", millis(delay.delay)))
+        };
+        let held = send.hold().map(|hold| explained(Some(hold), &format!("the {leg} will have to wait")));
+        [first].into_iter().chain(send.delays().into_iter().map(delayed)).chain(held).collect()
+    }
+
+    /// Mentions that the receiver of a message was paused while the message was on its way.
+    fn pause_between(&self, send: Event<'_>, arrival: Event<'_>) -> String {
+        let mut resumptions = self.resumptions.range((arrival.node, send.number)..(arrival.node, arrival.number));
+        resumptions
+            .next()
+            .map(|_| format!(" ({} has been paused meanwhile)", self.trace.actor(arrival)))
+            .unwrap_or_default()
+    }
+
+    /// Says how a call ends if it does not return, and whether its handler has run.
+    fn conclusion(&self, rpc: &Rpc<'a>) -> String {
+        let caller = self.trace.name(rpc.request.from);
+        let ending = match rpc.outcome {
+            Outcome::Replied(_) | Outcome::Lost(_) => String::new(),
+            Outcome::Crashed(crash) => {
+                format!("{caller} crashes at {}, so the call never returns. ", seconds(crash.at))
+            }
+            Outcome::Pending => format!("{caller} is still waiting when the run ends. "),
+            Outcome::Unknown => "The record does not show when the call returns. ".to_owned(),
+        };
+        let replies =
+            rpc.events.iter().filter(is!(Send(reply) if !reply.is_request)).filter(|it| !it.is_refusal()).count();
+        let handler = match (rpc.handled_arrivals().count(), replies) {
+            (0, _) if matches!(rpc.outcome, Outcome::Unknown) && !self.trace.is_complete() => {
+                return ending.trim().to_owned();
+            }
+            (0, _) => "never ran",
+            (1, 0) => "started, but did not reply",
+            (1, _) => "ran once",
+            (_, 0) => "started twice, but did not reply",
+            (_, 1) => "started twice, and replied once",
+            _ => "ran twice",
+        };
+        format!("{ending}The handler {handler}.")
+    }
+}
+
+/// Adds the stage, the layer, the reason and labrpc's line to a clause.
+fn explained(explanation: Option<Explanation<'_>>, clause: &str) -> String {
+    let Some(explanation) = explanation else { return clause.to_owned() };
+    let label = match (explanation.stage, explanation.layer()) {
+        (Some(stage), Some(layer)) => format!("stage {stage}, {layer}: "),
+        (Some(stage), None) => format!("stage {stage}: "),
+        (None, _) => String::new(),
+    };
+    format!("{label}{clause}{}", because(explanation))
+}
+
+fn because(explanation: Explanation<'_>) -> String {
+    format!(", because {}{}", explanation.reason, located(explanation.place))
+}
+
+fn located(place: Option<&str>) -> String {
+    place.map(|place| format!(" ({})", source_line(place))).unwrap_or_default()
+}

@@ -1,0 +1,157 @@
+//! Follows each RPC of a run from its request to its result.
+//!
+//! | File | Purpose |
+//! |---|---|
+//! | `list.rs` | Lists calls, one on each line |
+//! | `life.rs` | Tells what happens to one call in each stage, for `lab why` and for the page |
+//!
+//! Boundary: This module repeats what labrpc has recorded. It knows the meaning of no method, apart from the words for
+//! Raft's replies.
+
+mod life;
+mod list;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use raft_interface::ServerId;
+
+pub use self::life::explain_call;
+pub(crate) use self::life::fields_for_page;
+pub use self::list::write_calls;
+use crate::events::What::{Crash, Deliver, Duplicate, Loss, NoReply, Resume, Send};
+use crate::events::descriptions::shortened;
+use crate::events::{Body, Event, Message, Trace};
+
+/// The most characters of a reply that are quoted.
+const REPLY_CHARS_MAX: usize = 60;
+
+/// One RPC.
+pub(crate) struct Rpc<'a> {
+    pub(crate) send: Event<'a>,
+    pub(crate) request: Message<'a>,
+    /// The call's messages, duplicates, losses and failure, in order. The first is `send`.
+    events: Vec<Event<'a>>,
+    pub(crate) outcome: Outcome<'a>,
+}
+
+/// How a call ends for its caller.
+#[derive(Clone, Copy)]
+pub(crate) enum Outcome<'a> {
+    /// A reply or a refusal arrives in this event.
+    Replied(Event<'a>),
+    /// The call returns `Lost` in this event.
+    Lost(Event<'a>),
+    /// The caller crashes in this event.
+    Crashed(Event<'a>),
+    /// The caller is still waiting at the end of the run.
+    Pending,
+    /// The record does not say, because it is incomplete or from an earlier release.
+    Unknown,
+}
+
+/// The RPCs of a run whose requests are in its record.
+pub(crate) struct Rpcs<'a> {
+    trace: &'a Trace<'a>,
+    by_number: BTreeMap<u64, Rpc<'a>>,
+    /// The node and the number of each event in which a paused node resumes.
+    resumptions: BTreeSet<(Option<ServerId>, u64)>,
+}
+
+impl<'a> Rpcs<'a> {
+    pub(crate) fn new(trace: &'a Trace<'a>) -> Self {
+        let mut by_number = BTreeMap::<_, Rpc<'a>>::new();
+        for event in
+            trace.events.iter().filter(is!(Send(_) | Deliver(_) | Loss { .. } | Duplicate { .. } | NoReply { .. }))
+        {
+            if let Some(request) = event.sent().filter(|sent| sent.is_request) {
+                let rpc = Rpc { send: event, request, events: Vec::new(), outcome: Outcome::Unknown };
+                by_number.entry(request.call).or_insert(rpc);
+            }
+            if let Some(rpc) = event.call().and_then(|call| by_number.get_mut(&call)) {
+                rpc.events.push(event);
+            }
+        }
+
+        let is_old = trace.events.iter().filter(is!(Loss { .. })).any(|loss| loss.explanation().is_none());
+        let crashes = BTreeMap::from_iter(trace.events.iter().filter(is!(Crash)).map(|it| ((it.node, it.number), it)));
+        // After the last gap in the record, the absence of an event proves that it has not happened.
+        let gap = trace.events.windows(2).rfind(|pair| pair[1].number > pair[0].number + 1);
+        let complete_from = gap.filter(|_| !trace.is_complete()).map_or(0, |pair| pair[1].number);
+        for rpc in by_number.values_mut() {
+            let node = rpc.send.node;
+            let crash = crashes.range((node, rpc.send.number)..=(node, u64::MAX)).next();
+            let is_known = !is_old && rpc.send.number >= complete_from;
+            rpc.outcome = match (rpc.result(), crash) {
+                (Some(result), _) => result,
+                (None, Some((_, crash))) if is_known => Outcome::Crashed(crash),
+                (None, None) if is_known => Outcome::Pending,
+                _ => Outcome::Unknown,
+            };
+        }
+        let resumptions = trace.events.iter().filter(is!(Resume)).map(|event| (event.node, event.number)).collect();
+        Self { trace, by_number, resumptions }
+    }
+
+    /// Returns the calls in the order in which they are made.
+    pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &Rpc<'a>> + Clone {
+        self.by_number.values()
+    }
+}
+
+impl<'a> Rpc<'a> {
+    fn result(&self) -> Option<Outcome<'a>> {
+        self.events.iter().find_map(|&event| match event.what {
+            Deliver(message) if !message.is_request => Some(Outcome::Replied(event)),
+            NoReply { .. } => Some(Outcome::Lost(event)),
+            _ => None,
+        })
+    }
+
+    /// Returns the event in which the caller stops waiting.
+    pub(crate) fn end(&self) -> Option<Event<'a>> {
+        match self.outcome {
+            Outcome::Replied(event) | Outcome::Lost(event) | Outcome::Crashed(event) => Some(event),
+            Outcome::Pending | Outcome::Unknown => None,
+        }
+    }
+
+    fn time_until(&self, event: Event<'_>) -> Duration {
+        event.at.saturating_sub(self.send.at)
+    }
+
+    /// Returns the arrivals of the request at which the handler starts.
+    fn handled_arrivals(&self) -> impl Iterator<Item = Event<'a>> {
+        let is_rejected = |arrival: Event<'_>| {
+            self.events.iter().any(|it| it.is_caused_by(arrival) && (it.is_refusal() || it.is_corrupt_request()))
+        };
+        let arrivals = self.events.iter().copied().filter(is!(Deliver(message) if message.is_request));
+        arrivals.filter(move |arrival| !is_rejected(arrival))
+    }
+
+    /// Returns true if `loss` is of the reply that the handler has sent in its second run.
+    fn is_about_second_reply(&self, loss: Event<'_>) -> bool {
+        let mut replies = self.events.iter().filter(is!(Send(message) if !message.is_request));
+        let is_in_transit = loss.explanation().is_some_and(|explanation| explanation.is_timeout());
+        !is_in_transit && replies.nth(1).is_some_and(|second| loss.is_caused_by(second))
+    }
+
+    /// Returns the event that sends the reply which arrives in `arrival`.
+    fn sending_of(&self, arrival: Event<'_>) -> Option<Event<'a>> {
+        self.events.iter().copied().find(|event| event.sent().is_some() && arrival.is_caused_by(event))
+    }
+}
+
+/// Describes the contents of a reply in a few words.
+fn reply_words(reply: Message<'_>) -> String {
+    let term = reply.term;
+    match reply.body {
+        Body::VoteReply { granted: true } => format!("a vote, term {term}"),
+        Body::VoteReply { granted: false } => format!("no vote, term {term}"),
+        Body::AppendReply { success: true } => format!("yes, term {term}"),
+        Body::AppendReply { success: false } => format!("no, term {term}"),
+        Body::Other(Some(text)) => shortened(&text.replace('\n', " "), REPLY_CHARS_MAX, ".."),
+        Body::Other(None) => "a reply".to_owned(),
+        _ => format!("term {term}"),
+    }
+}

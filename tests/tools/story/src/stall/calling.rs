@@ -1,0 +1,127 @@
+//! Finds threads that call one server after another, so that a call without a reply keeps the rest waiting.
+//!
+//! A long call alone is not a clue, because a thread that serves one peer holds up nobody else.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use raft_interface::{ServerId, Term};
+
+use super::threads::times;
+use super::{Clue, Rank, Stall};
+use crate::events::Action::Take;
+use crate::events::descriptions::seconds;
+use crate::events::{Event, Wait};
+use crate::rpcs::{Outcome, Rpc, Rpcs};
+
+/// A call counts if it keeps a peer waiting for longer than any usual interval between heartbeats.
+const HOLDUP_MIN: Duration = Duration::from_millis(250);
+
+/// A call during which its server has sent nothing to another peer.
+struct Holdup<'r, 'a> {
+    rpc: &'r Rpc<'a>,
+    neglected: ServerId,
+    /// When the call ends, or the peer gets a request from another thread.
+    until: Duration,
+}
+
+/// The times of the requests from one server to another in one term.
+type RequestTimes = BTreeMap<(ServerId, ServerId, Term), Vec<Duration>>;
+
+impl<'a> Stall<'a> {
+    /// Describes the calls at each line that has kept peers waiting for long. There is one clue for each server.
+    pub(super) fn blocking_calls(&self) -> Vec<Clue<'a>> {
+        let sites = self.sequential_sites();
+        if sites.is_empty() {
+            return Vec::new();
+        }
+        let rpcs = Rpcs::new(self.trace);
+        let mut times = RequestTimes::new();
+        for Rpc { send, request, .. } in rpcs.iter() {
+            times.entry((request.from, request.to, request.term)).or_default().push(send.at);
+        }
+
+        let mut by_site = BTreeMap::<_, Vec<_>>::new();
+        for rpc in rpcs.iter().filter(|rpc| rpc.send.number < self.run.end.number && self.is_expected(rpc.send)) {
+            let Some(site) = rpc.send.site().filter(|site| sites.contains(site)) else { continue };
+            by_site.entry(site).or_default().extend(self.holdup(rpc, &times));
+        }
+        let is_long = |holdups: &Vec<Holdup<'_, 'a>>| {
+            self.time_within(holdups.iter().map(|holdup| holdup.rpc.send.at..holdup.until)) >= self.long
+        };
+        let mut by_server = BTreeMap::<_, Vec<_>>::new();
+        for holdup in by_site.into_values().filter(is_long).flatten() {
+            by_server.entry(holdup.rpc.request.from).or_default().push(holdup);
+        }
+        by_server.values().filter_map(|holdups| self.describe_holdups(holdups)).collect()
+    }
+
+    /// Returns the student's lines at which a thread calls two peers in a row, without waiting for new work in between.
+    fn sequential_sites(&self) -> BTreeSet<&'a str> {
+        let mut sites = BTreeSet::new();
+        let mut last_calls = BTreeMap::new();
+        for event in self.run.before {
+            if event.does(Take) || event.wait().is_some_and(|wait| wait != Wait::Lock) {
+                last_calls.remove(&event.thread);
+            }
+            let Some(request) = event.sent().filter(|sent| sent.is_request) else { continue };
+            let Some(site) = self.run.own_place(event).filter(|_| self.peers_of(event).contains(&request.to)) else {
+                continue;
+            };
+            if last_calls
+                .insert(event.thread, (site, request.to))
+                .is_some_and(|(at, to)| at == site && to != request.to)
+            {
+                sites.insert(site);
+            }
+        }
+        sites
+    }
+
+    /// Returns the other servers in the group of the server on which `event` happens.
+    fn peers_of(&self, event: Event<'_>) -> Vec<ServerId> {
+        let members = self.run.group_of(event).into_iter().flat_map(|group| group.first..group.first + group.servers);
+        members.map(ServerId).filter(|member| Some(*member) != event.node).collect()
+    }
+
+    /// Finds the peer that `rpc` keeps waiting for longest, if that wait is long and reaches into the stall.
+    fn holdup<'r>(&self, rpc: &'r Rpc<'a>, times: &RequestTimes) -> Option<Holdup<'r, 'a>> {
+        let Rpc { send, request, .. } = rpc;
+        let end = match rpc.outcome {
+            Outcome::Unknown => return None,
+            _ => rpc.end().map_or(Duration::MAX, |end| end.at).min(self.run.end.at),
+        };
+        let peers = self.peers_of(send).into_iter().filter(|peer| *peer != request.to && !self.excused.contains(peer));
+        let waits = peers.filter_map(|peer| {
+            let sent = times.get(&(request.from, peer, request.term)).map_or(&[][..], Vec::as_slice);
+            let earlier = sent.partition_point(|at| *at <= send.at);
+            // A candidate asks each peer only once.
+            let is_done = request.asks_for_vote() && earlier > 0;
+            (!is_done).then(|| (sent.get(earlier).map_or(end, |next| end.min(*next)), peer))
+        });
+        let (until, neglected) = waits.max()?;
+        (until >= send.at + HOLDUP_MIN && until >= self.since).then_some(Holdup { rpc, neglected, until })
+    }
+
+    /// Describes the longest of one server's holdups, and marks its call.
+    fn describe_holdups(&self, holdups: &[Holdup<'_, 'a>]) -> Option<Clue<'a>> {
+        let longest = holdups.iter().max_by_key(|holdup| holdup.until - holdup.rpc.send.at)?;
+        let Rpc { send, request, .. } = *longest.rpc;
+        let role = match request {
+            _ if request.is_of_leader() => format!("the leader of term {}", request.term),
+            _ if request.asks_for_vote() => format!("the candidate in term {}", request.term),
+            _ => self.trace.actor(send),
+        };
+        let text = format!(
+            "{} waits {} s for {} to answer {} (call {}), while {role} sends nothing to {}{}",
+            self.who(send),
+            seconds(longest.until - send.at),
+            self.trace.name(request.to),
+            request.method,
+            request.call,
+            self.trace.name(longest.neglected),
+            if holdups.len() > 1 { format!("; such a wait happens{}", times(holdups.len())) } else { String::new() },
+        );
+        Some(self.clue(Rank::BlockingCall, send, text, "this call keeps its thread from calling the other servers"))
+    }
+}
