@@ -77,6 +77,9 @@ impl Cause {
             Self::Diversion => DIVERTED.to_owned(),
             Self::ArrivalFault => "a fault that the test has added drops it".to_owned(),
             Self::Corrupted => "a fault that the test has added makes it impossible to decode".to_owned(),
+            Self::Cut if leg == Leg::Reply => {
+                format!("{} is cut, and a call needs both links", link_name(call, Leg::Request))
+            }
             Self::Cut => format!("{} is cut", link_name(call, Leg::Request)),
             Self::ReturnCut => format!("{} is cut", link_name(call, Leg::Reply)),
             Self::NoServer => format!("{server} is down or offers no service"),
@@ -123,7 +126,7 @@ impl Cause {
     }
 }
 
-const DIVERTED: &str = "the test has singled out this message";
+const DIVERTED: &str = "the test or scenario diverts this message";
 
 /// Names the link on which the message `leg` travels.
 pub(crate) fn link_name(call: CallId, leg: Leg) -> String {

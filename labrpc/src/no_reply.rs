@@ -61,7 +61,8 @@ impl Lost {
                 Wait::None => "the network reports such a loss immediately".to_owned(),
                 Wait::Delay(_) => "the network reports such a loss after the request's delay".to_owned(),
                 Wait::Random { limit_ms, .. } => {
-                    format!("the network reports such a loss at a random time within {limit_ms} ms")
+                    let setting = if limit_ms >= 1000 { " with long delays" } else { "" };
+                    format!("the network{setting} reports such a loss at a random time within {limit_ms} ms")
                 }
             };
             let stage = matches!(self.wait, Wait::Over).then_some(5);

@@ -72,7 +72,7 @@ const LOSSES: [(Action, &str, &str); 19] = [
     (|pair| pair.change_request_link(|link| link.loss = 1.0), "request.lose(layer",
         "request lost 3 link: the link from client to server loses 100% of its messages"),
     (|pair| divert(pair, CallPhase::RequestLeaves, Diversion::Lose), "request.lose(layer",
-        "request lost 3 diversion: the test has singled out this message"),
+        "request lost 3 diversion: the test or scenario diverts this message"),
     (|pair| pair.network.set_reliable(false), "request.lose(Rules",
         "request lost 3 rules: an unreliable network drops 10% of all messages"),
     (|pair| { pair.change_request_link(|link| link.delay = ms(50)..ms(50)); pair.after(20, |pair| pair.server.crash()) },
@@ -88,7 +88,7 @@ const LOSSES: [(Action, &str, &str); 19] = [
     (|pair| pair.after(JUST_BEFORE_REPLY_MS, |pair| pair.network.withdraw(pair.server)), "ServerGone",
         "reply crashed 5 server: server has crashed or stopped serving during the call"),
     (|pair| pair.after(JUST_BEFORE_REPLY_MS, Pair::cut), "reply.lose(Cut",
-        "reply cut 5 link: the link from client to server is cut"),
+        "reply cut 5 link: the link from client to server is cut, and a call needs both links"),
     (|pair| pair.after(JUST_BEFORE_REPLY_MS, |pair| pair.change_reply_link(|link| link.up = false)), "ReturnCut",
         "reply cut 5 link: the link from server to client is cut"),
     (|pair| pair.network.set_reliable(false), "reply.lose(Rules",
@@ -96,7 +96,7 @@ const LOSSES: [(Action, &str, &str); 19] = [
     (|pair| pair.change_reply_link(|link| link.loss = 1.0), "{ Link }",
         "reply lost 6 link: the link from server to client loses 100% of its messages"),
     (|pair| divert(pair, CallPhase::ReplyLeaves, Diversion::Lose), "{ Diversion }",
-        "reply lost 6 diversion: the test has singled out this message"),
+        "reply lost 6 diversion: the test or scenario diverts this message"),
     (|pair| pair.change_reply_link(|link| link.held = true), "Timeout", "reply late 7 timeout: the caller's timeout has expired"),
     (|pair| add_fault(pair, true, |arrival| arrival.lose()), "ArrivalFault",
         "reply lost 8 arrival fault: a fault that the test has added drops it"),
@@ -141,7 +141,7 @@ fn every_line_of_call_rs_that_loses_a_message_is_in_the_table() {
 fn the_record_says_when_and_why_the_caller_stops_waiting() {
     #[rustfmt::skip]
     let endings: [(Action, std::ops::Range<u64>, &str); 6] = [
-        (Pair::cut, 101..7000, "- link: the network reports such a loss at a random time within 7000 ms"),
+        (Pair::cut, 101..7000, "- link: the network with long delays reports such a loss at a random time within 7000 ms"),
         (|pair| { pair.network.set_long_delays(false); pair.cut() }, 0..100,
             "- link: the network reports such a loss at a random time within 100 ms"),
         (|pair| pair.after(150, Pair::cut), 200..201,
@@ -176,7 +176,7 @@ fn a_delay_a_hold_and_a_duplicate_name_their_layer_and_its_setting() {
     let Some(Value::List(delays)) = send.field("delays") else { panic!("{send:?}") };
     let expected = [
         "3 link: the link from client to server delays each message by 5 to 15 ms",
-        "3 diversion: the test has singled out this message",
+        "3 diversion: the test or scenario diverts this message",
     ];
     assert_eq!(Vec::from_iter(delays.iter().map(nested)), expected);
     for hold in ["hold", "duplicate_hold"] {

@@ -43,6 +43,9 @@ fn the_list_has_one_line_for_each_call_and_leads_to_its_explanation() {
         "stage 6, rules: the reply",
         "The handler ran once.",
     ]);
+    lab.write("edited.ndjson", lab.read("run.ndjson").replace("drops 10%", "drops 11%"));
+    lab.run(&format!("why edited.ndjson --call {}", call_with(&list, "request lost (rules)"))).prints(&["drops 11%"]);
+    lab.run(&format!("why {LOSSY}")).rejects("pass --call NUMBER");
     lab.run(&format!("why {LOSSY} --call 99999")).rejects("its calls are 1 to ");
     lab.run(&format!("why {LOSSY} --call 1 --field term")).rejects("cannot be used with");
 }
@@ -103,6 +106,17 @@ fn a_call_can_be_explained_in_any_lab() {
         let parts = [&format!("of {} calls ", first[2]), &format!(" on {} (", first[3]), ".rs:", "The handler "];
         assert!(parts.iter().all(|part| life.contains(part)), "{life}");
     }
+}
+
+#[test]
+fn a_pause_and_a_late_thread_account_for_their_time() {
+    let lab = solution();
+    let paused = "part 2b\nwait for a leader as A\nwhen a server replies to entries: drop, pause A for 2s\n";
+    lab.write("paused.scenario", format!("{paused}give A a command\nwait 3s\n"));
+    let list = lab.run("replay paused.scenario --seed 0 --log calls").exits(0).stdout;
+    let call = call_with(&list, "reply lost (diversion)");
+    lab.run(&format!("why paused.scenario --seed 0 --call {call}")).prints(&[" has resumed after a pause"]);
+    lab.run("why adversary_2c --seed 1 --call 20").prints(&["the handler starts; the server takes 30 ms to start"]);
 }
 
 #[test]

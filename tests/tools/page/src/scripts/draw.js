@@ -138,7 +138,7 @@ const pictureOf = (run, drawn, axis, colour) => {
     const [endX, endY] = [x + 28 * towards, y + 9];
     add("path", { class: `${names} lost`, d: `M${x} ${y}L${endX} ${endY}` });
     add("path", { class: "reach", d: `M${x} ${y}L${endX + 5 * towards} ${endY}` });
-    const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : roomy.has(sent) && `${sayingOf(sent)} to ${nameOf(run, sent.to)}`;
+    const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : roomy.has(sent) && `to ${nameOf(run, sent.to)}: ${sayingOf(sent)}`;
     if (words) add("text", { class: `saying ${towards > 0 ? "after" : "before"}`, x: endX + 9 * towards, y: endY + 4 }, words);
     else if (lost && axis.stretch > 1.5) add("text", { class: "saying", x: endX + 30 * towards, y: endY + 4 }, lost.why);
     const cross = `M${endX - 4} ${endY - 4}l8 8m0 -8l-8 8`;

@@ -17,14 +17,14 @@ pub(super) struct LogOptions {
     #[arg(long, value_enum)]
     log: Option<Log>,
     /// Log only what involves this server or client, such as S0 or C1. With several, such as S0,S2, log their events and
-    /// the messages among them
+    /// the messages between them
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "log")]
     server: Vec<String>,
     /// Log only the messages of these methods, such as RequestVote
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "log")]
     method: Vec<String>,
-    /// Log only this period, in seconds, such as 1.5..2 or 3.. A call is logged if it begins in the period
-    #[arg(long, value_name = "FROM..UNTIL", value_parser = period, requires = "log")]
+    /// Log only this period, in seconds, such as 1.5..2 or 3.. The format `calls` lists the calls that begin in it
+    #[arg(long, value_name = "FROM..UNTIL", value_parser = period, allow_hyphen_values = true, requires = "log")]
     time: Option<Range<Duration>>,
 }
 
@@ -79,8 +79,13 @@ pub(super) fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result
 fn period(text: &str) -> Result<Range<Duration>, String> {
     let usage = || "expected a period in seconds, such as 1.5..2, 3.. or ..200ms".to_owned();
     let moment = |text: &str, default| {
-        let (number, scale) = text.strip_suffix("ms").map_or((text.trim_end_matches('s'), 1e9), |number| (number, 1e6));
-        let nanos = number.parse::<f64>().ok().map(|number| (number * scale).round()).filter(|nanos| *nanos >= 0.0);
+        let (number, scale) =
+            text.strip_suffix("ms").map_or((text.strip_suffix('s').unwrap_or(text), 1e9), |number| (number, 1e6));
+        let nanos = number
+            .parse::<f64>()
+            .ok()
+            .map(|number| (number * scale).round())
+            .filter(|nanos| (0.0..1e18).contains(nanos));
         if text.is_empty() { Some(default) } else { nanos.map(|nanos| Duration::from_nanos(nanos as u64)) }
     };
     let (from, until) = text.split_once("..").filter(|(_, until)| !until.starts_with('.')).ok_or_else(usage)?;

@@ -21,7 +21,7 @@ use crate::run::logger_detection::Logging;
 use crate::run::paths::page_of;
 use crate::run::{Report, ScenarioFile, logger, variable};
 use grading::suites::Registry;
-use story::events::{LogFilter, find_server, read_ndjson, topology, why};
+use story::events::{LogFilter, Recorded, find_server, read_ndjson, topology, why};
 
 /// Replay one run and record its events.
 #[derive(Args)]
@@ -81,13 +81,13 @@ pub(super) struct Why {
     #[command(flatten)]
     run: RunSelector,
     /// The number of the RPC to explain, as `replay --log calls` lists it
-    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["server", "field"])]
+    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["server", "field"], allow_negative_numbers = true)]
     call: Option<u64>,
     /// The server to trace, such as 0 or S0, or g1/S0 for a server in a named group
-    #[arg(long, required_unless_present = "call")]
+    #[arg(long, requires = "field")]
     server: Option<String>,
     /// The state field to trace: term, role, vote, log, snapshot, commit, applied, saved, match or timer
-    #[arg(long, required_unless_present = "call")]
+    #[arg(long, requires = "server")]
     field: Option<String>,
 }
 
@@ -189,9 +189,7 @@ impl Replay {
     /// the seed may give another run in this build.
     fn draw(self) -> Result<ExitCode, String> {
         let path = Path::new(&self.run.what);
-        let shown = path.display();
-        let file = File::open(path).map_err(|error| format!("{shown} cannot be read: {error}"))?;
-        let recorded = read_ndjson(BufReader::new(file)).map_err(|error| format!("{shown}, {error}"));
+        let recorded = read_record(path);
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         // A page that only names an error replaces no file.
         if let Some(html) = page(self.html, self.open, &name, &[path])?.filter(|html| recorded.is_ok() || html.is_new) {
@@ -205,9 +203,6 @@ impl Replay {
             }
         }
         let recorded = recorded?;
-        if let Some(why) = &recorded.ends_at {
-            eprintln!("note: {shown} is shown only up to {why}");
-        }
         self.log.print(&recorded.record)?;
         Ok(exit_code(recorded.broken().map(|broken| broken.kind)))
     }
@@ -215,17 +210,37 @@ impl Replay {
 
 impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
+        if self.call.is_none() && self.server.is_none() {
+            return Err("pass --call NUMBER to explain an RPC, or --server and --field to trace a field".to_owned());
+        }
+        // The numbers of calls are those in the file, whose seed may now give another run.
+        if let Some(call) = self.call.filter(|_| self.run.is_record()) {
+            let recorded = read_record(Path::new(&self.run.what))?;
+            print(&story::explain_call(&recorded.record, call)?);
+            return Ok(exit_code(recorded.broken().map(|broken| broken.kind)));
+        }
         let (result, record) = self.run.choose(registry)?.recorded();
         let Some(record) = record else { return Ok(without_record(&result, false)) };
         let text = match (self.call, self.server.zip(self.field)) {
             (Some(call), _) => story::explain_call(&record, call)?,
             (None, Some((server, field))) => field_changes(&record, result.run.stats.servers, &server, &field)?,
-            (None, None) => unreachable!("clap requires either a call, or a server and a field"),
+            (None, None) => unreachable!("clap requires a server and a field together"),
         };
         print(&text);
         note_dropped_events(&record);
         Ok(exit(&result))
     }
+}
+
+/// Reads a file that `--ndjson` wrote, and prints a note if it is damaged.
+fn read_record(path: &Path) -> Result<Recorded, String> {
+    let shown = path.display();
+    let file = File::open(path).map_err(|error| format!("{shown} cannot be read: {error}"))?;
+    let recorded = read_ndjson(BufReader::new(file)).map_err(|error| format!("{shown}, {error}"))?;
+    if let Some(why) = &recorded.ends_at {
+        eprintln!("note: {shown} is shown only up to {why}");
+    }
+    Ok(recorded)
 }
 
 /// Lists the changes to a field of a server's state. `servers` is the number of servers in the test's setup.

@@ -1,13 +1,18 @@
 //! Tells what happens to one RPC, by the stages in labrpc's README. `lab why` and the page show the same lines.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use labsim::record::{Field, Record, Value};
+use raft_interface::ServerId;
 
 use super::{Outcome, Rpc, Rpcs, reply_words};
 use crate::events::What::{Deliver, Duplicate, Loss, NoReply, Send};
 use crate::events::descriptions::{message, millis, seconds, source_line};
 use crate::events::{Event, Explanation, LossCause, Trace};
+
+/// The shortest wait for a handler's thread that is worth mentioning.
+const THREAD_WAIT_MIN: Duration = Duration::from_millis(1);
 
 /// Tells the life of the call with this number, on several lines.
 ///
@@ -75,8 +80,15 @@ pub(crate) fn fields_for_page(record: &Record) -> Vec<(u64, Field)> {
 }
 
 impl<'a> Rpcs<'a> {
-    /// Describes one event of a call.
+    /// Describes one event of a call, after any pause that has ended since the call's previous event.
     fn lines(&self, rpc: &Rpc<'a>, event: Event<'a>) -> Vec<String> {
+        let previous = rpc.events.iter().rfind(|earlier| earlier.number < event.number);
+        let resumed = self.resumed_nodes(rpc, previous.unwrap_or(&event), event);
+        let pauses = resumed.map(|node| format!("{} has resumed after a pause", self.trace.name(node)));
+        pauses.chain(self.own_lines(rpc, event)).collect()
+    }
+
+    fn own_lines(&self, rpc: &Rpc<'a>, event: Event<'a>) -> Vec<String> {
         let server = self.trace.name(rpc.request.to);
         let took = millis(rpc.time_until(event));
         let line = match event.what {
@@ -85,7 +97,7 @@ impl<'a> Rpcs<'a> {
                 let delay = event.explanation().map(|it| format!(", and the copy takes {}", millis(it.delay)));
                 let copied =
                     explained(event.explanation(), &format!("the request is duplicated{}", delay.unwrap_or_default()));
-                let held = rpc.send.duplicate_hold().map(|hold| explained(Some(hold), "the copy will have to wait"));
+                let held = rpc.send.duplicate_hold().map(|hold| explained(Some(hold), "the copy waits"));
                 return [copied].into_iter().chain(held).collect();
             }
             Deliver(arrived) if arrived.is_request => {
@@ -95,15 +107,14 @@ impl<'a> Rpcs<'a> {
                 format!(
                     "stage 4: the request arrives at {server}{}{}{}",
                     if is_first { "" } else { " again" },
-                    self.pause_between(rpc.send, event),
                     if is_handled { ", and the handler starts" } else { "" },
+                    self.wait_for_thread(rpc, event).unwrap_or_default(),
                 )
             }
             Deliver(_) => {
                 let reply = rpc.sending_of(event);
                 let result = if reply.is_some_and(|it| it.is_refusal()) { "Refused" } else { "the reply" };
-                let pause = reply.map(|reply| self.pause_between(reply, event)).unwrap_or_default();
-                format!("stage 8: the reply arrives{pause}, and the call returns {result} after {took}")
+                format!("stage 8: the call returns {result} after {took}")
             }
             Loss { .. } if event.is_loss_in_server() => explained(event.explanation(), "no reply is sent"),
             Loss { why: LossCause::Unawaited, .. } if rpc.is_about_second_reply(event) => {
@@ -146,17 +157,27 @@ impl<'a> Rpcs<'a> {
         let delayed = |delay: Explanation<'_>| {
             explained(Some(delay), &format!("the {leg} is delayed by {}", millis(delay.delay)))
         };
-        let held = send.hold().map(|hold| explained(Some(hold), &format!("the {leg} will have to wait")));
+        let held = send.hold().map(|hold| explained(Some(hold), &format!("the {leg} waits")));
         [first].into_iter().chain(send.delays().into_iter().map(delayed)).chain(held).collect()
     }
 
-    /// Mentions that the receiver of a message was paused while the message was on its way.
-    fn pause_between(&self, send: Event<'_>, arrival: Event<'_>) -> String {
-        let mut resumptions = self.resumptions.range((arrival.node, send.number)..(arrival.node, arrival.number));
-        resumptions
-            .next()
-            .map(|_| format!(" ({} has been paused meanwhile)", self.trace.actor(arrival)))
-            .unwrap_or_default()
+    /// Returns the ends of a call that resume after a pause between two events.
+    fn resumed_nodes(&self, rpc: &Rpc<'a>, from: Event<'_>, until: Event<'_>) -> impl Iterator<Item = ServerId> {
+        let [from, until] = [from.number, until.number];
+        let ends = [rpc.request.from, rpc.request.to].into_iter();
+        ends.filter(move |node| self.resumptions.range((Some(*node), from)..(Some(*node), until)).next().is_some())
+    }
+
+    /// Accounts for the time between the end of a request's delay and its `arrival`, in a test that starts threads late.
+    fn wait_for_thread(&self, rpc: &Rpc<'a>, arrival: Event<'a>) -> Option<String> {
+        // A hold or a pause also takes time, and the record does not tell the two copies of a request apart.
+        let has_other_cause = rpc.send.hold().is_some() || self.resumed_nodes(rpc, rpc.send, arrival).next().is_some();
+        if has_other_cause || rpc.events.iter().any(is!(Duplicate { .. })) {
+            return None;
+        }
+        let wait = rpc.time_until(arrival).saturating_sub(rpc.send.delays().iter().map(|it| it.delay).sum());
+        let is_explained = self.has_explanations && wait >= THREAD_WAIT_MIN;
+        is_explained.then(|| format!("; the server takes {} to start the thread", millis(wait)))
     }
 
     /// Says how a call ends if it does not return, and whether its handler has run.
@@ -167,7 +188,7 @@ impl<'a> Rpcs<'a> {
             Outcome::Crashed(crash) => {
                 format!("{caller} crashes at {}, so the call never returns. ", seconds(crash.at))
             }
-            Outcome::Pending => format!("{caller} is still waiting when the run ends. "),
+            Outcome::Pending => format!("{caller} is still waiting at the end of the record. "),
             Outcome::Unknown => "The record does not show when the call returns. ".to_owned(),
         };
         let replies =

@@ -56,6 +56,8 @@ pub(crate) struct Rpcs<'a> {
     by_number: BTreeMap<u64, Rpc<'a>>,
     /// The node and the number of each event in which a paused node resumes.
     resumptions: BTreeSet<(Option<ServerId>, u64)>,
+    /// False if the record may be from a release that did not record delays.
+    has_explanations: bool,
 }
 
 impl<'a> Rpcs<'a> {
@@ -90,7 +92,8 @@ impl<'a> Rpcs<'a> {
             };
         }
         let resumptions = trace.events.iter().filter(is!(Resume)).map(|event| (event.node, event.number)).collect();
-        Self { trace, by_number, resumptions }
+        let has_explanations = trace.events.iter().any(|it| it.explanation().is_some() || !it.delays().is_empty());
+        Self { trace, by_number, resumptions, has_explanations }
     }
 
     /// Returns the calls in the order in which they are made.
@@ -129,11 +132,13 @@ impl<'a> Rpc<'a> {
         arrivals.filter(move |arrival| !is_rejected(arrival))
     }
 
-    /// Returns true if `loss` is of the reply that the handler has sent in its second run.
+    /// Returns true if `loss` discards a reply because the handler has already sent one.
     fn is_about_second_reply(&self, loss: Event<'_>) -> bool {
         let mut replies = self.events.iter().filter(is!(Send(message) if !message.is_request));
         let is_in_transit = loss.explanation().is_some_and(|explanation| explanation.is_timeout());
-        !is_in_transit && replies.nth(1).is_some_and(|second| loss.is_caused_by(second))
+        let has_caller_left =
+            matches!(self.outcome, Outcome::Lost(end) | Outcome::Crashed(end) if end.number < loss.number);
+        !is_in_transit && !has_caller_left && replies.nth(1).is_some_and(|second| loss.is_caused_by(second))
     }
 
     /// Returns the event that sends the reply which arrives in `arrival`.

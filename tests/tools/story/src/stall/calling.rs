@@ -29,7 +29,7 @@ struct Holdup<'r, 'a> {
 type RequestTimes = BTreeMap<(ServerId, ServerId, Term), Vec<Duration>>;
 
 impl<'a> Stall<'a> {
-    /// Describes the calls at each line that has kept peers waiting for long. There is one clue for each server.
+    /// Describes the calls that have kept peers waiting for long. There is one clue for each server.
     pub(super) fn blocking_calls(&self) -> Vec<Clue<'a>> {
         let sites = self.sequential_sites();
         if sites.is_empty() {
@@ -41,17 +41,11 @@ impl<'a> Stall<'a> {
             times.entry((request.from, request.to, request.term)).or_default().push(send.at);
         }
 
-        let mut by_site = BTreeMap::<_, Vec<_>>::new();
-        for rpc in rpcs.iter().filter(|rpc| rpc.send.number < self.run.end.number && self.is_expected(rpc.send)) {
-            let Some(site) = rpc.send.site().filter(|site| sites.contains(site)) else { continue };
-            by_site.entry(site).or_default().extend(self.holdup(rpc, &times));
-        }
-        let is_long = |holdups: &Vec<Holdup<'_, 'a>>| {
-            self.time_within(holdups.iter().map(|holdup| holdup.rpc.send.at..holdup.until)) >= self.long
-        };
         let mut by_server = BTreeMap::<_, Vec<_>>::new();
-        for holdup in by_site.into_values().filter(is_long).flatten() {
-            by_server.entry(holdup.rpc.request.from).or_default().push(holdup);
+        for rpc in rpcs.iter().filter(|rpc| rpc.send.number < self.run.end.number && self.is_expected(rpc.send)) {
+            if rpc.send.site().is_some_and(|site| sites.contains(site)) {
+                by_server.entry(rpc.request.from).or_default().extend(self.holdup(rpc, &times));
+            }
         }
         by_server.values().filter_map(|holdups| self.describe_holdups(holdups)).collect()
     }

@@ -127,9 +127,9 @@ fn the_report_of_a_message_storm_follows_its_verdict_and_has_a_small_record() {
 #[ignore = "builds the workspace with bugs"]
 fn a_call_that_keeps_the_other_peers_waiting_is_marked() {
     let cases = [
-        ("heartbeats-in-turn", "reelection_2a", "exchange", "while the leader of term"),
+        ("peers-called-in-turn", "adversary_2a", "exchange", "while the leader of term"),
         ("votes-in-turn", "reelection_2a", "ask", "while the candidate in term"),
-        ("entries-in-turn", "fail_agree_2b", "exchange", "while the leader of term"),
+        ("entries-in-turn", "follower_failure_2b", "exchange", "while the leader of term"),
     ];
     for (bug, test, function, words) in cases {
         for switches in [bug.to_owned(), format!("{bug},no-view")] {
