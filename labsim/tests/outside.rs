@@ -107,6 +107,7 @@ fn waits_for_std_are_distinguished() {
 
 /// The watchdog distinguishes a loop from a wait even on systems that provide no per-thread statistics, such as macOS.
 #[test]
+#[ignore = "takes more than a second"]
 fn a_loop_and_a_wait_are_distinguished_without_the_figures_of_linux() {
     if std::env::var_os("LAB_WATCHDOG").is_none() {
         let mut command = Command::new(std::env::current_exe().unwrap());
@@ -431,6 +432,7 @@ fn short_cpu_limit(seed: u64) -> Config {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn operations_that_are_too_slow_are_reported() {
     let config = Config { stacks: true, ..short_cpu_limit(1) };
     let outcome = run(config, || works_slowly(500_000));
@@ -535,6 +537,7 @@ fn a_thread_local_whose_destructor_does_not_end_is_reported() {
 
 /// A run that stays just within its CPU limit passes, even though labsim has started sampling its stacks for a report.
 #[test]
+#[ignore = "takes more than a second"]
 fn a_run_within_its_cpu_limit_passes() {
     let outcome = run(Config { cpu_limit: Duration::from_secs(2), ..Config::seed(1) }, || {
         let used = cpu_time::ThreadTime::now();

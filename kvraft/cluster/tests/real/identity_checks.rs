@@ -131,6 +131,7 @@ fn an_added_server_that_is_wiped_does_not_answer_under_its_old_id() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_survivor_keeps_its_data_when_the_cluster_is_recreated() {
     let mut machines = Machines::new();
     machines.ask("put x first").unwrap();

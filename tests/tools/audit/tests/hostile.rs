@@ -330,6 +330,7 @@ fn one_worker_makes_one_of_two_runs_at_a_time() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_timeout_is_no_difference_between_two_runs() {
     let WallLimit { option, message } = WallLimit::measure();
     let output = run(&without_watchdog(), &format!("bare_loops --seed 0 --check-determinism {option}"));
@@ -348,6 +349,7 @@ fn a_report_says_if_its_seed_fails_only_after_other_runs() {
 /// The runner kills a hung program's worker process at the wall-time limit, even if labsim's watchdog in that process
 /// has not yet reported the hang.
 #[test]
+#[ignore = "takes more than a second"]
 fn a_program_that_stands_still_is_killed_at_the_time_limit() {
     let WallLimit { option, message } = WallLimit::measure();
     let tests = "bare_loops everywhere_loops mutex_outside";

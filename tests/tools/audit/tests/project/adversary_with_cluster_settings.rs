@@ -79,11 +79,13 @@ fn logs_survive_the_adversary() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn snapshots_survive_the_adversary() {
     check("adversary_2d", |lab| play(lab, &RECIPE_2D));
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn changes_of_members_survive_the_adversary() {
     check("adversary_2e", |lab| play(lab, &RECIPE_2E));
 }

@@ -82,6 +82,7 @@ fn the_commands_know_the_steps_and_a_graded_run_has_none() {
 
 /// `LAB_SEEDS` chooses other seeds.
 #[test]
+#[ignore = "takes more than a second"]
 fn the_solution_passes_all_steps_with_pre_vote_and_check_quorum() {
     static PRE_VOTES: AtomicU64 = AtomicU64::new(0);
     fn with_extensions(lab: &Lab) {

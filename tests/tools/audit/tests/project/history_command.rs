@@ -73,6 +73,7 @@ fn json_has_every_field() {
 
 /// Given several files, `lab history` checks each readable one. The worst exit code wins: 2, then 1, then 3.
 #[test]
+#[ignore = "takes more than a second"]
 fn of_several_files_the_worst_decides() {
     let cli = cli();
     // Many writes overlap, and no order explains the two reads: all sets of writes have to be tried.

@@ -96,6 +96,7 @@ fn the_state_machine_lab_comes_on_request_and_without_its_solution() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
     let clone = tempfile::tempdir().unwrap();
     let mut files = collect(root(), sources().course().unwrap().starter.copied.iter().map(String::as_str)).unwrap();

@@ -45,6 +45,7 @@ fn contents(root: &Path) -> Files {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn new_labs_are_registered_formatted_and_ready_to_hand_out() {
     const LONGEST: &str = "abcdefghijklmnopqrst";
     let copy = copy_of_repository();

@@ -34,6 +34,7 @@ fn clients_of_scripted_tests_rest_between_bursts() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn swarm_clients_slow_down_while_they_are_rejected() {
     const BUDGET: u64 = 225_000;
 

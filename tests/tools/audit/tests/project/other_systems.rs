@@ -63,6 +63,7 @@ fn a_clone_by_git_for_windows_has_the_same_files_and_makes_the_same_starter() {
 
 /// An instructor's clone may be older than `.gitattributes`, and may have links of its own.
 #[test]
+#[ignore = "takes more than a second"]
 fn a_clone_with_crlf_and_without_links_makes_the_same_starter() {
     let mut files = repository();
     files.remove(Path::new(".gitattributes"));

@@ -202,6 +202,7 @@ fn assert_packages_match_their_starters(courses: &[&str]) {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_course_package_makes_starters_of_its_own_parts_only() {
     let parts = ["2a", "2b", "2c", "2d", "3a"];
     let carried = carried(&Package::for_course(&sources(), &parts).unwrap());

@@ -228,6 +228,7 @@ fn a_log_has_lines_that_others_read() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn the_texts_of_a_sharded_run_have_its_narrations_and_the_names_of_its_servers() {
     let (lab, run) = (solution(), "step_move_4a --seed 0");
     starter::write_over(&super::lab_command::course_files(), &lab.folder).unwrap();

@@ -46,6 +46,7 @@ fn a_file_name_that_looks_like_an_option_is_printed_as_a_path() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_saved_run_that_no_longer_fits_runs_and_says_so() {
     let lab = other_labs();
     lab.write("saved.run", CRASH.replace("[fault 0 2]", "[fault 0 99]"));

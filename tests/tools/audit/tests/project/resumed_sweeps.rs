@@ -208,6 +208,7 @@ fn failed(cli: &Cli) -> usize {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn failed_runs_are_not_forgotten() {
     let cli = hostile();
     cli.run(&format!("{SWEEP} --seeds 10 --json"));

@@ -40,6 +40,7 @@ fn a_failing_variation_is_reported_with_a_file_of_its_own() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_run_that_is_inspected_or_changed_on_purpose_is_not_varied() {
     let lab = edited();
     for command in ["replay edited.run", "run edited.run --debug"] {

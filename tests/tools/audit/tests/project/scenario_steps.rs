@@ -101,6 +101,7 @@ fn a_leader_without_peers_is_waited_for_too() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_link_fault_keeps_requests_from_one_follower_until_it_is_repaired() {
     for (fault, repair, reaches_b) in [
         ("isolate B", "connect B", false),

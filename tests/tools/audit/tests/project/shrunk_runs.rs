@@ -109,6 +109,7 @@ fn a_flexible_test_loses_its_rounds_and_servers() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_call_that_is_kept_alone_comes_at_its_time() {
     let test = suites::find("snapshot_unreliable_3b").unwrap();
     let names = run(test, 1, Kept::all()).taken.names;

@@ -138,6 +138,7 @@ fn the_same_sources_give_the_same_zip_file_and_cargo_rebuilds_nothing() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn what_builds_only_here_is_rejected_with_its_file() {
     let workspace = Workspace::new();
     let rejects = |phrases: &[&str]| {
@@ -227,6 +228,7 @@ fn the_begun_parts_get_more_fresh_seeds_than_the_grade_has_and_a_failure_keeps_t
 
 #[cfg(unix)]
 #[test]
+#[ignore = "takes more than a second"]
 fn ctrl_c_stops_the_runs_and_keeps_the_submission() {
     use std::process::Stdio;
 

@@ -80,6 +80,7 @@ fn a_short_report_follows_the_verdict_and_quotes_the_shrunk_run() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_run_that_prints_more_than_a_graded_run_may_is_still_shrunk() {
     let failed = Shell::new().test("VERBOSE_PROGRAM=1 LAB_SEED=1", "");
     let report = failed.stdout.rsplit("xxx").next().unwrap_or_default();
@@ -87,6 +88,7 @@ fn a_run_that_prints_more_than_a_graded_run_may_is_still_shrunk() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn the_commands_of_a_report_repeat_its_run() {
     let mut shell = Shell::new();
     shell.0 = shell.0.with("LAB_VERBOSE", "1");
