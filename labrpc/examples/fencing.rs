@@ -9,7 +9,29 @@
 //! Meanwhile, the network loses one message in ten, servers crash and restart from their disks, and clients crash and
 //! pause. The store asserts that no increment is lost, meaning that the number equals the count of executed writes.
 //!
-//! First try `-- --careless`. Then try these changes to the careful version:
+//! First try `-- --careless`:
+//!
+//! <!-- prints: cargo run -p labrpc --example fencing -- --careless -->
+//! ```text
+//! The careless store: 27 of 200 seeds lost an increment. The others completed 2750 increments.
+//!
+//! Seed 6, the story of lease 4
+//!    0.414800 lock acquire        grants: lease 4 to C0
+//!    0.417812 C0   adds           reads: Some(2) under lease 4
+//!    0.433423 -    main           crashes: store
+//!    0.453611 -    main           crashes: store
+//!    0.510149 -    main           pauses: C0
+//!    0.529824 store write          writes: 3 under lease 5
+//!    0.635813 lock acquire        grants: lease 6 to C2
+//!    0.651219 store write          writes: 3 under lease 4
+//!   panicked: an increment was lost: after 4 writes the number is 3
+//!
+//! The careful store: 0 of 200 seeds lost an increment. The others completed 3176 increments.
+//! ```
+//!
+//! C0 retried its write because the store crashed. By then, another client had already written 3 under lease 5.
+//!
+//! Then try these changes to the careful version:
 //!
 //! - Record the token in `write` instead of `read`. Five seeds fail.
 //! - Let a restarted lock server grant leases immediately. No seed fails: the tokens provide safety, and the wait only

@@ -7,6 +7,7 @@
 //! |---|---|---|
 //! | `getrandom` | the keys of `HashMap`, the seed of `rand::rng()` | drawn from the seed |
 //! | `clock_gettime` | `Instant::now`, `SystemTime::now` | virtual time; only a polling loop advances it |
+//! | `sched_getaffinity` | `thread::available_parallelism` | two processors |
 //! | `nanosleep`, `clock_nanosleep` | `thread::sleep` | the run fails, and reports the thread and source location |
 //! | `pthread_create` | `thread::spawn` | the run fails in the same way |
 //! | `exit` | `process::exit` | the run fails in the same way, and then the process exits |
@@ -52,6 +53,7 @@ macro_rules! interpose {
         $crate::interpose! {
             getrandom(buffer: *mut c_void, length: usize, flags: c_uint) -> isize;
             clock_gettime(clock: c_int, time: *mut timespec) -> c_int;
+            sched_getaffinity(process: c_int, length: usize, set: *mut c_void) -> c_int;
             nanosleep(time: *const timespec, rest: *mut timespec) -> c_int;
             clock_nanosleep(clock: c_int, flags: c_int, time: *const timespec, rest: *mut timespec) -> c_int;
             pthread_create(
@@ -101,9 +103,11 @@ mod glibc {
     /// The start routine of a POSIX thread.
     pub type Start = extern "C" fn(*mut c_void) -> *mut c_void;
 
-    /// The reading of the monotonic clocks at virtual time zero. Starting at one day lets a program subtract, say, an
-    /// hour from the current time.
-    const MONOTONIC_ORIGIN: Duration = Duration::from_secs(24 * 60 * 60);
+    /// The reading of the monotonic clocks at virtual time zero. std passes deadlines on this clock to the kernel,
+    /// where they would have expired if the machine had been up for longer. Fifty years still fit a 32-bit `time_t`.
+    const MONOTONIC_ORIGIN: Duration = Duration::from_secs(50 * 365 * 24 * 60 * 60);
+    /// The number of processors that a simulated program may use. A program may leave one free for other work.
+    const PROCESSORS: u8 = 2;
     /// The reading of the calendar clocks at virtual time zero: the start of 2024, as Unix time.
     const CALENDAR_ORIGIN: Duration = Duration::from_secs(1_704_067_200);
 
@@ -171,6 +175,17 @@ mod glibc {
                 unsafe {
                     (*time).tv_sec = now.as_secs() as libc::time_t;
                     (*time).tv_nsec = now.subsec_nanos().into();
+                }
+                return 0;
+            }
+        }
+
+        fn sched_getaffinity(process: c_int, length: usize, set: *mut c_void) -> c_int {
+            if length > 0 {
+                // SAFETY: the caller's set has `length` bytes.
+                unsafe {
+                    set.cast::<u8>().write_bytes(0, length);
+                    set.cast::<u8>().write((1 << PROCESSORS) - 1);
                 }
                 return 0;
             }

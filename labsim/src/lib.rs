@@ -224,6 +224,8 @@ pub use base::outcome::{Outcome, Trace, TraceStep};
 pub use base::scheduler::{Preemption, Scheduler};
 #[doc(hidden)]
 pub use base::stack_traces::set_provided_code;
+#[doc(hidden)]
+pub use base::text;
 pub use base::tolerance_rules::{LeftBehind, Rules};
 #[doc(hidden)]
 pub use base::{load, shared_sort, test_command};

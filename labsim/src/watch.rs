@@ -250,3 +250,10 @@ pub fn fail(message: impl Into<String>, payload: impl Any + Send) {
         Mode::Outside => panic!("{failure}"),
     }
 }
+
+/// Postpones the hazard of waiting under a mutex until a second thread asks for that mutex, which may never happen. This
+/// applies to the mutexes that are first locked after this call.
+#[doc(hidden)]
+pub fn excuse_private_locks() {
+    dispatch::in_simulation(Core::excuse_private_locks);
+}

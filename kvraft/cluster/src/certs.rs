@@ -78,7 +78,8 @@ mod folder {
     }
 
     fn text(path: &Path) -> Result<String> {
-        fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))
+        let unreadable = || format!("cannot read {}", path.display());
+        labsim::text::decode(fs::read(path).with_context(unreadable)?).with_context(unreadable)
     }
 
     pub(super) fn read(dir: &Path, role: Role) -> Result<Host> {

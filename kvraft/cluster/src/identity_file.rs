@@ -74,7 +74,8 @@ impl Identity {
     fn parse(file: &[u8], folder: &Path) -> Result<Self> {
         let shown = folder.display();
         let unreadable = || format!("{shown} is not a server's data folder");
-        let (version, identity): (u64, serde_json::Value) = serde_json::from_slice(file).with_context(unreadable)?;
+        let text = labsim::text::decode(file.to_vec()).with_context(unreadable)?;
+        let (version, identity): (u64, serde_json::Value) = serde_json::from_str(&text).with_context(unreadable)?;
         ensure!(
             version <= VERSION,
             "{shown} uses format {version}, but this release only supports formats up to {VERSION}; use a newer release"

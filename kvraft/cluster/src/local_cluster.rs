@@ -139,7 +139,10 @@ impl Up {
             .ok()
             .context("another `up` is using this folder; use its shell, or choose a different --dir and --port")?;
         file.sync_all()?;
-        let plan = serde_json::from_reader(&file)
+        let (text, _) = labsim::text::reader(&file)?;
+        let plan: serde_json::Value = serde_json::from_reader(text)
+            .context("the folder's up.json is damaged; correct it, or start each server with `serve --dir`")?;
+        let plan = serde_json::from_value(plan)
             .ok()
             .filter(|plan: &Plan| plan.version == 1 && plan.port <= 65_500 && plan.servers < PORTS);
         let plan @ Plan { port, servers, .. } = plan.context(

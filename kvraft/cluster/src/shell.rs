@@ -45,7 +45,9 @@ pub(crate) fn run(local: &mut LocalCluster, client: &mut Client) -> Result<()> {
     if is_interactive {
         say("try: put x 1, get x, status, stop S0, kill S0, member add, member remove S0, help, quit")?;
     }
-    let mut lines = stdin().lock().split(b'\n');
+    // Finding the encoding would wait for the first line, before the prompt is shown.
+    let input = if is_interactive { Box::new(stdin().lock()) } else { labsim::text::reader(stdin())?.0 };
+    let mut lines = input.split(b'\n');
     loop {
         if is_interactive {
             write!(stdout(), "> ").and_then(|()| stdout().flush())?;

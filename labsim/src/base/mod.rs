@@ -21,6 +21,7 @@ pub(crate) mod stack_traces;
 pub(crate) mod static_addresses;
 pub(crate) mod std_use_hints;
 pub mod test_command;
+pub mod text;
 pub(crate) mod thread_hazards;
 pub(crate) mod tolerance_rules;
 pub(crate) mod unwinding;

@@ -127,8 +127,8 @@ pub(super) fn story(file: &RunFile, outcome: &Outcome<()>, taken: &Taken) -> Str
 /// folder. `suffix` follows the seed in the file's name.
 pub(super) fn save(file: &RunFile, suffix: &str) -> Option<PathBuf> {
     let program = std::env::current_exe().ok()?;
-    // Cargo keeps a lock file in each profile folder. It is named `.cargo-build-lock` in a separate `build.build-dir`.
-    let is_profile = |folder: &&Path| folder.join(".cargo-lock").exists() || folder.join(".cargo-build-lock").exists();
+    // Cargo's documentation lists these folders for each profile, and test programs are below that profile's folder.
+    let is_profile = |folder: &&Path| ["build", "incremental"].iter().all(|name| folder.join(name).is_dir());
     let profile = program.ancestors().find(is_profile);
     let folder = profile.and_then(Path::parent).map_or_else(std::env::temp_dir, |target| target.join("labsim"));
     // Include the executable's name, because tests in different executables may have the same name.

@@ -26,10 +26,12 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::base::decision::{Decision, Kept, Kind, Name};
-use crate::base::shared_sort;
+use crate::base::{shared_sort, text};
 
 const FIRST_LINE: &str = "labsim run, version ";
 const VERSION: u64 = 1;
+const KEYS: [&str; 9] =
+    ["test", "seed", "variant", "hash", "breaks", "decisions", "passes without", "difference", "all"];
 /// The maximum size of a saved run. Larger files are rejected.
 const BYTES_MAX: u64 = 64 << 20;
 /// Descriptions are padded to at most this width, so that the decision names after them line up.
@@ -65,7 +67,7 @@ pub struct RunFile {
 }
 
 impl RunFile {
-    /// Reads a saved run from a file. Accepts UTF-8, UTF-16 or any ASCII-compatible encoding, with any line endings.
+    /// Reads a saved run from a file. Accepts the usual encodings, and a file that mail has quoted or wrapped.
     ///
     /// # Errors
     ///
@@ -79,17 +81,17 @@ impl RunFile {
             Ok(count) if count as u64 > BYTES_MAX => {
                 Err(format!("{} is not a saved run: it is larger than 64 MiB", path.display()))
             }
-            Ok(_) => decoded(&bytes).parse().map_err(|error| format!("{}, {error}", path.display())),
+            Ok(_) => text::decode_lossy(&bytes).parse().map_err(|error| format!("{}, {error}", path.display())),
         }
     }
 
-    /// Returns true if the file at `path` seems to hold a saved run, judging by its extension or its first line.
+    /// Returns true if the file at `path` seems to hold a saved run, judging by its extension or its first lines.
     pub fn is_at(path: &Path) -> bool {
         let mut bytes = Vec::new();
         path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("run"))
             || path.is_file()
                 && File::open(path).and_then(|file| file.take(4096).read_to_end(&mut bytes)).is_ok()
-                && lines(&decoded(&bytes)).next().is_some_and(|(_, line)| line.starts_with(FIRST_LINE))
+                && lines(&text::plain(&text::decode_lossy(&bytes))).any(|(_, line)| line.starts_with(FIRST_LINE))
     }
 
     /// Saves the run to `path`, creating the parent folder if necessary. An existing file is replaced atomically.
@@ -176,10 +178,8 @@ impl fmt::Display for RunFile {
             let words: Vec<_> = self.kept.kinds.iter().map(|kind| kind.word()).collect();
             writeln!(f, "# All decisions of these kinds are kept:\nall: {}", words.join(" "))?;
         }
-        writeln!(
-            f,
-            "\n# Events, with times in seconds. A line with a [name] is a decision: delete the line to disable it."
-        )?;
+        writeln!(f, "\n# Events, with times in seconds.")?;
+        writeln!(f, "# A line with a [name] is a decision: delete the line to disable it.")?;
 
         // Merge the decisions and comments into a single timeline.
         let width =
@@ -202,8 +202,21 @@ impl FromStr for RunFile {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        // Check the version first, because other versions may use a different syntax.
-        let mut lines = lines(text);
+        let text = text::plain(text);
+        Self::parse(&text).or_else(|error| {
+            // If a decision is missing, joining lines may have hidden a damaged one.
+            let joined = Self::parse(&unwrapped(&text)).ok().filter(|file| file.removed == 0);
+            let is_quoted = text.lines().any(|line| line.starts_with('>'));
+            joined.ok_or(if is_quoted { error + "; remove the `>` that quotes some of the lines" } else { error })
+        })
+    }
+}
+
+impl RunFile {
+    fn parse(text: &str) -> Result<Self, String> {
+        // Check the version first, because other versions may use a different syntax. A title may precede it.
+        let start = lines(text).position(|(_, line)| line.starts_with(FIRST_LINE)).unwrap_or(0);
+        let mut lines = lines(text).skip(start);
         let (number, first) = lines.next().unwrap_or((1, ""));
         match first.strip_prefix(FIRST_LINE).and_then(|version| version.parse().ok()) {
             Some(VERSION) => {}
@@ -240,19 +253,34 @@ impl FromStr for RunFile {
 
 /// Returns the trimmed lines of a saved run with their line numbers, without empty lines and comments.
 fn lines(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let all = text.trim_start_matches('\u{feff}').lines().flat_map(|line| line.split('\r'));
+    let all = text.lines().flat_map(|line| line.split('\r'));
     (1..).zip(all.map(str::trim)).filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
 }
 
-/// Decodes the bytes of a file. UTF-16 is recognized by its byte order mark, or by the zero byte in its first
-/// character, which is ASCII.
-fn decoded(bytes: &[u8]) -> String {
-    let unit = match bytes {
-        [0xff, 0xfe, ..] | [_, 0, ..] => u16::from_le_bytes,
-        [0xfe, 0xff, ..] | [0, ..] => u16::from_be_bytes,
-        _ => return String::from_utf8_lossy(bytes).into_owned(),
-    };
-    String::from_utf16_lossy(&Vec::from_iter(bytes.as_chunks().0.iter().copied().map(unit)))
+/// Joins each line that a mail program has wrapped, and leaves empty lines in place of its pieces.
+fn unwrapped(text: &str) -> String {
+    let mut joined = Vec::<String>::new();
+    let (mut previous, mut start) = ("", 0);
+    for line in text.lines() {
+        let whole = joined.get(start).map_or("", |whole| whole.trim());
+        let lacks_name = begins_with_time(whole) && !whole.ends_with(']');
+        let is_field = line.split_once(':').is_some_and(|(key, _)| KEYS.contains(&key));
+        let is_start = is_field || line.starts_with('#') || begins_with_time(line);
+        if !whole.is_empty() && !is_start && (lacks_name || text::may_continue(previous, line)) {
+            joined[start] = format!("{} {}", joined[start].trim_end(), line.trim());
+            joined.push(String::new());
+        } else {
+            start = joined.len();
+            joined.push(line.to_owned());
+        }
+        previous = line;
+    }
+    joined.join("\n")
+}
+
+fn begins_with_time(line: &str) -> bool {
+    let time = line.split_whitespace().next().filter(|word| word.parse::<f64>().is_ok());
+    time.and_then(|time| time.split_once('.')).is_some_and(|(_, micros)| micros.len() == 6)
 }
 
 fn decision(line: &str) -> Result<Decision, String> {

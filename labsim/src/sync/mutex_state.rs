@@ -15,6 +15,9 @@ use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
 use crate::sim::{Core, Owner, WaitKind, WaitList};
 
+const NO_USER: u32 = u32::MAX - 1;
+const SHARED: u32 = u32::MAX;
+
 /// The simulation's bookkeeping for a mutex.
 pub(super) struct Exclusive {
     pub(super) owner: Owner,
@@ -23,6 +26,8 @@ pub(super) struct Exclusive {
     /// 1.
     depth: AtomicU32,
     reservation: Reservation,
+    /// The serial number of the only thread that has asked for the lock so far, or else [`NO_USER`] or [`SHARED`].
+    user: AtomicU32,
     /// Whether the lock is a static whose data has not yet been reset for this run.
     pub(super) is_stale: AtomicBool,
 }
@@ -34,6 +39,7 @@ impl Exclusive {
             waiters: WaitList::new(),
             depth: AtomicU32::new(0),
             reservation: Reservation::none(),
+            user: AtomicU32::new(NO_USER),
             is_stale: AtomicBool::new(false),
         }
     }
@@ -46,6 +52,7 @@ impl Exclusive {
             self.waiters.clear();
             self.depth.store(0, Relaxed);
             self.reservation.set(None);
+            self.user.store(NO_USER, Relaxed);
             self.is_stale.store(true, Relaxed);
         })
     }
@@ -58,6 +65,9 @@ impl Exclusive {
     #[inline(always)]
     pub(super) fn take(&self, core: &Core, place: CallSite, timeout: Timeout) -> bool {
         let serial = self.serial(core, place);
+        if self.user.load(Relaxed) != SHARED {
+            self.note_user(core, serial);
+        }
         let is_free =
             take(core, serial, place, timeout, || !self.is_taken(), |until| self.wait(core, serial, place, until));
         if is_free {
@@ -65,6 +75,18 @@ impl Exclusive {
             core.lock_taken(serial, place, false);
         }
         is_free
+    }
+
+    #[cold]
+    fn note_user(&self, core: &Core, serial: u32) {
+        let (user, thread) = (self.user.load(Relaxed), core.running_serial());
+        if user == NO_USER {
+            self.user.store(thread, Relaxed);
+            core.lock_is_private(serial);
+        } else if user != thread {
+            self.user.store(SHARED, Relaxed);
+            core.lock_is_shared(serial);
+        }
     }
 
     /// If the running thread already holds this reentrant lock, increments the lock count and returns true. Otherwise,

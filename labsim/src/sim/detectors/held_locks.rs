@@ -3,6 +3,7 @@
 //! The locks themselves are in `sync`.
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 
 use crate::base::failure::FailureKind;
 use crate::base::ids::{CallSite, NodeId};
@@ -18,6 +19,9 @@ pub(super) struct Hazards {
     listener: RefCell<Option<HazardListener>>,
     /// Whether the listener has ever allowed a thread to wait while holding a lock.
     pub(super) has_waited_under_lock: Cell<bool>,
+    /// The mutexes that only one thread has asked for, by serial number, each with the first wait under it. This is
+    /// `None` unless `watch::excuse_private_locks` has been called.
+    private_locks: RefCell<Option<BTreeMap<u32, Option<Hazard>>>>,
 }
 
 impl Core {
@@ -128,13 +132,56 @@ impl Core {
             let name = self.current_name();
             let message = format!("thread `{name}` {doing} while holding the lock taken at {taken}; release it first");
             let hazard = Hazard { is_ready, ..self.hazard(HazardKind::WaitUnderLock, message, place) };
-            let Some(message) = self.unless_tolerated(hazard) else {
-                return self.detectors.hazards.has_waited_under_lock.set(true);
-            };
-            self.world.remark("set Rules::waits_with_lock to allow this".to_owned());
-            self.fail(FailureKind::LockHeld, message, Some(place));
-            self.stop_here(place);
+            if !self.postpone(&hazard) {
+                self.raise_wait_under_lock(hazard);
+            }
         }
+    }
+
+    fn raise_wait_under_lock(&self, hazard: Hazard) {
+        let place = hazard.place;
+        let Some(message) = self.unless_tolerated(hazard) else {
+            return self.detectors.hazards.has_waited_under_lock.set(true);
+        };
+        self.world.remark("set Rules::waits_with_lock to allow this".to_owned());
+        self.fail(FailureKind::LockHeld, message, Some(place));
+        self.stop_here(place);
+    }
+
+    /// Stores `hazard` and returns true if no other thread has ever asked for a lock that the running thread holds.
+    fn postpone(&self, hazard: &Hazard) -> bool {
+        let Some(private) = &mut *self.detectors.hazards.private_locks.borrow_mut() else { return false };
+        let mut table = self.threads.borrow_mut();
+        let held = table.held(self.running.slot());
+        let is_private = held.iter().all(|held| private.contains_key(&held.serial));
+        for held in held.iter().filter(|_| is_private && !hazard.is_ready) {
+            private.entry(held.serial).or_default().get_or_insert_with(|| hazard.clone());
+        }
+        is_private
+    }
+
+    pub(crate) fn excuse_private_locks(&self) {
+        self.detectors.hazards.private_locks.borrow_mut().get_or_insert_default();
+    }
+
+    /// Notes that a thread has asked for the mutex `serial` for the first time.
+    pub(crate) fn lock_is_private(&self, serial: u32) {
+        if let Some(private) = &mut *self.detectors.hazards.private_locks.borrow_mut() {
+            private.insert(serial, None);
+        }
+    }
+
+    /// Notes that a second thread asks for the mutex `serial`, and reports any earlier wait under it.
+    pub(crate) fn lock_is_shared(&self, serial: u32) {
+        let wait = self.detectors.hazards.private_locks.borrow_mut().as_mut().and_then(|all| all.remove(&serial)?);
+        if let Some(hazard) = wait.filter(|_| !self.must_not_switch()) {
+            self.raise_wait_under_lock(hazard);
+        }
+    }
+
+    /// Returns the number that identifies the running thread within the run.
+    pub(crate) fn running_serial(&self) -> u32 {
+        self.threads.borrow().slots.get(self.running.slot() as usize).map_or(0, |thread| thread.serial)
     }
 
     /// Describes a risky operation of the running thread, such as a wait under a lock.

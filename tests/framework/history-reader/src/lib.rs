@@ -251,6 +251,10 @@ fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
                     quoted(line)
                 ));
             }
+            if let Some((number, title)) = other.filter(|_| is_log.is_none() && is_map(line)) {
+                operations.line = number;
+                return Err(unexpected(title) + "; delete this line if it is a title");
+            }
             if is_map(line) {
                 return Err(format!("expected PROCESS :TYPE :F VALUE, as on the other lines, found {}", quoted(line)));
             }

@@ -16,6 +16,7 @@ const COMMANDS_MAX: u64 = 1000;
 /// The most bytes that the commands of one action have together.
 const COMMAND_BYTES_MAX: u64 = 4 << 20;
 
+const QUOTES: [char; 3] = ['"', '\'', '`'];
 const HEADERS: [&str; 4] = ["version", "test", "part", "seed"];
 const STEPS: [&str; 4] = ["wait", "when", "whenever", "at"];
 const ACTIONS: [&str; 23] = [
@@ -101,7 +102,10 @@ impl FromStr for Script {
         let mut setting_lines = Vec::new();
         for (line, text) in (1..).zip(&lines) {
             let words = &mut Words::new(text);
-            let setting = script.read_line(words, line).map_err(|message| in_line(line, message))?;
+            let follows_long_comment = line > 1 && lines[line - 2].contains('#') && lines[line - 2].len() >= 60;
+            let hint =
+                if follows_long_comment { "; if this line continues the comment above, begin it with #" } else { "" };
+            let setting = script.read_line(words, line).map_err(|message| in_line(line, message + hint))?;
             setting_lines.extend(setting.map(|setting| (setting, line)));
         }
         if script.steps.is_empty() && script.test.is_none() && script.named_part.is_none() && script.settings.is_empty()
@@ -236,7 +240,7 @@ fn rpc(words: &mut Words<'_>) -> Result<Rpc, String> {
         None => {
             // Quotation marks set a method apart from a word of the language, as in `"Heartbeat"`.
             let word = words.next(wanted)?;
-            let name = word.strip_prefix('"').and_then(|word| word.strip_suffix('"')).unwrap_or(word);
+            let name = QUOTES.iter().find_map(|quote| word.strip_prefix(*quote)?.strip_suffix(*quote)).unwrap_or(word);
             Ok(Rpc::Named(printable(name, 200)))
         }
     }

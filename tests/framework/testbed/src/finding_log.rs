@@ -79,6 +79,7 @@ impl FindingLog {
         labsim::environment::set(self.clone());
         let log = self.clone();
         labsim::watch::tolerate(move |hazard| log.tolerates_hazard(hazard));
+        labsim::watch::excuse_private_locks();
     }
 
     /// Returns the finding log of the current simulation, if one is installed.
@@ -246,6 +247,27 @@ mod tests {
 
     use super::*;
 
+    fn lock_on_another_thread(lock: &Arc<labsim::sync::Mutex<()>>) {
+        let lock = Arc::clone(lock);
+        labsim::thread::spawn("other", move || drop(lock.lock())).join().unwrap();
+    }
+
+    #[test]
+    fn a_wait_under_a_lock_is_a_warning_once_a_second_thread_asks_for_the_lock() {
+        let outcome = simulate(Config::seed(0), || {
+            let log = FindingLog::default();
+            log.install();
+            let lock = Arc::new(labsim::sync::Mutex::new(()));
+            let held = lock.lock();
+            labsim::thread::sleep(Duration::from_secs(1));
+            drop(held);
+            assert_eq!(log.warnings().len(), 0);
+            lock_on_another_thread(&lock);
+            Vec::from_iter(log.warnings().into_iter().map(|warning| (warning.code, warning.thread)))
+        });
+        assert_eq!(outcome.result.unwrap(), [(Code::WaitUnderLock, Some("main".to_owned()))]);
+    }
+
     #[test]
     fn a_receive_under_a_lock_is_a_warning_only_if_it_blocks() {
         for (messages, expected) in [(2, &[][..]), (1, &[Code::WaitUnderLock])] {
@@ -254,7 +276,8 @@ mod tests {
                 log.install();
                 let (tx, rx) = channel::unbounded();
                 (0..messages).for_each(|message| tx.send(message).unwrap());
-                let lock = labsim::sync::Mutex::new(());
+                let lock = Arc::new(labsim::sync::Mutex::new(()));
+                lock_on_another_thread(&lock);
                 let _held = lock.lock();
                 select! { recv(rx) -> _ => {} }
                 let _ = rx.recv_timeout(Duration::from_secs(1));

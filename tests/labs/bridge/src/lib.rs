@@ -17,6 +17,7 @@
 
 mod compat;
 mod left_out;
+mod nested_cargo;
 mod test_selection;
 
 use std::path::{Path, PathBuf};
@@ -24,7 +25,6 @@ use std::process::ExitCode;
 
 use course_config::own_tests::TestTarget;
 use course_config::{Course, Metadata, TestList, workspace_around};
-use plumbing::build_output::profile_folder;
 use plumbing::cargo;
 use plumbing::test_arguments::TestArguments;
 
@@ -55,6 +55,12 @@ fn try_forward(package: &str) -> Result<ExitCode, String> {
     let tests = lab_tests(&root, &course, &list);
     let request = Request::new(TestArguments::of_this_program(), TestTarget::all(&root, &course));
 
+    if let Some(word) = request.missed_skip(&tests).filter(|_| package == LABS) {
+        eprintln!(
+            "note: test names are lowercase, so cargo ignored `--skip {word}`; use `--skip {}`",
+            word.to_lowercase()
+        );
+    }
     let mut codes = Vec::new();
     if let Some(words) = request.forwarded(package, &selected, &course, &tests)? {
         codes.push(cargo_test(&["--package=labs".to_owned(), "--test=labs".to_owned()], &words)?);
@@ -105,19 +111,7 @@ fn lab_tests<'a>(root: &Path, course: &'a Course, list: &'a TestList) -> Vec<Lab
 
 /// Runs the test program that `selection` names.
 fn cargo_test(selection: &[String], arguments: &[String]) -> Result<ExitCode, String> {
-    let mut cargo = cargo::command();
-    cargo.arg("test").args(selection);
-    // The tests use the same target folder and profile as this program.
-    let program = std::env::current_exe().unwrap_or_default();
-    if let Some(folder) = profile_folder(&program)
-        && let (Some(target), Some(profile)) = (folder.parent(), folder.file_name())
-    {
-        cargo.arg("--target-dir").arg(target);
-        if profile != "debug" {
-            cargo.arg("--profile").arg(profile);
-        }
-    }
-    cargo.args(arguments.iter().find(|word| *word == "--quiet"));
-    let status = cargo.arg("--").args(arguments).status().map_err(cargo::unstarted)?;
+    let status =
+        nested_cargo::cargo_test(&workspace_root(), selection, arguments)?.status().map_err(cargo::unstarted)?;
     Ok(ExitCode::from(status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED)))
 }

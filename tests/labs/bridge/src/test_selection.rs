@@ -39,7 +39,19 @@ pub(crate) struct Request {
 
 impl Request {
     pub(crate) fn new(arguments: TestArguments, own_targets: Vec<TestTarget>) -> Self {
-        Self { filters: arguments.filters, options: arguments.options, own_targets }
+        let mut options = arguments.options;
+        // As in a filter, `2C` also means `2c`.
+        let lowercase = skipped(&options).filter(|word| word.contains(char::is_uppercase)).map(str::to_lowercase);
+        options.extend(Vec::from_iter(lowercase.flat_map(|word| ["--skip".to_owned(), word])));
+        Self { filters: arguments.filters, options, own_targets }
+    }
+
+    /// Returns a value of `--skip` that is meant for a lab test which cargo has run by itself.
+    pub(crate) fn missed_skip(&self, lab_tests: &[LabTest<'_>]) -> Option<&str> {
+        let has_run = |test: &str| self.filters.is_empty() || self.filters.iter().any(|it| self.matches(it, test));
+        skipped(&self.options).filter(|word| word.contains(char::is_uppercase)).find(|word| {
+            lab_tests.iter().any(|test| has_run(test.name) && self.matches(&word.to_lowercase(), test.name))
+        })
     }
 
     /// Returns the student's test programs that the bridge of `package` must run.
@@ -209,6 +221,12 @@ impl Request {
     }
 }
 
+/// Returns the values of `--skip` among a test program's options.
+fn skipped(options: &[String]) -> impl Iterator<Item = &str> {
+    let separate = options.windows(2).filter(|pair| pair[0] == "--skip").map(|pair| pair[1].as_str());
+    separate.chain(options.iter().filter_map(|option| option.strip_prefix("--skip=")))
+}
+
 /// Returns the part that a filter names or ends with. That is a part of the course, or else a digit and a letter, which look
 /// like a mistyped part.
 fn named_part<'a>(name: &'a str, course: &Course) -> Option<&'a str> {
@@ -299,6 +317,15 @@ mod tests {
         ];
         for (package, words, expected) in rows {
             assert_eq!(forwarded_among(&tests, &[package], words).unwrap(), expected, "{package}: {words}");
+        }
+    }
+
+    #[test]
+    fn a_part_can_be_skipped_in_uppercase() {
+        assert!(forwarded(&["raft"], "--skip 2D").unwrap().join(" ").contains("--skip 2d"));
+        let tests = TESTS.map(|name| lab_test(name, Wanted::Always));
+        for (words, missed) in [("--skip 2D", Some("2D")), ("--skip=2D 2", Some("2D")), ("--skip 2D 2A", None)] {
+            assert_eq!(request(words).missed_skip(&tests), missed, "{words}");
         }
     }
 

@@ -9,6 +9,12 @@ use flate2::write::GzEncoder;
 
 use crate::Files;
 
+/// Returns true if `head` is the start of an archive whose first file is in `folder`.
+pub(crate) fn begins_in(head: &[u8], folder: &str) -> bool {
+    let mut name = vec![0; folder.len() + 1];
+    GzDecoder::new(head).read_exact(&mut name).is_ok() && name == format!("{folder}/").as_bytes()
+}
+
 /// Returns an archive that has the files in `folder`, with `time` as their date, in seconds since 1970.
 pub(crate) fn pack(files: &Files, folder: &str, time: u64) -> Vec<u8> {
     let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::default()));

@@ -12,7 +12,7 @@ use crate::sources::with_slashes;
 
 /// The version of the lab assignment that is written into a new student workspace's `Cargo.toml`. It selects which
 /// requirements the tests enforce there.
-const HANDOUT: i64 = 3;
+const HANDOUT: i64 = 4;
 /// The kinds of Cargo targets, each with the folder in which cargo looks for their files.
 const TARGETS: [(&str, &str); 4] =
     [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")];

@@ -4,11 +4,14 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use plumbing::output_file::{FileKind, OutputFile};
 
 use crate::command::{print, shell_word, warn_of_untracked};
 use crate::optional_crates::shown_by;
 use crate::write::write_new;
 use crate::{Package, Sources};
+
+const PACKAGE: FileKind = FileKind::new("a package", |head| crate::archive::begins_in(head, Package::NAME));
 
 /// The endings of the file names that stand for a gzipped tar archive.
 const ARCHIVES: [&str; 3] = [".tar.gz", ".tgz", ".crate"];
@@ -70,9 +73,9 @@ impl PackageArguments {
         let ends_with = |endings: &[&str]| endings.iter().any(|ending| name.ends_with(ending));
         let (shown, install) = (shell_word(&self.place), "cargo install --locked --path");
         if ends_with(&ARCHIVES) {
-            let folder = self.place.parent().map_or(Ok(()), fs::create_dir_all);
-            let written = folder.and_then(|()| fs::write(&self.place, package.archive()));
-            written.map_err(|error| format!("could not write {shown}: {error}"))?;
+            // If this fails, so does the check below.
+            let _ = self.place.parent().map(fs::create_dir_all);
+            OutputFile::new(self.place.clone(), PACKAGE, &[])?.write(|to| to.write_all(&package.archive()))?;
             Ok(format!("  tar -xf {shown}\n  {install} {}", Package::NAME))
         } else if ends_with(&OTHER_ARCHIVES) {
             Err(format!("{shown}: a package must be a gzipped tar archive or a folder; end the name with .tar.gz"))

@@ -87,8 +87,10 @@ impl TestTarget {
 
     /// Returns true if the program may run a `LabTest` with this name.
     pub fn may_define_lab_test(&self, name: &str) -> bool {
-        let spellings = [format!("\"{name}\""), format!("fn {name}(")];
-        self.source.contains("cargo_test_of") && spellings.iter().any(|spelling| self.source.contains(spelling))
+        let has = |text: &str| self.source.contains(text);
+        // A macro may name a lab test after its function.
+        let is_generated = has("stringify!") && has(&format!("fn {name}("));
+        has("cargo_test_of") && (has(&format!("\"{name}\"")) || is_generated)
     }
 }
 

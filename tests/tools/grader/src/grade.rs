@@ -189,7 +189,17 @@ impl Example {
 
     /// Returns the command with which a student repeats the run.
     pub(crate) fn command(&self) -> String {
-        format!("cargo lab run {}", self.arguments.join(" "))
+        format!("cargo lab run {}", Vec::from_iter(self.arguments.iter().map(|word| shell_word(word))).join(" "))
+    }
+}
+
+/// Quotes a word that comes from a submission's process, so that it stays one argument of a command.
+pub(crate) fn shell_word(word: &str) -> String {
+    let is_plain = |char: char| char.is_ascii_alphanumeric() || "-_=.".contains(char);
+    if word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace(|char| !is_plain(char), "?"))
     }
 }
 

@@ -174,4 +174,11 @@ mod tests {
             assert!(Sweep::read(wrong.as_bytes()).is_none(), "{wrong}");
         }
     }
+
+    #[test]
+    fn a_forged_code_stays_one_word_of_a_command() {
+        let arguments = ["a_2a", "--strict=x; rm -rf ~\n"].map(str::to_owned).into();
+        let example = Example { headline: String::new(), arguments };
+        assert_eq!(example.command(), "cargo lab run a_2a '--strict=x??rm?-rf???'");
+    }
 }

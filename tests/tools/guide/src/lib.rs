@@ -38,6 +38,8 @@ use workspace_features as _;
 
 pub use self::markdown::plain_text;
 pub use self::next::{Hint, Next};
+#[doc(hidden)]
+pub use self::running_program::move_aside as move_running_program_aside;
 pub use self::watch::Watch;
 
 /// The hidden subcommand of `lab` that runs the tests of one round.

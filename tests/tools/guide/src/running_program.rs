@@ -13,7 +13,7 @@ use plumbing::cargo::Program;
 const ASIDE: &str = "watched";
 
 /// Renames the file of this process if it is `lab`, along with cargo's other hard links to it.
-pub(crate) fn move_aside() {
+pub fn move_aside() {
     let program = std::env::current_exe().unwrap_or_default();
     if let Some(folder) = profile_folder(&program).filter(|_| is_lab(&program)) {
         move_aside_below(folder);

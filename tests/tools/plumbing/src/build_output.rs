@@ -5,6 +5,7 @@
 //! [`profile_folder`]. labsim is published without this crate, so labsim's `failure_report.rs` duplicates that
 //! function's logic.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
@@ -12,9 +13,35 @@ use serde::Deserialize;
 /// Returns the folder of the profile in which cargo built `program`, such as `target/release`. Returns `None` if the
 /// program was installed or moved.
 pub fn profile_folder(program: &Path) -> Option<&Path> {
+    program.ancestors().find(|folder| is_profile_folder(folder))
+}
+
+/// Cargo creates no lock file on NFS, but its documentation lists both of these folders.
+fn is_profile_folder(folder: &Path) -> bool {
     // The second name marks a separate `build.build-dir`.
-    const LOCKS: [&str; 2] = [".cargo-lock", ".cargo-build-lock"];
-    program.ancestors().find(|folder| LOCKS.iter().any(|lock| folder.join(lock).exists()))
+    let is_locked = [".cargo-lock", ".cargo-build-lock"].iter().any(|lock| folder.join(lock).exists());
+    is_locked || ["build", "incremental"].iter().all(|name| folder.join(name).is_dir())
+}
+
+/// Returns the options with which cargo builds into the same folder, for the same target and with the same profile as it
+/// has built `program`. Returns `None` if the program was installed or moved.
+pub fn build_options(program: &Path) -> Option<Vec<OsString>> {
+    let folder = profile_folder(program)?;
+    let (profile, mut target_folder) = (folder.file_name()?, folder.parent()?);
+    let mut options = Vec::new();
+    if profile != "debug" {
+        options.extend(["--profile".into(), profile.into()]);
+    }
+    // With `--target`, the profile's folder is in a folder named after the target, beside that of the build scripts.
+    let name = target_folder.file_name().unwrap_or_default();
+    let is_triple = ["-linux-", "-apple-", "-windows-"].iter().any(|system| name.to_string_lossy().contains(system));
+    if let Some(parent) = target_folder.parent().filter(|parent| is_triple && is_profile_folder(&parent.join(profile)))
+    {
+        options.extend(["--target".into(), name.into()]);
+        target_folder = parent;
+    }
+    options.extend(["--target-dir".into(), target_folder.into()]);
+    Some(options)
 }
 
 /// A line of `cargo --message-format json` about a target that was compiled or found up to date.
@@ -62,6 +89,28 @@ mod tests {
             assert_eq!(profile_folder(&profile.join(program)), Some(&*profile), "{program}");
         }
         assert_eq!(profile_folder(&target.join("bin/lab")), None);
+        fs::remove_dir_all(target).unwrap();
+    }
+
+    #[test]
+    fn the_options_of_a_build_are_found_without_lock_files() {
+        let target = std::env::temp_dir().join(format!("raftlab-no-locks-{}", std::process::id()));
+        let cases = [
+            ("debug", "--target-dir T"),
+            ("release", "--profile release --target-dir T"),
+            (
+                "x86_64-unknown-linux-musl/release",
+                "--profile release --target x86_64-unknown-linux-musl --target-dir T",
+            ),
+            ("rust-analyzer/debug", "--target-dir T/rust-analyzer"),
+        ];
+        for (folder, expected) in cases {
+            for name in ["build", "incremental"] {
+                fs::create_dir_all(target.join(folder).join(name)).unwrap();
+            }
+            let options = build_options(&target.join(folder).join("deps/bridge-0123")).unwrap().join(" ".as_ref());
+            assert_eq!(options.to_str().unwrap().replace(target.to_str().unwrap(), "T"), expected);
+        }
         fs::remove_dir_all(target).unwrap();
     }
 }

@@ -6,6 +6,7 @@
 //! | [`build_output`] | Locates the files that cargo has built |
 //! | [`build_progress`] | Shows a build's progress on a single line |
 //! | [`commands`] | Lists the subcommands of `lab` and the binary that implements each one |
+//! | [`output_file`] | Writes a file that the user has named |
 //! | [`signals`] | Catches termination signals |
 //! | [`process_status`] | Reads a process's status on Linux |
 //! | [`run_json`] | Defines the types for deserializing the output of `lab run --json` |
@@ -17,6 +18,7 @@ pub mod build_output;
 pub mod build_progress;
 pub mod cargo;
 pub mod commands;
+pub mod output_file;
 pub mod process_status;
 pub mod run_json;
 pub mod signals;

@@ -41,6 +41,10 @@ const SLEEP_MAX: Duration = Duration::from_millis(20);
 
 /// The number of RPCs above which a run fails as a message storm. The reference solution sends some thousands.
 const CALLS_MAX: u64 = 80_000;
+/// The number of RPCs that each busy client may cause in a run of full length.
+const CALLS_PER_CLIENT: u64 = 26_000;
+/// The number of RPCs that each command may cause, in a scenario with thousands of them.
+const CALLS_PER_COMMAND: u64 = 30;
 /// The virtual time after which the adversary starts no further scenario. This leaves enough of the run's time limit
 /// for the final recovery check, even with long election timeouts.
 pub(super) const LAST_SCENARIO: Duration = Duration::from_secs(55);
@@ -90,6 +94,11 @@ impl<'a> Director<'a> {
     /// from the commands of the test's own director.
     pub(super) fn beside_test(lab: &'a Lab, injector: Arc<Injector>) -> Self {
         Self { commands: 1_000_000, calls_max: u64::MAX, ..Self::with(lab, injector) }
+    }
+
+    /// Raises the limit on RPCs, for a run with this many clients that call all the time.
+    pub(super) fn allow_calls_for(&mut self, clients: usize) {
+        self.calls_max = self.calls_max.max(CALLS_PER_CLIENT * clients as u64);
     }
 
     /// Activates `triggers`, which are faults that fire when a server does something specific, and deactivates all
@@ -180,8 +189,9 @@ impl<'a> Director<'a> {
 
     fn do_due_actions(&mut self) {
         let calls = self.lab.network().traffic().calls();
-        if calls > self.calls_max {
-            self.lab.end(Finding::new(Code::MessageStorm).actual(calls).expected(CALLS_MAX));
+        let calls_max = self.calls_max.max(CALLS_PER_COMMAND * self.commands);
+        if calls > calls_max {
+            self.lab.end(Finding::new(Code::MessageStorm).actual(calls).expected(calls_max));
         }
         loop {
             let next = {

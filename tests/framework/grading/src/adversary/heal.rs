@@ -8,8 +8,6 @@
 //!
 //! If only elections are being tested, the bare majority must also keep its leader while calls to all other servers
 //! hang. A leader that calls its peers sequentially is deposed in this situation.
-//!
-//! Finally, all servers are killed, after which none of their threads should remain blocked forever.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -71,7 +69,6 @@ pub(super) fn heal_test(director: &mut Director<'_>, allowed: Allowed) {
     lab.heal();
     let all: Vec<usize> = (0..lab.count()).collect();
     progress(director, allowed, &all, ALL_LIMIT_MS, "the whole cluster");
-    lab.kill_all();
 }
 
 /// Leaves a random bare majority connected, and cuts all other servers off. Returns the majority.

@@ -4,6 +4,7 @@
 use super::clients::Calls;
 use super::director::{Director, LAST_SCENARIO, LEADER_LIMIT_MS};
 use super::heal::{begin_recovery, heal_test};
+use super::late_start::play_late_start;
 use super::plan::{Episode, Plan};
 use super::recipes::Recipe;
 use super::rng::Rng;
@@ -16,6 +17,16 @@ const CLIENT_STREAM: u64 = 1 << 32;
 /// Plays the random fault scenarios of `recipe` on the cluster `lab`, and then checks that the cluster recovers. `lab`
 /// must be set up for the plan that the seed gives, and may select a single scenario.
 pub fn run(lab: &Lab, recipe: &Recipe) {
+    run_and_then(lab, recipe, |_| ());
+}
+
+/// Like [`run`], with the round of `late_start.rs` after the recovery check.
+pub(crate) fn run_with_late_start(lab: &Lab, recipe: &Recipe) {
+    run_and_then(lab, recipe, |director| play_late_start(director, recipe.scenarios().count() as u64));
+}
+
+/// In a test without a service, `last_round` is played just before all servers are killed.
+fn run_and_then(lab: &Lab, recipe: &Recipe, last_round: impl FnOnce(&mut Director<'_>)) {
     let seed = labsim::seed().expect("a lab is in a world");
     let mut plan = Plan::draw_for(recipe, seed, lab.count());
     if let Some(number) = lab.only() {
@@ -44,7 +55,11 @@ pub fn run(lab: &Lab, recipe: &Recipe) {
     begin_recovery(lab);
     match callers {
         Some(callers) => callers.heal_test(&mut director),
-        None => heal_test(&mut director, recipe.allowed),
+        None => {
+            heal_test(&mut director, recipe.allowed);
+            last_round(&mut director);
+            lab.kill_all();
+        }
     }
 }
 

@@ -45,6 +45,13 @@ impl RaftGroup {
     /// Calls `kill` on all running servers at the end of a test, and warns of each thread that does not end. After
     /// this, a panic on any node is ignored.
     pub fn kill_all(&self) {
+        self.kill_all_and_check(true);
+    }
+
+    /// Like [`kill_all`](Self::kill_all). Unless the handout requires the threads to end (`is_required`), a thread that
+    /// remains gets only a note.
+    #[doc(hidden)]
+    pub fn kill_all_and_check(&self, is_required: bool) {
         let begun = labsim::elapsed();
         self.note_fault(format!("{:.3}s all servers are killed, so their threads should exit", begun.as_secs_f64()));
         self.shared.watchers.lock().all_killed();
@@ -56,10 +63,18 @@ impl RaftGroup {
         }
         self.run_for(LAST_CALL);
         for server in (0..self.count()).filter(|server| self.is_up(*server)) {
-            for thread in threads::of_raft(self.node(server).id()) {
+            let is_key_value = matches!(self.shared.service, Service::KeyValue { .. });
+            for thread in threads::of_program(self.node(server).id(), is_key_value) {
+                if !is_required {
+                    self.warn(format!(
+                        "a thread is still blocked after `kill`, which does not affect your score: {thread}"
+                    ));
+                    continue;
+                }
                 let finding = Finding::of(Code::ThreadLeftAfterKill, server_id(server), labsim::elapsed()).since(begun);
                 let finding = finding.place(Some(thread.place)).detail(format!(" {} s later", LAST_CALL.as_secs()));
-                let advice = "`Raft::kill` must wake all of the server's waiting threads".to_owned();
+                let owner = if is_key_value { "KvServer" } else { "Raft" };
+                let advice = format!("`{owner}::kill` must wake all of the server's waiting threads");
                 let mut finding = finding.notes(vec![thread.to_string(), advice]).by_omission();
                 finding.thread = Some(thread.name);
                 self.report(finding);

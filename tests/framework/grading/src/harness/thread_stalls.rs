@@ -169,7 +169,7 @@ impl RaftGroup {
     }
 
     /// Cancels the orders for `server`, and resumes its stalled threads.
-    pub(super) fn end_thread_stalls(&self, server: usize) {
+    pub(crate) fn end_thread_stalls(&self, server: usize) {
         let stalled = {
             let mut stalls = self.shared.thread_stalls.lock();
             stalls.orders.retain(|order| order.server != server);

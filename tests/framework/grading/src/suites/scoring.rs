@@ -5,7 +5,7 @@
 //!
 //! ```toml
 //! [workspace.metadata.raftlab]
-//! handout = 3
+//! handout = 4
 //! ```
 //!
 //! | handout | penalties, other than for failed runs |
@@ -13,6 +13,7 @@
 //! | 1, or unspecified | none |
 //! | 2 | each measurement above its soft limit deducts a tenth of the test's points |
 //! | 3 | warnings (including inefficiency), safety violations and harm, weighted as in `tests/course.toml` |
+//! | 4 | as for 3, including the warning about a key-value server's threads after `kill` |
 
 use course_config::Weights;
 
@@ -29,7 +30,7 @@ pub enum Scoring {
     /// began with version 2 of the starter code (`handout = 2`) are scored this way.
     Thrift,
     /// Besides failed runs, warnings and safety violations cost points, by these weights from `tests/course.toml`.
-    /// Workspaces that began with version 3 of the starter code (`handout = 3`) are scored this way.
+    /// Workspaces that began with version 3 or 4 of the starter code are scored this way.
     ByHarm(Weights),
 }
 
@@ -53,4 +54,9 @@ impl Scoring {
 /// Returns true if exceeding a soft limit on resources costs points in the current workspace.
 pub fn demands_thrift() -> bool {
     Scoring::of_workspace() != Ok(Scoring::FailuresOnly)
+}
+
+/// Returns true if the current workspace's handout says that a key-value server's threads must exit after `kill`.
+pub fn demands_service_shutdown() -> bool {
+    workspace().handout >= Some(4)
 }

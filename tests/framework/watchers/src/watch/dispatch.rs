@@ -103,6 +103,8 @@ pub struct Watchers {
     unplaced: BTreeMap<ServerId, Finding>,
     /// For each server, the number of full-size AppendEntries batches that have brought it new entries.
     full_batches: Vec<u32>,
+    /// For each server without views, the leader's term and the last index of the latest of those batches.
+    latest_batches: Vec<(Term, Index)>,
     change_listeners: ChangeListeners,
 }
 
@@ -153,6 +155,7 @@ impl Watchers {
             witness: witness_of(servers, servers),
             unplaced: BTreeMap::new(),
             full_batches: vec![0; servers],
+            latest_batches: vec![(0, 0); servers],
             change_listeners: ChangeListeners::default(),
         }
     }

@@ -4,6 +4,9 @@
 //! after a restart. The check allows a grace period, because a thread may be delayed between building a message and
 //! sending it. After a `wait-under-lock` warning, there is no deadline for adopting a received term.
 //!
+//! Such a message is usually just late, which is harmless. But no message outlives its sender's crash, so a lower term
+//! after a restart proves that the server has lost its term.
+//!
 //! A leader, or a server that has recently heard from a leader, may ignore a candidate (§6, "disruptive servers"). The
 //! candidate's term then does not count as received. The paper allows this for the minimum election timeout, but this
 //! check allows it until the server's own timeout expires. The exemption also applies to a server that becomes the
@@ -44,6 +47,11 @@ pub struct Terms {
 struct ServerTerms {
     sent: Rising,
     received: Rising,
+    /// The highest term in the server's replies and its requests as a leader, and when it was first sent. A vote request
+    /// may leave before its term is saved.
+    promised: (Term, Duration),
+    /// The value of `promised` when the server last started.
+    promised_before_start: (Term, Duration),
     /// When the server last was the leader, or last sent or received a leader's request.
     leader: Option<Duration>,
     /// The term and arrival time of each recent RequestVote whose term the server need not have adopted yet. If it
@@ -81,6 +89,28 @@ impl ServerTerms {
             self.received.note(model, term, since);
         }
     }
+
+    /// Checks a leaving message of a server without views against the terms of its earlier incarnations. `asked` is the
+    /// term of the request, if the message is a reply.
+    fn keeps_promise(&mut self, event: &MessageEvent<'_>, asked: Option<Term>) -> Result<(), Finding> {
+        let term = event.term();
+        // A reply may leave its term unset, or copy it from the request.
+        let is_own_term = term > 0 && asked != Some(term);
+        let is_promise = match event.payload {
+            RaftMessage::RequestVote(_) => false,
+            RaftMessage::Vote(reply) => reply.granted || is_own_term,
+            _ => true,
+        };
+        if is_promise && term > self.promised.0 {
+            self.promised = (term, event.at);
+        }
+        let (promised, since) = self.promised_before_start;
+        if term >= promised || !is_own_term {
+            return Ok(());
+        }
+        let finding = Finding::of(Code::TermForgotten, event.from, event.at).term(promised).since(since);
+        Err(finding.subject(format!("term {term} or less")).evidence([since, event.at]))
+    }
 }
 
 impl Rising {
@@ -117,7 +147,9 @@ impl Watcher for Terms {
     /// reads require: it may have heard from a leader just before the crash.
     fn begin_life(&mut self, _model: &ClusterModel, server: ServerId, moment: Duration) {
         let terms = self.servers.or_default(server);
-        *terms = ServerTerms { sent: terms.sent, leader: Some(moment), ..ServerTerms::default() };
+        let ServerTerms { sent, promised, .. } = *terms;
+        *terms =
+            ServerTerms { sent, promised, promised_before_start: promised, leader: Some(moment), ..Default::default() };
     }
 
     /// Notes that a server is the leader as soon as it publishes that role, because it may not have sent anything yet.
@@ -175,6 +207,9 @@ impl Watcher for Terms {
         }
         let own = shows.map(|last_view| last_view.term);
         let is_reply = RequestSummary::read(&event.payload).is_none();
+        if own.is_none() && !model.is_volatile {
+            terms.keeps_promise(event, asked.filter(|_| is_reply))?;
+        }
         if !is_reply && own.is_some_and(|own| own > term) {
             return Ok(()); // It was made when that was its term.
         }
@@ -343,11 +378,9 @@ mod tests {
         };
         let [two, three] = &replies;
         let rules = hears([(false, says(0, three)), (true, says(500, three)), (false, says(1000, two))]);
-        assert_eq!(rules, [None, None, Some("Monotone")]);
-        assert_eq!(
-            hears([(false, says(0, three)), (true, says(500, two)), (false, says(510, two))])[1],
-            Some("Monotone")
-        );
+        let forgotten = Some("PersistedBeforePromised");
+        assert_eq!(rules, [None, None, forgotten]);
+        assert_eq!(hears([(false, says(0, three)), (true, says(50, two)), (false, says(60, three))])[1], forgotten);
 
         let (heartbeat, asks) = (append(2, S1, id(0, 0), &[]), request_vote(3, S1, id(0, 0)));
         let received =

@@ -9,6 +9,8 @@
 //! only one sync and a few randomly chosen messages that rely on saved state. When a failed run is repeated, every such
 //! message and every sync is checked until a work limit is reached, after which they are sampled.
 //!
+//! Without views, a message is also checked if its sender has not synced since it learned of the message's term.
+//!
 //! `persist_before_send.rs` defines which state a restarted server must restore.
 
 use std::path::Path;
@@ -21,7 +23,7 @@ use labsim::node::Node;
 use labsim::rand::Stream;
 use labsim::{Config, Failure, FailureKind, simulate};
 use parking_lot::Mutex;
-use raft_interface::{ServerId, Settings};
+use raft_interface::{ServerId, Settings, Term};
 
 use super::persist_before_send::{is_asked_to_store, is_excused, lacks, saved_late, would_know};
 use super::server_map::ServerMap;
@@ -88,6 +90,9 @@ pub struct RecoveryCheck {
     /// again until the disk changes.
     asked: ServerMap<Vec<Promise>>,
     restored: RestoredFields,
+    /// For each server without views, the highest term in its messages. If the server has learned of that term from
+    /// another server, this also has the version of its disk at that time.
+    latest_terms: ServerMap<(Term, Option<u64>)>,
 }
 
 /// The fields that some trial restart has recovered, which shows that the program can both save and load them.
@@ -130,7 +135,8 @@ impl Watcher for RecoveryCheck {
 
     #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        if !event.leaves || model.is_volatile || !labsim::is_simulated() || !self.is_drawn(event) {
+        let is_suspect = model.lacks_views() && self.has_unsynced_term(model, event);
+        if !event.leaves || model.is_volatile || !labsim::is_simulated() || !(self.is_drawn(event) || is_suspect) {
             return Ok(());
         }
         let server = event.from;
@@ -198,6 +204,22 @@ impl RecoveryCheck {
             sync_due: Some((draws.below(1 << scale), draws.below(TRIMS_MAX))),
             ..Self::default()
         }
+    }
+
+    /// Notes a message's term, and returns true if its server has not synced since it learned of that term.
+    fn has_unsynced_term(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> bool {
+        if model.is_volatile || !labsim::is_simulated() {
+            return false;
+        }
+        let server = if event.leaves { event.from } else { event.to };
+        let version = || disk::version_of(model.group.node(server));
+        let (term, learned_at) = self.latest_terms.or_default(server);
+        if event.term() > *term {
+            *term = event.term();
+            *learned_at = (!event.leaves).then(version);
+        }
+        learned_at.take_if(|earlier| *earlier != version());
+        event.term() == *term && learned_at.is_some()
     }
 
     /// Returns true if this disk sync is one of those that are checked by starting a server from a copy of the disk.

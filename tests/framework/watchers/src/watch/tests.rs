@@ -442,11 +442,9 @@ fn the_end_of_a_critical_section_tells_what_its_vote_request_was() {
             left.and_then(|()| play.show(end))
         })
     };
-    // The thread that stands for the section waits under its lock.
-    let holder = Code::WaitUnderLock;
-    assert_eq!(ends_with(view(S0, 0, &[]), false), (vec![holder, Code::VoteRequestWithoutCandidacy], None));
-    assert_eq!(ends_with(candidate(S0, 1), true), (vec![holder], None));
-    assert_eq!(ends_with(candidate(S0, 1), false), (vec![holder], Some(Code::TermNotSaved)));
+    assert_eq!(ends_with(view(S0, 0, &[]), false), (vec![Code::VoteRequestWithoutCandidacy], None));
+    assert_eq!(ends_with(candidate(S0, 1), true), (vec![], None));
+    assert_eq!(ends_with(candidate(S0, 1), false), (vec![], Some(Code::TermNotSaved)));
 }
 
 #[test]

@@ -13,7 +13,14 @@ const NOT_RAFTS: [&str; 4] = [SERVICE, "RequestVote", "AppendEntries", "InstallS
 
 /// Returns the threads of a server's Raft that are blocked on something other than a timer.
 pub fn of_raft(node: NodeId) -> impl Iterator<Item = WaitingThread> {
-    waiting_thread_infos(node).into_iter().filter(|thread| !NOT_RAFTS.contains(&&*thread.name))
+    of_program(node, false)
+}
+
+/// Like [`of_raft`], but includes a thread named like the test's service if the program `has_own_service`.
+#[doc(hidden)]
+pub fn of_program(node: NodeId, has_own_service: bool) -> impl Iterator<Item = WaitingThread> {
+    let is_own = move |name: &str| !NOT_RAFTS.contains(&name) || has_own_service && name == SERVICE;
+    waiting_thread_infos(node).into_iter().filter(move |thread| is_own(&thread.name))
 }
 
 /// Returns a description of each thread of this server's Raft that is blocked on something other than a timer. If a

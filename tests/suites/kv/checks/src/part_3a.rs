@@ -18,7 +18,7 @@ const UNRELIABLE: Setup = Setup::unreliable(5).key_value(None).flexible(3);
 
 /// The tests of lab part 3A (key-value service).
 pub(crate) const TESTS: &[LabTest] = &[
-    test(PART_3A, "basic_3a", RELIABLE, |lab| workload(lab, 1, &[])).shows("one client reads its own writes"),
+    test(PART_3A, "basic_3a", RELIABLE, basic).shows("one client reads its own writes"),
     test(PART_3A, "speed_3a", Setup::reliable(3).key_value(None), speed)
         .shows("a call does not wait for the next heartbeat"),
     test(PART_3A, "concurrent_3a", RELIABLE, |lab| workload(lab, 5, &[])).shows("many clients, each with its own key"),
@@ -43,6 +43,11 @@ pub(crate) const TESTS: &[LabTest] = &[
     test(PART_3A, "persist_partition_unreliable_linearizable_3a", Setup { servers: 7, ..UNRELIABLE }, shared_keys)
         .shows("crashes, partitions and lost messages, with clients that share keys"),
 ];
+
+fn basic(lab: &Lab) {
+    workload(lab, 1, &[]);
+    lab.kill_all_and_check(grading::suites::demands_service_shutdown());
+}
 
 /// Shows that successive appends are fast, because each waits only for a majority and not for the next heartbeat.
 pub(crate) fn speed(lab: &Lab) {

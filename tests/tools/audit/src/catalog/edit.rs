@@ -34,7 +34,8 @@ impl Edit {
     pub fn parse(text: &str, first_line: usize) -> Result<Vec<Self>, String> {
         let mut edits: Vec<Self> = Vec::new();
         let (mut file, mut replace) = (None, None);
-        let mut lines = (first_line..).zip(text.lines()).skip_while(|(_, line)| line.starts_with('#')).peekable();
+        let is_in_header = |(_, line): &(usize, &str)| line.starts_with('#') || line.trim().is_empty();
+        let mut lines = (first_line..).zip(text.lines()).skip_while(is_in_header).peekable();
         while let Some((number, line)) = lines.next() {
             let at = |what: &str| format!("line {number}: {what}");
             let Some((keyword, rest)) = keyword(line) else {

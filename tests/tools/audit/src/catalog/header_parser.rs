@@ -11,10 +11,12 @@
 use std::fs;
 use std::path::Path;
 
+use labsim::text;
+
 /// Parses the `#` comment at the top of a bug or habit file. Returns the title, which follows `label` on the first
 /// line, and the value after each of `keys`, which must appear in this order.
 pub(crate) fn parse<const N: usize>(text: &str, label: &str, keys: [&str; N]) -> Result<(String, [String; N]), String> {
-    let mut output = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
+    let mut output = text.trim_start().lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
     let title = output.next().and_then(|first| first.strip_prefix(label)?.strip_prefix(": "));
     let title = title.ok_or_else(|| format!("the first line must have the form `# {label}: what is wrong`"))?;
 
@@ -52,7 +54,8 @@ pub(crate) fn read_all<T>(
     let read = |path: &std::path::PathBuf| {
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         let shown = path.strip_prefix(workspace).unwrap_or(path).display();
-        let text = fs::read_to_string(path).map_err(|error| error.to_string());
+        let bytes = fs::read(path).map_err(|error| error.to_string());
+        let text = bytes.and_then(|bytes| text::decode(bytes).map_err(|error| error.to_string())).map(text::unquoted);
         text.and_then(|text| parse(&name, &text)).map_err(|error| format!("{shown}: {error}"))
     };
     paths.iter().map(read).collect()

@@ -93,20 +93,28 @@ fn lost_wake_up(_: &Lab) {
 fn across_call(_: &Lab) {
     heartbeat();
     let (client, server, network) = (Node::new("client"), Node::new("server"), Network::new());
-    network.serve(server, Service::new().method("echo", |n: u64| n));
+    network.serve(server, Service::new().method("echo", |n: u32| n));
     let end = network.end(client, server);
     let asks = client.spawn("asks", move || {
-        let state = Mutex::new(7);
+        let state = shared_mutex();
         let state = state.lock();
-        end.call::<u64, u64>("echo", &state)
+        end.call::<u32, u32>("echo", &state)
     });
     let _ = asks.join();
+}
+
+/// Returns a mutex that another thread has locked before.
+fn shared_mutex() -> Arc<Mutex<u32>> {
+    let mutex = Arc::new(Mutex::new(0));
+    let other = Arc::clone(&mutex);
+    run("other", move || drop(other.lock()));
+    mutex
 }
 
 fn across_sleep(_: &Lab) {
     heartbeat();
     run("naps", || {
-        let state = Mutex::new(());
+        let state = shared_mutex();
         let _state = state.lock();
         thread::sleep(Duration::from_millis(1));
     });
@@ -116,7 +124,7 @@ fn across_receive(_: &Lab) {
     heartbeat();
     let (tx, rx) = channel::unbounded();
     let hears = thread::spawn("hears", move || {
-        let state = Mutex::new(0);
+        let state = shared_mutex();
         let mut state = state.lock();
         *state += rx.recv().unwrap_or(0);
     });

@@ -13,6 +13,7 @@ mod alternative {
     mod sentences;
     mod stalls;
     mod statements;
+    mod without_views;
 }
 mod masking;
 mod reference {

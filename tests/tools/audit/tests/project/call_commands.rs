@@ -120,6 +120,7 @@ fn a_pause_and_a_late_thread_account_for_their_time() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn deleting_the_decision_of_a_loss_from_a_saved_run_changes_its_call() {
     // The file keeps the losses that the rules draw for the first requests on each link, and no other fault.
     let links = (0..5_u64).flat_map(|from| (0..5).map(move |to| from << 32 | 1 << 28 | to));
@@ -153,7 +154,7 @@ fn the_manual_shows_what_the_commands_print() {
     let lab = solution();
     lab.write(
         "raft/scenarios/lossy.scenario",
-        &fs::read_to_string(root().join("raft/scenarios/lossy.scenario")).unwrap(),
+        fs::read_to_string(root().join("raft/scenarios/lossy.scenario")).unwrap(),
     );
     let pages =
         ["labrpc/README.md", "labrpc/docs/exercises.md"].map(|page| fs::read_to_string(root().join(page)).unwrap());

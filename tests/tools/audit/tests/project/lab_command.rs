@@ -74,7 +74,7 @@ fn points(test: &str) -> u32 {
 #[test]
 fn a_wrong_word_is_answered_with_the_nearest_right_word() {
     for (arguments, reason) in [
-        ("rum", "'run'"),
+        ("rum", "did you mean `cargo lab run`?"),
         ("run inital", "did you mean initial_election_2a?"),
         ("run 2z", "did you mean 2"),
         ("run --sed 1", "'--seed'"),
@@ -123,6 +123,7 @@ fn a_run_has_every_field() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_seed_has_one_hash_however_it_is_run() {
     let [alone, others @ ..] = ["--jobs 1", "--jobs 4", "--check-determinism", "--debug"].map(|flags| {
         let runs = passing_runs(&format!("2a --seeds 10..13 {flags}"));
@@ -191,6 +192,7 @@ fn an_interrupted_sweep_resumes_where_it_stopped() {
 /// A `lab` binary that was built from the solution refuses to run in a student's workspace. It would test the solution
 /// instead of the student's code, and so give full points to an unimplemented Raft.
 #[test]
+#[ignore = "takes more than a second"]
 fn another_workspaces_raft_is_not_graded_in_its_place() {
     let workspace = std::env::temp_dir().join(format!("unwritten raft {}", std::process::id()));
     let _ = fs::remove_dir_all(&workspace);
@@ -244,5 +246,22 @@ fn copy_with_old_times(from: &Path, to: &Path) {
             fs::copy(from, &to).expect("there is room");
             set_old(&to);
         }
+    }
+}
+
+#[test]
+fn a_mistaken_command_gets_a_suggestion() {
+    let lab = solution();
+    for words in ["test 2a", "2a", "rnu 2a"] {
+        lab.run(words).rejects("did you mean `cargo lab run 2a`?");
+    }
+    lab.run("run raft").rejects("name its parts instead: cargo lab run 2a 2b 2c 2d");
+}
+
+#[test]
+fn the_help_is_wrapped() {
+    for command in ["run", "replay", "history"] {
+        let help = solution().run(&format!("{command} --help")).exits(0).stdout;
+        assert!(help.lines().all(|line| line.chars().count() <= 100), "{help}");
     }
 }

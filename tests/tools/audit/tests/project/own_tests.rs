@@ -118,3 +118,10 @@ fn tracing_is_accepted_only_with_the_features_of_the_grader() {
     std::fs::write(folder.path().join("Cargo.toml"), edited).unwrap();
     assert!(errors("{ workspace = true }")[0].1.contains(r#"features = ["log", "std"]"#));
 }
+
+#[test]
+fn a_helper_function_is_not_taken_for_a_lab_test() {
+    let source = "fn figure8(lab: &Lab) {}\n#[test] fn mine() { cargo_test_of(&test(\"mine_2c\", figure8)) }";
+    let targets = added_targets(&[("tests/tests/mine.rs", source)]);
+    assert!(targets[0].may_define_lab_test("mine_2c") && !targets[0].may_define_lab_test("figure8"));
+}

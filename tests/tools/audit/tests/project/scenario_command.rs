@@ -109,8 +109,7 @@ fn a_file_that_cannot_be_played_is_rejected_with_the_next_step() {
     );
     lab.run("run notepad.scenario notepad.scenario.txt --seeds 1").exits(0);
     lab.run("run notepad.scenario --only 1").rejects("--only cannot be used with");
-    lab.run("replay notepad.scenario --seed 0 --html notepad.scenario.txt")
-        .rejects("choose a different name for the output");
+    lab.run("replay notepad.scenario --seed 0 --html notepad.scenario.txt").rejects("is not a run page");
 }
 
 #[test]
@@ -199,4 +198,13 @@ fn the_printed_file_of_a_swarm_seed_is_the_very_same_run() {
         assert_eq!(json!(runs(&both, "part")), json!([&test[6..], &test[6..]]));
     }
     lab.run("scenario reelection_2a --seed 3").rejects("cargo lab scenario swarm_2a --seed 3");
+}
+
+#[test]
+#[ignore = "takes several seconds"]
+fn the_limit_on_calls_follows_the_number_of_clients() {
+    let lab = super::lab_command::solution();
+    lab.write("busy.scenario", "part 3a\nservers 5\nclients 16\nwait 25s\nwait 25s\n");
+    let run = lab.run("run busy.scenario --seed 0 --json").exits(0).json().swap_remove(0);
+    assert!(run["rpcs"].as_u64() > Some(80_000), "{run}");
 }

@@ -22,14 +22,15 @@ fn samples(page: &str) -> Vec<String> {
 
 #[test]
 fn the_solution_passes_each_sample_and_each_moment_comes() {
-    let (lab, samples) = (solution(), [samples(MANUAL), samples("labrpc/docs/exercises.md")].concat());
+    let lab = solution();
+    let file = |name| read(&format!("raft/scenarios/{name}.scenario"));
+    let mut samples = samples(MANUAL);
+    assert!(samples.contains(&file("figure8")), "the page does not show Figure 8 as it is");
+    samples.extend(["lost-reply", "overtaking", "duplicate"].map(file));
     for sample in &samples {
         lab.write("sample.scenario", sample);
         let output = lab.run("run sample.scenario --strict").exits(0);
         assert!(!output.stdout.contains("note:"), "{sample}{output}");
-    }
-    for name in ["figure8", "lost-reply", "overtaking", "duplicate"] {
-        assert!(samples.contains(&read(&format!("raft/scenarios/{name}.scenario"))), "no page has {name} as it is");
     }
 }
 

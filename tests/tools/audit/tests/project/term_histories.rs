@@ -73,6 +73,17 @@ fn a_history_that_is_not_followed_leaves_a_working_cluster() {
 }
 
 #[test]
+fn a_raft_with_check_quorum_gets_a_note_about_the_histories_that_it_misses() {
+    let test = test_with(3, |lab| {
+        labsim::environment::set(raft_config::Extensions::real_cluster());
+        lab.restart_all();
+        act_out(lab, &TermHistory::new().term(0, 1, &[]).term(1, 1, &[2]).term(2, 1, &[1]).term(1, 1, &[0, 2]));
+    });
+    let notes = run_once(test, 0, Mode::Simulated).warnings;
+    assert!(notes.iter().any(|note| note.contains("as with check-quorum")), "{notes:?}");
+}
+
+#[test]
 fn a_raft_with_check_quorum_follows_from_its_second_history_on() {
     check(3, |lab| {
         labsim::environment::set(raft_config::Extensions::real_cluster());

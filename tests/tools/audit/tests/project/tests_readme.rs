@@ -47,8 +47,8 @@ fn the_code_of_the_page_is_compiled_and_run() {
 }
 
 #[test]
-fn the_page_quotes_what_is_printed() {
-    let page = text("README.md");
+fn the_example_of_the_page_quotes_what_it_prints() {
+    let page = text("../labrpc/examples/fencing.rs").replace("//! ", "").replace("//!", "");
     let quotes = blocks(&page, "prints");
     for (command, quoted) in &quotes {
         let words: Vec<&str> = command.split(' ').collect();

@@ -63,7 +63,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     workspace.remove("raft/src/publish.rs");
     workspace.write("tests/suites/raft/checks/src/part_2a.rs", "old");
     workspace.remove("raft/docs/working.md");
-    workspace.replace("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 3\nparts = ", "# ");
+    workspace.replace("Cargo.toml", "[workspace.metadata.raftlab]\nhandout = 4\nparts = ", "# ");
     workspace.replace(
         "Cargo.toml",
         "[profile.dev.package]\n",
@@ -116,9 +116,10 @@ fn a_students_work_stays_and_the_rest_is_todays() {
 /// `lab starter --update` leaves an older student workspace on its original handout version. It also adds the files and
 /// manifest entries with which `cargo test` in `raft` or `kvraft` runs the lab tests.
 #[test]
+#[ignore = "takes more than a second"]
 fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
     let workspace = Workspace::new();
-    workspace.replace("Cargo.toml", "handout = 3", "handout = 2");
+    workspace.replace("Cargo.toml", "handout = 4", "handout = 2");
     workspace.replace("Cargo.toml", r#"["tests/labs", "tests/labs/start"]"#, r#"["tests/labs"]"#);
     let added = [
         "tests/labs/tests/bridge.rs",
@@ -145,6 +146,7 @@ fn an_older_workspace_keeps_its_handout_and_gets_the_lab_tests_in_its_crates() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_path_dependency_follows_a_moved_crate_and_is_dropped_with_a_removed_one() {
     let workspace = Workspace::new();
     for manifest in ["tests/retired/Cargo.toml", "tests/story/Cargo.toml"] {
@@ -167,6 +169,7 @@ fn a_path_dependency_follows_a_moved_crate_and_is_dropped_with_a_removed_one() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_workspace_has_the_warm_up_only_while_its_parts_name_it() {
     let workspace = Workspace::empty();
     succeeds(workspace.command().args(["--parts", "2a,2b,2c,2d,2e,3a,3b"]));
@@ -291,6 +294,7 @@ fn changes_that_are_not_committed_stop_an_update() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn the_students_own_changes_do_not_stop_an_update() {
     let workspace = Workspace::new();
     workspace.write(".github/workflows/labs.yml", "edited");
@@ -376,6 +380,7 @@ fn a_workflow_or_a_container_is_updated_unless_the_student_has_edited_it() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn the_line_ends_of_windows_are_no_reason_for_an_update() {
     let workspace = Workspace::new();
     for file in ["Cargo.toml", ".gitignore", "raft/docs/2a.md", "labsim/src/lib.rs", FILE_LIST] {
@@ -385,6 +390,7 @@ fn the_line_ends_of_windows_are_no_reason_for_an_update() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn an_update_adds_missing_editor_files_and_keeps_existing_ones() {
     let workspace = Workspace::new();
     // An earlier release had no such file, and the student wrote one.

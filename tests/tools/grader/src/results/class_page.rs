@@ -146,11 +146,12 @@ fn findings(grades: &[Grade]) -> String {
             format!(
                 "<article><div>{share}</div><div><h3>{code} <span class=\"tag \
                  {class}\">{class}</span>{rule}</h3><p><bdi>{headline}</bdi> <span class=\"muted\">(submitted by \
-                 {author})</span></p><p><code>cargo lab explain {code}</code> \
+                 {author})</span></p><p><code>cargo lab explain {argument}</code> \
                  <code>{command}</code></p><details><summary>Affected students</summary><p \
                  class=\"names\">{names}</p></details></div></article>\n",
                 share = share(found.len(), grades.len()),
                 code = markup(&finding.code),
+                argument = markup(&crate::grade::shell_word(&finding.code)),
                 rule = rule.unwrap_or_default(),
                 headline = with_code(&short_line(&finding.example.headline, NOTE_WIDTH_MAX)),
                 author = student(author),

@@ -11,9 +11,10 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use plumbing::output_file::OutputFile;
 use serde::Serialize;
 
-use super::{print, processors, replay};
+use super::{outputs, print, processors};
 use crate::report;
 use crate::run::sources::quoted;
 use crate::units::micros;
@@ -108,8 +109,11 @@ impl History {
             return Err("a page can show only one history; pass a single file".to_owned());
         }
         let initial = self.initial.as_ref().map(|word| history_reader::initial(self.model, word)).transpose()?;
+        let first = &self.files[0];
+        let name = first.file_name().unwrap_or_default().to_string_lossy();
+        let page = outputs::page(self.html.clone(), self.open, &name, &[first])?;
         let judge = |file: &PathBuf| {
-            self.judge(file, initial.clone()).unwrap_or_else(|message| {
+            self.judge(file, initial.clone(), page.as_ref()).unwrap_or_else(|message| {
                 eprintln!("error: {}{message}", input::name(file));
                 super::USAGE
             })
@@ -122,7 +126,7 @@ impl History {
 
     /// Checks one history file, prints the verdict, and returns its exit code. The caller puts the file's name in front
     /// of an error.
-    fn judge(&self, file: &Path, initial: Option<Arc<str>>) -> Result<u8, String> {
+    fn judge(&self, file: &Path, initial: Option<Arc<str>>, page: Option<&OutputFile>) -> Result<u8, String> {
         let bytes = input::read(file)?;
         let started = Instant::now(); // Whoever pipes a history may take long.
         let history = self.read(bytes)?;
@@ -160,11 +164,11 @@ impl History {
             message: message.as_deref(),
         };
         let name = file.file_name().unwrap_or_default().to_string_lossy();
-        if let Some(html) = replay::page(self.html.clone(), self.open, &name, &[file])? {
-            let page = html.path.clone();
-            html.write(|to| report::write_history(&name, &history, &judgement.verdict, to))?;
+        if let Some(html) = page {
+            let written = html.write(|to| report::write_history(&name, &history, &judgement.verdict, to));
+            written.map_err(|error| format!(": {error}"))?;
             if self.open {
-                replay::show(&page);
+                outputs::show(html);
             }
         }
         print(&if self.json {
@@ -177,6 +181,11 @@ impl History {
 
     fn read(&self, bytes: Vec<u8>) -> Result<history_reader::History, String> {
         let text = history_reader::decode(bytes);
+        if let Some(line) = text.as_deref().ok().and_then(first_broken_string) {
+            eprintln!(
+                "note: a string continues after line {line}; if mail has wrapped the file, its values have changed"
+            );
+        }
         let history = text.and_then(|text| history_reader::read(&text, !self.no_keys));
         let history = history.map_err(|malformed| match malformed.line {
             0 => format!(" {malformed}"),
@@ -193,6 +202,20 @@ impl History {
         }
         Ok(history)
     }
+}
+
+/// Returns the number of the first line of an EDN or JSON history that ends inside a string.
+fn first_broken_string(text: &str) -> Option<usize> {
+    let is_broken = |line: &str| {
+        let (mut is_inside, mut is_escaped) = (false, false);
+        for byte in line.bytes() {
+            is_inside ^= byte == b'"' && !is_escaped;
+            is_escaped = byte == b'\\' && !is_escaped;
+        }
+        is_inside && !line.trim_start().starts_with(';')
+    };
+    let lines = text.trim_start().starts_with(['{', '[']).then(|| text.lines());
+    Some(lines?.position(is_broken)? + 1)
 }
 
 impl Line<'_> {

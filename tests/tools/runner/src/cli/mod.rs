@@ -3,6 +3,14 @@
 //!
 //! Boundary: This module takes command-line arguments and produces printed output and an exit code.
 
+// These replace std's macros, which panic if the reader has closed standard error, as in `2>&1 | head -1`.
+macro_rules! eprint {
+    ($($argument:tt)*) => { $crate::report::to_stderr(&format!($($argument)*)) };
+}
+macro_rules! eprintln {
+    ($($argument:tt)*) => { $crate::report::to_stderr(&(format!($($argument)*) + "\n")) };
+}
+
 mod course_commands;
 mod debug;
 mod diff;
@@ -14,6 +22,7 @@ mod list;
 mod merge_results;
 mod mit_name_hints;
 mod obstacle;
+mod outputs;
 mod own_test_commands;
 mod part_searches;
 mod progress;
@@ -30,6 +39,7 @@ mod strict_flag;
 mod sweep;
 mod sweep_record;
 mod test_selector;
+mod unknown_command;
 
 use std::ffi::OsString;
 use std::io::{ErrorKind, IsTerminal, Write};
@@ -42,7 +52,7 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 pub use self::course_commands::COURSE_VERBS;
 use crate::report::{self, Style};
 use crate::run::own_test::{self, OwnTest};
-use crate::run::{VERB, sources, submission};
+use crate::run::{VERB, logger_detection, sources, submission};
 use crate::worker;
 use grading::check::Kind;
 use grading::suites::{LabTest, Registry, check_course, workspace_around};
@@ -108,6 +118,7 @@ fn command_line() -> impl Iterator<Item = OsString> {
 /// Parses and executes the `cargo lab` command line, with the tests in `registry`. Worker processes are started from
 /// the same program, which must call this function with the same registry.
 pub fn main_with(registry: &Registry) -> ExitCode {
+    logger_detection::note_command_line();
     let root = workspace().ok();
     let forwarding_root = root.as_deref().filter(|_| OwnTest::current().is_none());
     if let Some(done) = forwarding_root.and_then(course_commands::forward) {
@@ -120,6 +131,9 @@ pub fn main_with(registry: &Registry) -> ExitCode {
         // Clap suggests the nearest valid flag or verb, prints help on request, and has the exit
         // code for both.
         Err(error) => {
+            if let Some(message) = unknown_command::suggestion(&error, registry) {
+                return finish(Err(message));
+            }
             let _ = error.print();
             return ExitCode::from(u8::try_from(error.exit_code()).unwrap_or(USAGE));
         }

@@ -26,6 +26,9 @@ pub(super) fn forward(root: &Path, command: &ArgMatches, registry: &Registry) ->
 
     for name in names {
         for target in own_test::targets().iter().filter(|target| target.may_define_lab_test(&name)) {
+            if cfg!(windows) {
+                guide::move_running_program_aside(); // Cargo builds `lab` together with the tests of its package.
+            }
             let program = launch::build(root, Some(&target.selection), &[])?;
             let Some(function) = function_of(&program, &name) else { continue };
             let test = OwnTest { name, function, selection: target.selection.clone() };
@@ -59,7 +62,7 @@ fn tests_in(file: &Path) -> Vec<String> {
     let mut head = Vec::new();
     let _ = File::open(file).and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut head));
     // A saved run may contain a scenario as a JSON string.
-    let head = String::from_utf8_lossy(&head).replace("\\n", "\n");
+    let head = labsim::text::decode_lossy(&head).replace("\\n", "\n");
     let words = head.split(|char: char| char.is_whitespace() || "\":,{}".contains(char));
     let words = Vec::from_iter(words.filter(|word| !word.is_empty()));
     words.windows(2).filter(|pair| pair[0] == "test").map(|pair| pair[1].to_owned()).collect()

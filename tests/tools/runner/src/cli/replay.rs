@@ -3,7 +3,7 @@
 //! When `lab replay` is given a file of recorded events, it displays them without rerunning the test.
 
 use std::fs::File;
-use std::io::{BufReader, BufWriter, Write};
+use std::io::BufReader;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -11,15 +11,15 @@ use clap::Args;
 use guide::stub::Stub;
 use labsim::node::NodeId;
 use labsim::record::Record;
-use labsim::shrink::RunFile;
+use plumbing::output_file::OutputFile;
 
 use super::event_log::{Log, LogOptions, print_record};
+use super::outputs::{EVENTS, page, show};
 use super::run_selector::RunSelector;
-use super::{exit_code, print, workspace};
+use super::{exit_code, print};
 use crate::report::{self, Style};
 use crate::run::logger_detection::Logging;
-use crate::run::paths::page_of;
-use crate::run::{Report, ScenarioFile, logger, variable};
+use crate::run::{Report, logger, variable};
 use grading::suites::Registry;
 use story::events::{LogFilter, Recorded, find_server, read_ndjson, topology, why};
 
@@ -44,37 +44,6 @@ pub(super) struct Replay {
     verbose: bool,
 }
 
-/// Opens the output file for the HTML page, or returns `None` if neither `--html` nor `--open` (`is_opened`) was given.
-/// The path is `html`, or else a default made from `name`. Fails if the page would overwrite one of the files in
-/// `kept`.
-pub(super) fn page(
-    html: Option<PathBuf>,
-    is_opened: bool,
-    name: &str,
-    kept: &[&Path],
-) -> Result<Option<OutputFile>, String> {
-    if let Some(page) = html.as_ref().and_then(|html| html.canonicalize().ok())
-        && let Some(same) = kept.iter().find(|kept| kept.canonicalize().is_ok_and(|kept| kept == page))
-    {
-        return Err(format!("the page would overwrite {}; pass a different file name to --html", same.display()));
-    }
-    if html.is_some() || !is_opened {
-        return html.map(OutputFile::open).transpose();
-    }
-    let path = workspace().map_err(|_| "no workspace to save the page in; add --html FILE")?.join(page_of(name));
-    let folder = path.parent().unwrap_or(Path::new("."));
-    std::fs::create_dir_all(folder).map_err(|error| unwritable(folder, &error))?;
-    OutputFile::open(path).map(Some)
-}
-
-/// Shows a page in the user's browser.
-pub(super) fn show(page: &Path) {
-    // The library's error is a debug dump of the launcher and its exit status.
-    if open::that_detached(page).is_err() {
-        eprintln!("note: could not start a browser; open {} manually", page.display());
-    }
-}
-
 /// Replay a run and explain one RPC, or each change to a field of a server's state, such as its term.
 #[derive(Args)]
 pub(super) struct Why {
@@ -91,39 +60,6 @@ pub(super) struct Why {
     field: Option<String>,
 }
 
-/// An output file that is opened before the run, so that a bad path is reported immediately. An existing file keeps its
-/// contents until `write`.
-pub(super) struct OutputFile {
-    pub(super) path: PathBuf,
-    file: File,
-    is_new: bool,
-}
-
-impl OutputFile {
-    fn open(path: PathBuf) -> Result<Self, String> {
-        let is_new = !path.exists();
-        let file = File::options().create(true).write(true).truncate(false).open(&path);
-        file.map_err(|error| unwritable(&path, &error)).map(|file| Self { path, file, is_new })
-    }
-
-    /// Deletes the still empty output file, because the run gave nothing to write. A file that existed before is left
-    /// untouched.
-    fn discard(self) {
-        if self.is_new {
-            let _ = std::fs::remove_file(self.path); // It is empty, and will stay so.
-        }
-    }
-
-    pub(super) fn write(self, write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Result<(), String> {
-        let is_empty = self.file.set_len(0);
-        // Only a regular file has a length.
-        let is_empty = is_empty.or_else(|error| if self.file.metadata()?.is_file() { Err(error) } else { Ok(()) });
-        let mut to = BufWriter::new(self.file);
-        let written = is_empty.and_then(|()| write(&mut to)).and_then(|()| to.flush());
-        written.map_err(|error| unwritable(&self.path, &error))
-    }
-}
-
 impl Replay {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let is_shown = self.html.is_some() || self.open || self.log.is_requested();
@@ -131,37 +67,20 @@ impl Replay {
             return self.draw();
         }
         let selected = self.run.choose(registry)?;
-        if let Some(path) =
-            [&self.ndjson, &self.html].into_iter().flatten().find(|path| path.is_file() && RunFile::is_at(path))
-        {
-            return Err(format!(
-                "the output would overwrite the saved run {}; choose a different file name",
-                path.display()
-            ));
-        }
-        let is_scenario = |path: &&PathBuf| ScenarioFile::is_named(&path.to_string_lossy());
-        if let Some(path) = [&self.ndjson, &self.html].into_iter().flatten().find(is_scenario) {
-            return Err(format!(
-                "{} has a scenario file extension; choose a different name for the output",
-                path.display()
-            ));
-        }
         let prints_ndjson = self.ndjson.as_ref().is_some_and(|path| path.as_os_str() == "-");
         if self.log.is_requested() && prints_ndjson {
             return Err("`--log` and `--ndjson -` cannot both write to standard output; use --ndjson FILE".to_owned());
         }
-        let ndjson = self.ndjson.filter(|_| !prints_ndjson).map(OutputFile::open).transpose()?;
-        let kept: Vec<&Path> = ndjson.iter().map(|file| &*file.path).chain([Path::new(&self.run.what)]).collect();
-        let html = page(self.html, self.open, &selected.job.case.to_string(), &kept)?;
-        let shown = html.as_ref().filter(|_| self.open).map(|page| page.path.clone());
+        let input = Path::new(&self.run.what);
+        let ndjson = self.ndjson.filter(|_| !prints_ndjson).map(|path| OutputFile::new(path, EVENTS, &[input]));
+        let ndjson = ndjson.transpose()?;
+        let other_files = Vec::from_iter(ndjson.iter().map(OutputFile::path).chain([input]));
+        let html = page(self.html, self.open, &selected.job.case.to_string(), &other_files)?;
         let (result, record) = selected.recorded();
-        let Some(record) = record else {
-            [ndjson, html].into_iter().flatten().for_each(OutputFile::discard);
-            return Ok(without_record(&result, self.verbose));
-        };
+        let Some(record) = record else { return Ok(without_record(&result, self.verbose)) };
         let written = [
             ndjson.map(|file| file.write(|to| report::write_run_record(&result, &record, to))),
-            html.map(|file| file.write(|to| report::write_run_page(&result, &record, to))),
+            html.as_ref().map(|file| file.write(|to| report::write_run_page(&result, &record, to))),
         ];
         // If the record goes to standard output, the report goes to standard error.
         if prints_ndjson || self.log.is_requested() {
@@ -181,7 +100,7 @@ impl Replay {
             eprintln!("note: `log` messages are not recorded as notes because {logger} may install its own logger");
         }
         written.into_iter().flatten().collect::<Result<(), _>>()?;
-        shown.iter().for_each(|page| show(page));
+        html.iter().filter(|_| self.open).for_each(show);
         Ok(exit(&result))
     }
 
@@ -192,14 +111,14 @@ impl Replay {
         let recorded = read_record(path);
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         // A page that only names an error replaces no file.
-        if let Some(html) = page(self.html, self.open, &name, &[path])?.filter(|html| recorded.is_ok() || html.is_new) {
-            let page = html.path.clone();
+        let html = page(self.html, self.open, &name, &[path])?;
+        if let Some(html) = html.filter(|html| recorded.is_ok() || !html.path().exists()) {
             html.write(|to| match &recorded {
                 Ok(recorded) => report::write_page_of(recorded, to),
                 Err(error) => report::write_page_of_error(&name, error, to),
             })?;
             if self.open {
-                show(&page);
+                show(&html);
             }
         }
         let recorded = recorded?;
@@ -269,10 +188,6 @@ fn without_record(result: &Report, is_verbose: bool) -> ExitCode {
     print(&report::full_report(result, Style::for_stdout(is_verbose)));
     eprintln!("note: no events were recorded because the run did not terminate normally");
     exit(result)
-}
-
-fn unwritable(path: &Path, error: &std::io::Error) -> String {
-    format!("{} cannot be written: {error}", path.display())
 }
 
 /// Prints a note if the run had too many events to record, so that old ones were dropped.

@@ -268,6 +268,9 @@ impl RunCommand {
         let file = sweep_record::read(&path, registry, &mut results)?;
         file.note_other_points(&path.display().to_string());
         let plan = file.plan.ok_or_else(|| format!("{} does not list the sweep's planned runs", path.display()))?;
+        if file.is_converted {
+            return Err(format!("{} cannot be extended; save it as UTF-8 without a byte order mark", path.display()));
+        }
         if plan.sources != digest(registry) {
             return Err(format!(
                 "the program has changed since the last run, so the same seeds now produce different runs; start over \

@@ -2,7 +2,7 @@
 //! a `.run` file, or an event file written by `--ndjson`.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufReader, Read};
 use std::path::Path;
 
 use clap::Args;
@@ -17,7 +17,7 @@ use crate::run::sources::digest;
 use crate::run::{Job, Pool, Report, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
 use crate::worker;
 use grading::suites::Registry;
-use story::events::read_ndjson;
+use story::events::read_ndjson_header;
 
 /// The arguments that name a run.
 #[derive(Args)]
@@ -70,10 +70,8 @@ impl RunSelector {
             let saved = Saved::read(shown)?;
             return Ok(SelectedRun { job: saved.find_job(registry, self.strict.strictness()?)?, saved: Some(saved) });
         }
-        let mut first = String::new();
-        let read = File::open(path).and_then(|file| BufReader::new(file).read_line(&mut first));
-        read.map_err(|error| format!("{shown} cannot be read: {error}"))?;
-        let recorded = read_ndjson(first.as_bytes()).map_err(|error| format!("{shown}, {error}"))?;
+        let file = File::open(path).map_err(|error| format!("{shown} cannot be read: {error}"))?;
+        let recorded = read_ndjson_header(BufReader::new(file)).map_err(|error| format!("{shown}, {error}"))?;
         let text = |name: &str| recorded.header.get(name).and_then(|value| value.as_str()).unwrap_or_default();
         if text("fingerprint") != digest() {
             eprintln!("note: {shown} was recorded by another build, so its seed now produces a different run");

@@ -7,8 +7,10 @@ use std::time::Duration;
 use clap::Args;
 use labsim::decision::{Kept, Kind, Taken};
 use labsim::shrink::{RunFile, TrialResult};
+use plumbing::output_file::OutputFile;
 use serde_json::json;
 
+use super::outputs::SAVED_RUN;
 use super::run_selector::{RunSelector, SelectedRun};
 use super::{exit_code, print, processors, progress_bar};
 use crate::debug::latest_failure;
@@ -55,7 +57,7 @@ impl Shrink {
                 (name, path)
             }
         };
-        may_write(&path)?;
+        let output = output_file(&path)?;
         if let Err(error) = note_signals() {
             eprintln!("note: Ctrl-C will exit immediately without saving the run: {error}");
         }
@@ -103,9 +105,11 @@ impl Shrink {
                 job.case
             ));
         };
-        if let Err(error) = keep_former(&path, &saved.file).and_then(|()| saved.file.write(&path)) {
+        if let Err(error) =
+            output.write(|to| keep_former(&path, &saved.file).and_then(|()| write!(to, "{}", saved.file)))
+        {
             print(&saved.file.to_string());
-            return Err(format!("{name} cannot be written: {error}; its contents are printed above"));
+            return Err(format!("{error}; its contents are printed above"));
         }
         latest_failure::record(&shrunk.report);
         print(&if self.json { line(shrunk, &name) } else { self.text(shrunk, &saved.file) });
@@ -147,8 +151,8 @@ fn stopped_or(error: &str) -> Result<ExitCode, String> {
     Ok(ExitCode::from(code))
 }
 
-/// Checks the output path before shrinking begins. Refuses to overwrite anything but a saved run (a `.run` file).
-fn may_write(path: &Path) -> Result<(), String> {
+/// Checks the output path before shrinking begins. It may be the input, since [`keep_former`] keeps a copy of that.
+fn output_file(path: &Path) -> Result<OutputFile, String> {
     if path.is_dir() || path.file_name().is_none() || path.to_string_lossy().ends_with(std::path::is_separator) {
         return Err(format!("-o requires a file name, such as {}", path.join("mine.run").display()));
     }
@@ -157,20 +161,15 @@ fn may_write(path: &Path) -> Result<(), String> {
     {
         return Err(format!("a saved run is replayed only if its name ends in .run; use -o {}.run", path.display()));
     }
-    if path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0) && RunFile::read(path).is_err() {
-        return Err(format!(
-            "{} already exists and is not a saved run; pass a different file name to -o",
-            path.display()
-        ));
-    }
-    path.parent()
-        .map_or(Ok(()), std::fs::create_dir_all)
-        .map_err(|error| format!("{} cannot be written: {error}", path.display()))
+    // If this fails, so does the check below.
+    let _ = path.parent().map(std::fs::create_dir_all);
+    OutputFile::new(path.to_owned(), SAVED_RUN, &[])
 }
 
 /// Copies the saved run at `path` to an `.oldN` file before another replaces it, since it may have taken long to find.
 fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
-    if path.is_file() && RunFile::read(path).is_ok_and(|former| former.hash != new.hash) {
+    let is_filled = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
+    if is_filled && !RunFile::read(path).is_ok_and(|former| former.hash == new.hash) {
         let mut names = (1..).map(|number| path.with_extension(format!("old{number}")));
         let kept = names.find(|name| !name.exists()).expect("there is no last number");
         std::fs::copy(path, &kept)?;

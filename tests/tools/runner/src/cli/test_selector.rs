@@ -95,6 +95,12 @@ fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     if let Some(hint) = mit_name_hints::hint(lower, &parts, &course) {
         return format!("unknown part or test `{word}`. {hint}");
     }
+    let is_of_crate =
+        |name: &&str| course.part(name).is_some_and(|part| part.package_name() == lower.trim_end_matches('/'));
+    let of_crate = Vec::from_iter(parts.iter().copied().filter(is_of_crate));
+    if !of_crate.is_empty() {
+        return format!("`{word}` is a crate; name its parts instead: cargo lab run {}", of_crate.join(" "));
+    }
     if !word.is_empty() && own_test::targets().iter().any(|target| target.has_added_test && target.may_match(word)) {
         return format!(
             "`{word}` matches one of your own tests; run `cargo test {word}`, or use the full name of its `LabTest`"

@@ -6,6 +6,7 @@ use std::process::{Command, Stdio};
 use std::{env, fs, io};
 
 use clap::ValueEnum;
+use plumbing::build_output::build_options;
 use plumbing::cargo::{self, Program};
 use serde_json::{Value, json};
 
@@ -153,6 +154,10 @@ pub(crate) fn build(root: &Path, own_test: Option<&[String; 2]>, unoptimized: &[
         None => command.arg("build").args(Program::LAB.selection()),
     };
     command.current_dir(root).arg("--message-format=json-render-diagnostics");
+    // A debugger needs the dev profile. Any other command tests the build that the user has chosen.
+    if unoptimized.is_empty() {
+        command.args(env::current_exe().ok().and_then(|program| build_options(&program)).unwrap_or_default());
+    }
     for name in unoptimized {
         command.args(
             ["opt-level=0", "debug=true"].map(|setting| format!("--config=profile.dev.package.{name}.{setting}")),

@@ -10,12 +10,14 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use course_config::{Metadata, workspace_around};
 use grading::suites::course;
 use serde::{Deserialize, Serialize};
 use toml_edit::{DocumentMut, Item};
 
+use super::own_test::OwnTest;
 use super::scan_cache::{self, Inputs};
 use super::sources;
 
@@ -27,6 +29,8 @@ const TRACING: &str = "tracing";
 
 /// The first handout which says that the arguments of a record are evaluated in every run.
 const HANDOUT_WITH_LOGGER: i64 = 3;
+
+static HAS_COMMAND_LINE: AtomicBool = AtomicBool::new(false);
 
 /// How a program uses the `log` crate.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -44,11 +48,12 @@ pub(crate) enum Logging {
 pub(super) fn logging() -> Logging {
     let around = workspace_around(&std::env::current_dir().unwrap_or_default());
     let root = around.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../../.."));
-    // A test of the student's own may be in any package of the workspace.
-    let running = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
-    let running = running.as_deref().and_then(|folder| folder.strip_prefix(&root).ok()).unwrap_or(Path::new("tests"));
+    let running = tested_folder(&root).unwrap_or_default();
+    let running = running.as_path();
     let of_parts = course().parts.iter().map(|part| Path::new(&part.package));
-    let folders = BTreeSet::from_iter(of_parts.chain([Path::new("tests"), running]));
+    let folders = BTreeSet::from_iter(
+        of_parts.chain([Path::new("tests")]).chain(Some(running).filter(|it| it != &Path::new(""))),
+    );
     let version = format!("{} {folders:?}", sources::build_id());
     let expects_logger = || {
         let handout = Metadata::read(&root).ok().and_then(|metadata| metadata.handout);
@@ -61,6 +66,22 @@ pub(super) fn logging() -> Logging {
     .unwrap_or(Logging::Unused)
 }
 
+/// Notes that this program is `lab`, or a student's test that acts as `lab`.
+pub(crate) fn note_command_line() {
+    HAS_COMMAND_LINE.store(true, Ordering::Relaxed);
+}
+
+/// Returns the folder of the package whose tests and dev-dependencies are in this program. `lab` contains none.
+fn tested_folder(root: &Path) -> Option<PathBuf> {
+    if let Some(test) = OwnTest::current() {
+        let package = test.selection[0].strip_prefix("--package=")?;
+        let part = course().parts.iter().find(|part| part.package_name() == package);
+        return Some(part.map_or(package, |part| &part.package).into());
+    }
+    let folder = std::env::var_os("CARGO_MANIFEST_DIR").filter(|_| !HAS_COMMAND_LINE.load(Ordering::Relaxed))?;
+    Some(Path::new(&folder).strip_prefix(root).ok()?.to_owned())
+}
+
 /// Determines how the packages in `folders` and their dependencies use `log`.
 fn logging_in(inputs: &Inputs, folders: &BTreeSet<&Path>, running: &Path) -> Option<Logging> {
     let own = BTreeMap::from_iter(folders.iter().filter_map(|folder| Some((package_in(inputs, folder)?, folder))));
@@ -71,7 +92,8 @@ fn logging_in(inputs: &Inputs, folders: &BTreeSet<&Path>, running: &Path) -> Opt
     let users = users_of_log(&lock, own.keys().cloned().collect())?;
     let logger = users.iter().find_map(|package| match own.get(package) {
         Some(folder) => {
-            let file = ["src", "tests"].iter().find_map(|sources| installer_in(inputs, &folder.join(sources)))?;
+            let mut sources = ["src"].into_iter().chain((**folder == running).then_some("tests"));
+            let file = sources.find_map(|sources| installer_in(inputs, &folder.join(sources)))?;
             Some(file.display().to_string())
         }
         None => (package != TRACING).then(|| package.clone()),

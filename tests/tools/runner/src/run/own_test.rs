@@ -19,6 +19,10 @@ use super::sources;
 /// The argument that distinguishes a `lab` command from an ordinary test run.
 const MARKER: &str = "lab-command";
 
+/// The flags that run a single `#[test]`. With several threads, the harness would print a line after a minute.
+pub(crate) const HARNESS_FLAGS: [&str; 5] =
+    ["--exact", "--nocapture", "--include-ignored", "--quiet", "--test-threads=1"];
+
 /// The environment variable that asks which `#[test]` runs the lab test with the given name. That function prints a
 /// line with this word and its own name, and ends the process.
 pub(crate) const FIND: &str = "LAB_FIND_TEST";
@@ -49,8 +53,7 @@ impl OwnTest {
 
     /// Returns the arguments that make the test's program act as `lab`.
     pub(crate) fn prefix(&self) -> Vec<String> {
-        let flags = ["--exact", "--nocapture", "--include-ignored", "--quiet", "--", MARKER];
-        let words = [&*self.function].into_iter().chain(flags).chain([&*self.name]);
+        let words = [&*self.function].into_iter().chain(HARNESS_FLAGS).chain(["--", MARKER, &self.name]);
         words.map(str::to_owned).chain(self.selection.clone()).collect()
     }
 }

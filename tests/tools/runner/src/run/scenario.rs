@@ -149,14 +149,12 @@ fn text_at(path: &str) -> Result<String, String> {
     // reject.
     let (mut bytes, most) = (Vec::new(), 4 * (Script::BYTES_MAX as u64 + 2));
     File::open(there).and_then(|file| file.take(most).read_to_end(&mut bytes)).map_err(unreadable)?;
-    decoded(bytes).ok_or_else(|| format!("{path} is not plain text; save it as UTF-8 text"))
+    decoded(&bytes).ok_or_else(|| format!("{path} is not plain text; save it as UTF-8 text"))
 }
 
 /// Decodes a file in UTF-8, UTF-16, UTF-32 or an older code page. Returns `None` for a binary file or for rich text.
-fn decoded(bytes: Vec<u8>) -> Option<String> {
-    // All words of the language are ASCII, so it does not matter if a comment is in another code page than Latin-1.
-    let latin1 = || bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes).iter().copied().map(char::from).collect();
-    let text = history_reader::decode(bytes.clone()).unwrap_or_else(|_| latin1());
+fn decoded(bytes: &[u8]) -> Option<String> {
+    let text = labsim::text::plain(&labsim::text::decode_lossy(bytes));
     (text.len() > Script::BYTES_MAX || !text.contains('\0') && !text.starts_with("{\\rtf")).then_some(text)
 }
 
@@ -175,10 +173,10 @@ mod tests {
             text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
             marked.chars().flat_map(|char| u32::from(char).to_le_bytes()).collect(),
         ] {
-            let script: Script = decoded(bytes).expect("it is text").parse().expect("it is a script");
+            let script: Script = decoded(&bytes).expect("it is text").parse().expect("it is a script");
             assert_eq!((script.steps[0].to_string(), script.lines), ("wait 0.005ms".to_owned(), vec![2]));
         }
-        assert_eq!([&b"{\\rtf1 wait 5ms}"[..], b"PK\x03\x04\0\0"].map(|bytes| decoded(bytes.to_vec())), [None, None]);
+        assert_eq!([&b"{\\rtf1 wait 5ms}"[..], b"PK\x03\x04\0\0"].map(decoded), [None, None]);
     }
 
     #[test]

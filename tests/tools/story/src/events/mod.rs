@@ -62,7 +62,7 @@ pub(crate) use self::links::derived_fields::{LinkChange, link_changes};
 pub use self::log_filter::LogFilter;
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub(crate) use self::read::finding_of;
-pub use self::read::{Recorded, read_ndjson};
+pub use self::read::{Recorded, read_ndjson, read_ndjson_header};
 pub(crate) use self::server_groups::GroupRecord;
 pub use self::server_groups::{find_server, topology};
 pub(crate) use self::state_replay::{ClusterState, ServerState};

@@ -1,6 +1,6 @@
 //! Reads a recorded run from the JSON lines that `ndjson.rs` writes. Earlier versions of the format are also supported.
 
-use std::io::BufRead;
+use std::io::{self, BufRead, Read};
 use std::time::Duration;
 
 use grading::events::value_formatting::{from_json, intern};
@@ -13,6 +13,9 @@ use super::decode::rewriting::validated;
 use super::decode::{TypedEvent, findings, from_micros};
 use super::{VERSION, complete};
 use grading::check::{Finding, Kind, RuleId, Violation};
+
+/// The limit on the length of a line.
+const LINE_BYTES_MAX: u64 = 128 << 20;
 
 /// A recorded run from a file.
 #[derive(Debug)]
@@ -47,10 +50,40 @@ struct Line {
 /// If the first line is no header, or is of a newer version of the format. A file that ends in the middle, or is damaged
 /// further on, is read up to there.
 pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
-    let mut lines = from.lines();
-    let first = lines.next().transpose().map_err(|error| format!("line 1: {error}"))?.unwrap_or_default();
-    let header: serde_json::Map<String, Json> = serde_json::from_str(first.trim_start_matches('\u{feff}'))
-        .map_err(|error| format!("line 1: not an event file written by --ndjson: {error}"))?;
+    read_lines(numbered_lines(from)?)
+}
+
+/// Like [`read_ndjson`], but reads only the header.
+#[doc(hidden)]
+pub fn read_ndjson_header(from: impl BufRead) -> Result<Recorded, String> {
+    read_lines(numbered_lines(from)?.take(1))
+}
+
+/// Returns the lines of a file in any encoding with their numbers, without the empty ones.
+fn numbered_lines<'a>(from: impl BufRead + 'a) -> Result<impl Iterator<Item = (io::Result<String>, u64)> + 'a, String> {
+    let (mut from, _) = labsim::text::reader(from).map_err(|error| format!("line 1: {error}"))?;
+    let lines = std::iter::from_fn(move || {
+        let mut line = String::new();
+        match from.by_ref().take(LINE_BYTES_MAX).read_line(&mut line) {
+            Ok(0) => None,
+            Ok(length) if length as u64 == LINE_BYTES_MAX => {
+                Some(Err(io::Error::other(format!("the line is longer than {} MiB", LINE_BYTES_MAX >> 20))))
+            }
+            read => Some(read.map(|_| line)),
+        }
+    });
+    Ok(lines.zip(1..).filter(|(line, _)| !line.as_ref().is_ok_and(|line| line.trim().is_empty())))
+}
+
+fn read_lines(mut lines: impl Iterator<Item = (io::Result<String>, u64)>) -> Result<Recorded, String> {
+    let (first, number) = lines.next().unwrap_or((Ok(String::new()), 1));
+    let first = first.map_err(|error| format!("line {number}: {error}"))?;
+    let header: serde_json::Map<String, Json> = serde_json::from_str(&first).map_err(|error| {
+        format!(
+            "line {number}: not an event file written by --ndjson: {error}; such a file must have no title, and its \
+             lines must not be quoted or wrapped"
+        )
+    })?;
     let version = header.get("version").and_then(Json::as_u64).ok_or("line 1: missing field `version`")?;
     if version > VERSION.into() {
         return Err(format!(
@@ -69,7 +102,7 @@ pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
         return Err(format!("line 1: the header lists {servers} servers but only {} nodes", record.nodes.len()));
     }
     let mut ends_at = None;
-    for (line, number) in lines.zip(2..).filter(|(line, _)| !line.as_ref().is_ok_and(|line| line.trim().is_empty())) {
+    for (line, number) in lines {
         let last = record.events.last().map_or((0, Duration::ZERO), |event| (event.number, event.at));
         let event = line.map_err(|error| error.to_string()).and_then(|line| event(&line, last)).and_then(validated);
         match event {

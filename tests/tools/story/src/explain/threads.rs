@@ -73,6 +73,11 @@ pub(super) fn running<'a>(run: &'a Run<'a>) -> Option<Story> {
         return Some(run.story([wait_of_test(run)]));
     }
     let name = run.trace.thread_name(end);
+    // A wait under a lock is reported on another thread if that is the first other thread to ask for the lock.
+    let is_unlocked = all.first().is_some_and(|thread| thread.holds.is_empty());
+    if rule == Some(Rule::LockHeld) && (is_unlocked || run.finding.thread.as_ref().is_some_and(|own| own != name)) {
+        return Some(run.story([]));
+    }
     // A thread that was stopped from outside has only its names.
     let node = end.node.or_else(|| run.trace.node_named(end.node_name()?));
     let is_own = |event: &Event<'_>| match all[..] {

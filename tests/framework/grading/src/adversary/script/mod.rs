@@ -46,8 +46,10 @@ use crate::harness::Lab;
 /// Plays the script on the cluster that [`launch`] has started for it, and then checks that the cluster recovers.
 pub(crate) fn play(lab: &Lab, script: &Arc<Script>) {
     let injector = Injector::of_script(lab, script, false);
-    let player = Player::new(Director::with(lab, Arc::clone(&injector)));
     let clients = script.get(Setting::Clients).unwrap_or(0) as usize;
+    let mut director = Director::with(lab, Arc::clone(&injector));
+    director.allow_calls_for(clients);
+    let player = Player::new(director);
     let callers = script.has_service().then(|| Calls { clients, doubled: 0.0, late: (0.0, 0) }.begin(lab));
     let mut director = player.play_steps(script).into_director();
 
@@ -57,6 +59,7 @@ pub(crate) fn play(lab: &Lab, script: &Arc<Script>) {
         None => {
             let allowed = Allowed { commands: script.part() > Part::Elections, crashes: false, snapshots: false };
             heal_test(&mut director, allowed);
+            lab.kill_all();
         }
     }
     injector.report_missed_moments(lab);

@@ -212,6 +212,10 @@ impl<'a> Puppeteer<'a> {
             if !self.group.status(server).is_some_and(|(_, leads)| leads) {
                 self.is_exact = false;
                 self.group.shared.steps_down_when_cut_off.store(true, Ordering::Relaxed);
+                self.group.warn(
+                    "a leader stepped down while it was cut off, as with check-quorum, so this test reaches fewer of \
+                     the cases in which a waiting call's entry is replaced; this does not affect your score",
+                );
             }
         }
     }

@@ -339,7 +339,7 @@ codes! {
         "{node} told {peer} that it had the snapshot up to entry {index} of term {expected}[ at {at}]|, but |after \
          a crash it would have {subject}";
     TermForgotten = "term-forgotten", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
-        "{node} announced term {term}[ at {since}]|, but |it restarted[ at {at}] with {subject}";
+        "{node} announced term {term}[ at {since}]|, but |after a restart, it had {subject}[ at {at}]";
     VoteForgotten = "vote-forgotten", Some(Rule::PersistedBeforePromised), Safety, PromisedBeforePersisted,
         "{node} voted for {peer} in term {term}[ and announced it at {since}]|, but |it restarted[ at {at}] with \
          {subject}";

@@ -2,6 +2,7 @@
 //!
 //! `deferred_events.rs` explains why some checks have to wait.
 
+use crate::watch::RequestSummary;
 use std::time::Duration;
 
 use raft_interface::{EntryId, Index, ServerId};
@@ -149,14 +150,26 @@ impl Watchers {
     }
 
     fn count_full_batch(&mut self, event: &MessageEvent<'_>) {
-        if let RaftMessage::AppendEntries(args) = event.payload
-            && !event.leaves
-            && let Some(last) = args.entries.last().filter(|_| args.entries.len() as Index == self.batch_entries)
-        {
-            let log = &self.model.server(event.to).log;
-            let is_new = !log.contains(EntryId { term: last.term, index: args.prev.index + self.batch_entries });
-            let fits = log.contains(args.prev) || self.model.server(event.to).last_view.is_none();
-            self.full_batches[event.to.0 as usize] += u32::from(is_new && fits || !self.model.is_intact());
+        match event.payload {
+            RaftMessage::AppendEntries(args) if !event.leaves && args.entries.len() as Index == self.batch_entries => {
+                let server = self.model.server(event.to);
+                let Some(last) = args.entries.last() else { return };
+                let last = EntryId { term: last.term, index: args.prev.index + self.batch_entries };
+                let is_new = server.last_view.is_some() && server.log.contains(args.prev) && !server.log.contains(last);
+                self.full_batches[event.to.0 as usize] += u32::from(is_new || !self.model.is_intact());
+            }
+            // Without a view, only a server's replies show whether it makes progress.
+            RaftMessage::Appended(reply) if event.leaves && reply.success && self.model.lacks_views() => {
+                let server = event.from.0 as usize;
+                if let Some(RequestSummary::Append { term, prev, last }) = self.model.asked(event.call)
+                    && last.index - prev.index == self.batch_entries
+                    && (term, last.index) > self.latest_batches[server]
+                {
+                    self.latest_batches[server] = (term, last.index);
+                    self.full_batches[server] += 1;
+                }
+            }
+            _ => {}
         }
     }
 }

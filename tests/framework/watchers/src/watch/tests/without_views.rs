@@ -83,3 +83,17 @@ fn a_vote_against_an_acknowledged_entry_claims_nothing_about_the_log() {
     });
     assert_eq!(end.unwrap().facts().unwrap()[1], "it had acknowledged entry 1 of term 1");
 }
+
+#[test]
+fn a_repeated_full_batch_counts_once() {
+    play(|play| {
+        let settings = Settings { batch_entries: 2 };
+        play.watchers = Watchers::new(3, None, settings, Arc::default()).without_disks();
+        grant(play, S0, 1, id(0, 0))?;
+        for prev in [id(0, 0), id(0, 0), id(1, 2), id(0, 0)] {
+            accept(play, S1, 1, prev, &[1, 1])?;
+        }
+        assert_eq!(play.watchers.full_batches(), [0, 2, 0]);
+        Ok(())
+    });
+}

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labsim::node::NodeId;
-use labsim::record;
-use raft_interface::{EntryId, ServerId, Settings, Term};
+use labsim::{disk, record};
+use raft_interface::{Bytes, EntryId, ServerId, Settings, Term};
 
 use super::vote_probe::{Obligations, probe};
 use crate::student::{VoteRequester, student};
@@ -19,6 +19,9 @@ use testbed::check::{Code, Finding};
 /// The number of times that a recorded run probes after each kind of event, before it falls back to sampling.
 const RECORDED_PROBES_MAX: u64 = 1000;
 
+/// The file in which `Disk::save` stores a snapshot.
+const SNAPSHOT_FILE: &str = "snapshot";
+
 /// The watcher that tracks what each server has promised in its replies.
 #[derive(Debug, Default)]
 pub(in crate::watch) struct Promises {
@@ -26,6 +29,10 @@ pub(in crate::watch) struct Promises {
     obligations: ServerMap<Obligations>,
     /// For each server, the highest term of a leader whose request has reached it.
     leader_terms: ServerMap<Term>,
+    /// For each server, the time of its last sync.
+    syncs: ServerMap<Duration>,
+    /// For each server, the call and the data of the snapshot that it is handling, if its disk did not have that data.
+    arriving_snapshots: ServerMap<(u64, Bytes)>,
     occurrences: BTreeMap<Occasion, u64>,
     requester: Option<Arc<dyn VoteRequester>>,
 }
@@ -39,6 +46,9 @@ enum Occasion {
     FirstAcknowledgement,
     /// A rejection of an AppendEntries whose `prev` the server has acknowledged.
     Contradiction,
+    /// A new vote or acknowledgement, although the server has not synced since the request arrived.
+    Unsynced,
+    StoredSnapshot,
     Sync,
     SyncAfterSnapshot,
 }
@@ -46,7 +56,8 @@ enum Occasion {
 impl Occasion {
     /// Returns true if the `count`th occurrence in a run is probed. A probe costs about as much as twenty calls.
     fn is_sampled(self, count: u64) -> bool {
-        let is_rare = matches!(self, Self::Contradiction | Self::SyncAfterSnapshot);
+        let is_rare =
+            matches!(self, Self::Contradiction | Self::Unsynced | Self::StoredSnapshot | Self::SyncAfterSnapshot);
         count.is_power_of_two() || is_rare && count < 16
     }
 }
@@ -54,7 +65,7 @@ impl Occasion {
 impl Watcher for Promises {
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
         if !event.leaves {
-            self.note_arrival(event);
+            self.note_arrival(model, event);
             return Ok(());
         }
         let Some(open) = model.open(event.from, event.call) else { return Ok(()) };
@@ -62,6 +73,7 @@ impl Watcher for Promises {
         // Handlers overlap, so a promise binds only the requests that arrive after it.
         let binding = own.entry.filter(|(_, since)| *since < open.since);
         let is_of_last_leader = self.leader_terms.get(event.from) == Some(&open.asked.term());
+        let is_unsynced = self.syncs.get(event.from).is_none_or(|sync| *sync < open.since);
         let occasion = match (event.payload, open.asked) {
             (RaftMessage::Vote(reply), RequestSummary::Vote { term, last, .. }) if reply.granted => {
                 if let Some((entry, since)) = binding.filter(|(entry, _)| last < *entry) {
@@ -74,24 +86,37 @@ impl Watcher for Promises {
                     return Ok(());
                 }
                 own.vote = Some((term, event.to, event.at));
-                Occasion::Vote
+                if is_unsynced { Occasion::Unsynced } else { Occasion::Vote }
             }
             (RaftMessage::Appended(reply), RequestSummary::Append { prev, last, .. }) if is_of_last_leader => {
                 if reply.success && last > own.entry.map_or(EntryId::default(), |(entry, _)| entry) {
                     let earlier = own.entry.replace((last, event.at));
-                    if earlier.is_some() { Occasion::Acknowledgement } else { Occasion::FirstAcknowledgement }
+                    match earlier {
+                        None => Occasion::FirstAcknowledgement,
+                        Some(_) if is_unsynced => Occasion::Unsynced,
+                        Some(_) => Occasion::Acknowledgement,
+                    }
                 } else if !reply.success && binding.is_some_and(|(entry, _)| prev <= entry) {
                     Occasion::Contradiction
                 } else {
                     return Ok(());
                 }
             }
+            (RaftMessage::Installed(_), RequestSummary::Install { last, .. }) => {
+                let arrived = self.arriving_snapshots.get(event.from).filter(|(call, _)| *call == event.call);
+                if !arrived.is_some_and(|(_, data)| has_on_disk(model, event.from, data)) {
+                    return Ok(());
+                }
+                own.stored_snapshot = Some(last);
+                Occasion::StoredSnapshot
+            }
             _ => return Ok(()),
         };
         self.sample(model, event.from, occasion)
     }
 
-    fn synced(&mut self, model: &ClusterModel, server: ServerId, _moment: Duration) -> Result<(), Finding> {
+    fn synced(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) -> Result<(), Finding> {
+        self.syncs.insert(server, moment);
         let Obligations { entry, snapshot, .. } = *self.obligations.or_default(server);
         let occasion = if snapshot > entry { Occasion::SyncAfterSnapshot } else { Occasion::Sync };
         self.sample(model, server, occasion)
@@ -108,7 +133,7 @@ impl Promises {
         Self { settings, ..Self::default() }
     }
 
-    fn note_arrival(&mut self, event: &MessageEvent<'_>) {
+    fn note_arrival(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) {
         let own = self.obligations.or_default(event.to);
         let leader_term = self.leader_terms.or_default(event.to);
         if event.is_a_leaders() && event.term() > *leader_term {
@@ -117,7 +142,13 @@ impl Promises {
             own.entry = None;
         }
         match event.payload {
-            RaftMessage::InstallSnapshot(args) => own.snapshot = own.snapshot.max(Some((args.last_included, event.at))),
+            RaftMessage::InstallSnapshot(args) => {
+                own.snapshot = own.snapshot.max(Some((args.last_included, event.at)));
+                // The server's own snapshot of an earlier index may have the same data.
+                if !has_on_disk(model, event.to, &args.data) {
+                    self.arriving_snapshots.insert(event.to, (event.call, args.data.clone()));
+                }
+            }
             RaftMessage::RequestVote(_) if self.requester.is_none() => {
                 self.requester = student().vote_requester(event.own)
             }
@@ -143,6 +174,12 @@ impl Promises {
         record_probe(model.group.node(server), result.as_ref().err());
         if is_judged { result } else { Ok(()) }
     }
+}
+
+/// Returns true if the snapshot that `server` has synced ends with `data`. A server may put a header in front of it.
+fn has_on_disk(model: &ClusterModel, server: ServerId, data: &[u8]) -> bool {
+    labsim::is_simulated()
+        && disk::image_of(model.group.node(server)).read(SNAPSHOT_FILE).is_some_and(|file| file.ends_with(data))
 }
 
 /// Records which promise the disk of `node` breaks, if any.

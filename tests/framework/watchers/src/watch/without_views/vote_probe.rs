@@ -25,8 +25,10 @@ pub(super) struct Obligations {
     pub(super) vote: Option<(Term, ServerId, Duration)>,
     /// The last entry that it has acknowledged to its current leader.
     pub(super) entry: Option<(EntryId, Duration)>,
-    /// The end of the newest snapshot that it has received. It counts only if the restarted copy delivers that snapshot.
+    /// The end of the newest snapshot that it has received. It counts only if the server is known to have stored it.
     pub(super) snapshot: Option<(EntryId, Duration)>,
+    /// The end of the last snapshot that it has stored before its reply. A copy that delivers a snapshot has stored that one.
+    pub(super) stored_snapshot: Option<EntryId>,
 }
 
 /// Checks that `server` would keep its `obligations` if it crashed now. Returns `None` if the copy fails.
@@ -111,10 +113,11 @@ impl Restarted {
             term = term.max(voted_in);
         }
 
-        let snapshot = obligations.snapshot.filter(|(id, _)| self.snapshot == Some(*id));
+        let stored = [self.snapshot, obligations.stored_snapshot];
+        let snapshot = obligations.snapshot.filter(|(id, _)| stored.contains(&Some(*id)));
         let Some(((id, since), candidate)) = snapshot.max(obligations.entry).zip(rivals.next()) else { return Ok(()) };
         let finding = finding(Code::RestartVotesForShorterLog, since).due_entry(id);
-        let finding = if snapshot > obligations.entry {
+        let finding = if snapshot.is_some_and(|(end, _)| end == id) {
             finding.rule(Rule::InstallSnapshot7).subject("received a snapshot ending with")
         } else {
             finding.subject("acknowledged")

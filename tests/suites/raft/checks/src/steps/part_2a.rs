@@ -533,11 +533,25 @@ fn old_leader(lab: &Lab) {
 fn steps_down(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     let (old, _) = replace_leader(&cluster, Fate::Arrives);
+    let has_led_until_now = cluster.leads(old);
+    let reconnected = labsim::elapsed();
     let what = format!("the old leader, S{old}, to step down when a reply has a higher term");
     cluster.expect(&what, Some(appends(old, ANY)), || (!cluster.leads(old)).then_some(()));
-    let since = labsim::elapsed() + heartbeats(0);
+    let stepped_down = labsim::elapsed();
+    let since = stepped_down + heartbeats(0);
     let what = format!("S{old} to start an election, since it has stepped down and receives no heartbeats");
     cluster.expect(&what, Some(votes(old, ANY)), || cluster.last_request(old).filter(|at| *at > since));
+
+    // The paper does not say when a deposed leader's timer starts. With check-quorum, it may have started earlier.
+    let is_early = |call: &Call| {
+        call.sent_at > reconnected && call.sent_at + heartbeats(0) < stepped_down + student().election_timeout().start
+    };
+    if has_led_until_now && cluster.find(votes(old, ANY), is_early).is_some() {
+        lab.warn(format!(
+            "S{old} started an election less than a timeout after it stepped down; this is allowed, but a leader that restarts its \
+             election timer when it steps down disturbs its successor less"
+        ));
+    }
 }
 
 fn candidate_learns(lab: &Lab) {

@@ -178,7 +178,7 @@ fn shrink_writes_one_story_with_any_number_of_workers_and_loses_no_file() {
     student.write("less.run", &Vec::from_iter(story.lines().filter(|line| !line.ends_with(&needed))).join("\n"));
     student.lab("run less.run", 0, &["passed less.run, with 1 of its original decisions removed"]);
     student.lab(&format!("shrink {FAILING} -o raft/src/lib.rs"), 2, &["is not a saved run"]);
-    student.lab("replay 1.run --ndjson 1.run", 2, &["would overwrite"]);
+    student.lab("replay 1.run --ndjson 1.run", 2, &["already uses"]);
     student.lab("shrink reelection --seed 1", 2, &["this run does not fail"]);
     student.lab("run 1.run --seed 1", 2, &["cannot be combined with tests"]);
 }

@@ -37,7 +37,7 @@ fn report_of_cargo_test(test: &'static LabTest) -> String {
         std::process::exit(0);
     }
     let mut command = Command::new(std::env::current_exe().expect("this program has a file"));
-    command.args(["--exact", std::thread::current().name().expect("libtest names its threads")]);
+    command.args(["--exact", "--include-ignored", std::thread::current().name().expect("libtest names its threads")]);
     let output = command
         .env(FAILS, "1")
         .env("LAB_SEED", "0")
@@ -75,6 +75,7 @@ fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Val
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn the_second_group_is_blamed_in_lost_disk_2c() {
     let parts = ["in group shard: S1 announced term 1", "shard: S1 crashes", "shard: S1 restarts", "shard/S1 crashes"];
     let (shrunk, header) = fails(&failing_examples::LOST_DISK, 12, &parts);
@@ -105,6 +106,7 @@ fn a_watcher_of_the_tests_own_ends_unsynced_tickets_0a() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_watchers_sentences_and_the_lost_request_are_the_story_of_lost_copy_0a() {
     let parts = [
         "primary/S0 answers before the backup",

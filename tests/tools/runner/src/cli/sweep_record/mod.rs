@@ -36,6 +36,8 @@ const VERSION: u32 = 3;
 const VERSION_WITH_GOALS: u32 = 2;
 /// The maximum length of a line in a results file. It is large because the plan for `--failed` lists each seed.
 const LINE_BYTES_MAX: u64 = 64 << 20;
+/// The most lines that may precede the first result.
+const PREAMBLE_LINES_MAX: u64 = 1000;
 
 /// The runs that one `lab run` is to execute, and their settings. This is the first line of its results file.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -244,6 +246,8 @@ pub(super) struct SweepFile {
     pub(super) summed: Option<u64>,
     /// The byte offset just after the last valid line of the results file. `--resume` appends from there.
     pub(super) end: u64,
+    /// True if the file has been saved in another encoding, so that nothing can be appended to it.
+    pub(super) is_converted: bool,
     /// The number of damaged lines in the results file, and the line number of the first.
     pub(super) damaged: Option<(u64, u64)>,
     /// The shards that the file has, each with the number of its runs that are there. Files may have been concatenated.
@@ -255,8 +259,14 @@ pub(super) struct SweepFile {
 pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults) -> Result<SweepFile, String> {
     let name = path.display();
     let failed = |error: std::io::Error| format!("{name}: {error}");
-    let mut lines = BufReader::new(File::open(path).map_err(failed)?);
-    let mut file = SweepFile::default();
+    let foreign = || {
+        format!(
+            "{name} is neither a sweep results file nor the output of `cargo lab run --json`; the lines of such a \
+             file must not be quoted or wrapped"
+        )
+    };
+    let (mut lines, is_unconverted) = File::open(path).and_then(labsim::text::reader).map_err(failed)?;
+    let mut file = SweepFile { is_converted: !is_unconverted, ..SweepFile::default() };
     let (mut line, mut position, mut swept_us) = (Vec::new(), 0, 0);
     // A record names its shard before the runs, and the output of `--json` names it after them.
     let (mut is_in_shard, mut unlabelled_runs) = (false, 0);
@@ -293,8 +303,12 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
             is_in_shard = plan.shard.is_some();
             file.shards.extend(plan.shard.map(|label| (label, 0)));
             file.add_plan(plan).map_err(|why| format!("{name}, line {number}: {why}"))?;
-        } else if number == 1 {
-            return Err(format!("{name} is neither a sweep results file nor the output of `cargo lab run --json`"));
+        } else if file.end == 0 {
+            // A title, or cargo's messages, may precede the results.
+            if number > PREAMBLE_LINES_MAX || line.contains(&b'{') {
+                return Err(foreign());
+            }
+            continue;
         } else {
             // A command that was killed may have left its last line incomplete.
             if line.ends_with(b"\n") && !line.trim_ascii().is_empty() {
@@ -306,7 +320,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
         file.end = position;
     }
     if file.end == 0 {
-        return Err(format!("{name} is empty"));
+        return Err(if position == 0 { format!("{name} is empty") } else { foreign() });
     }
     if file.plan.as_ref().is_none_or(|plan| plan.version < VERSION_WITH_GOALS) {
         results.card.lacks_sights();

@@ -100,7 +100,7 @@ impl Process {
         let mut command = command_for(setting.program.as_deref())?;
         match &launcher.kind {
             WorkerKind::Test { function, name } => {
-                command.args([function, "--exact", "--nocapture", "--include-ignored"]).env(AS_WORKER, name)
+                command.arg(function).args(own_test::HARNESS_FLAGS).env(AS_WORKER, name)
             }
             _ => command.args(own_test::prefix()).arg(VERB),
         };

@@ -1,0 +1,75 @@
+//! Starts cargo with the options of the `cargo test` command that has started this program.
+//!
+//! The location of this program reveals the profile and the target. Cargo passes no other option to a test program, so
+//! the rest are read from its command line, which only Linux shows.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use plumbing::build_output::build_options;
+use plumbing::cargo;
+
+const FLAGS: [&str; 5] = ["-q", "--quiet", "--locked", "--offline", "--frozen"];
+
+/// Returns the command that runs the test program which `selection` names, in the workspace at `root`.
+pub(crate) fn cargo_test(root: &Path, selection: &[String], arguments: &[String]) -> Result<Command, String> {
+    let program = std::env::current_exe().unwrap_or_default();
+    let advice =
+        format!("add your options to this command: cargo test {} -- {}", selection.join(" "), arguments.join(" "));
+    let build = build_options(&program).ok_or(format!("cannot tell this program's profile and target; {advice}"))?;
+    let mut command = cargo::command();
+    command.arg("test").args(selection).args(build);
+    let mut options = Vec::new();
+    if let Some((folder, words)) = outer_cargo() {
+        // Cargo looks for its configuration from its working folder upward.
+        command.current_dir(folder).arg("--manifest-path").arg(root.join("Cargo.toml"));
+        options = inherited(words).map_err(|option| format!("cannot pass on `{option}`; {advice}"))?;
+    }
+    if arguments.iter().any(|word| word == "--quiet") && !options.iter().any(|word| word == "-q" || word == "--quiet") {
+        options.push("--quiet".into());
+    }
+    command.args(options).arg("--").args(arguments);
+    Ok(command)
+}
+
+/// Returns the working folder and the arguments of the parent process, if that is cargo.
+fn outer_cargo() -> Option<(PathBuf, Vec<OsString>)> {
+    #[cfg(target_os = "linux")]
+    {
+        use std::os::unix::ffi::OsStringExt;
+        let process = PathBuf::from(format!("/proc/{}", std::os::unix::process::parent_id()));
+        process.join("exe").read_link().ok().filter(|program| program.ends_with("cargo"))?;
+        let line = std::fs::read(process.join("cmdline")).ok()?;
+        let words = line.split(|byte| *byte == 0).map(|word| OsString::from_vec(word.to_vec()));
+        Some((process.join("cwd").read_link().ok()?, words.collect()))
+    }
+    #[cfg(not(target_os = "linux"))]
+    None
+}
+
+/// Returns those of cargo's arguments that the nested command needs too, or else an option that it cannot honor.
+fn inherited(words: Vec<OsString>) -> Result<Vec<OsString>, String> {
+    let mut words = words.into_iter().take_while(|word| word != "--");
+    let mut options = Vec::new();
+    while let Some(word) = words.next() {
+        let text = word.to_string_lossy();
+        // Features belong to the selected packages.
+        if text.starts_with("--features") || text.starts_with("-F") || text == "--no-default-features" {
+            return Err(text.into_owned());
+        } else if text == "--config" {
+            options.extend([word].into_iter().chain(words.next()));
+        } else if FLAGS.contains(&&*text) || text.starts_with("--config=") {
+            options.push(word);
+        }
+    }
+    Ok(options)
+}
+
+#[test]
+fn only_the_options_that_select_no_tests_are_inherited() {
+    let words = "cargo --locked test -q -p raft --config a=1 2A --offline --config=b=2 -- --quiet".split(' ');
+    let expected = ["--locked", "-q", "--config", "a=1", "--offline", "--config=b=2"];
+    assert_eq!(inherited(words.map(OsString::from).collect()).unwrap(), expected);
+    assert_eq!(inherited(vec!["--features=a".into()]), Err("--features=a".to_owned()));
+}

@@ -1,0 +1,166 @@
+//! Tests that commands read files as people save and send them, and that no command destroys a file.
+
+use std::fs;
+use std::process::Stdio;
+
+use labsim::shrink::RunFile;
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use super::lab_command::solution;
+use super::root;
+
+const HISTORY: &str = "{:process 0 :type :invoke :f :get :key \"a\" :value nil}\n\
+                       {:process 0 :type :ok :f :get :key \"a\" :value \"\"}\n";
+const SCENARIO: &str = "part 2a\nseed 0\nwhen a server sends \"RequestVote\": drop\nwait 1s\n";
+
+/// Returns `text` as editors and shells save it.
+fn encodings(text: &str) -> [Vec<u8>; 4] {
+    let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+    let utf16 = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    [windows.into(), utf16, text.encode_utf16().flat_map(u16::to_be_bytes).collect(), format!("\n\n{text}").into()]
+}
+
+/// Returns `text` as it arrives in a reply and in a chat.
+fn quotations(text: &str) -> [String; 2] {
+    [text.lines().map(|line| format!("> {line}\n")).collect(), format!("```text\n{text}```\n")]
+}
+
+/// Breaks the lines of `text` at spaces, as `fold -s` does.
+fn folded(text: &str, columns: usize) -> String {
+    let mut folded = String::new();
+    for line in text.lines() {
+        let mut width = 0;
+        for word in line.split_inclusive(' ') {
+            if width > 0 && width + word.len() > columns {
+                folded.push('\n');
+                width = 0;
+            }
+            folded += word;
+            width += word.len();
+        }
+        folded.push('\n');
+    }
+    folded
+}
+
+#[test]
+fn no_output_replaces_an_input_or_a_file_of_another_kind() {
+    let lab = solution();
+    let files = [("a.edn", HISTORY), ("b.edn", HISTORY), ("a.scenario", SCENARIO), ("index.html", "<!doctype html>")];
+    for (name, text) in files {
+        lab.write(name, text);
+    }
+    lab.run("history --model kv --html b.edn b.edn").rejects("error: this command already uses b.edn;");
+    for name in ["a.edn", "a.scenario", "index.html"] {
+        lab.run(&format!("history --model kv --html {name} b.edn")).rejects("already exists and is not a run page");
+    }
+    lab.run("replay initial_election_2a --seed 0 --ndjson a.edn").rejects("is not an event file");
+    lab.run("shrink initial_election_2a --seed 0 -o a.edn").rejects("is not a saved run");
+    lab.run("replay a.scenario --ndjson same --html ./same").rejects("already uses");
+    for (name, text) in files {
+        assert_eq!(lab.read(name), text);
+    }
+
+    // A file of the same kind is replaced.
+    for seed in ["0", "1"] {
+        lab.run(&format!("replay step_asks_for_votes_2a --seed {seed} --ndjson a.ndjson --html a.html")).exits(0);
+        assert!(lab.read("a.ndjson").contains(&format!("\"seed\":\"{seed}\"")));
+    }
+}
+
+#[test]
+fn results_and_events_are_read_in_any_encoding() {
+    let lab = solution();
+    let results = lab.run("run initial_election_2a --seeds 1 --json").exits(0).stdout;
+    lab.run("replay step_asks_for_votes_2a --seed 0 --ndjson a.ndjson").exits(0);
+    let titled = format!("    Finished `dev` profile\n{results}").into_bytes();
+    let cases = [("report file", &results, Some(titled)), ("replay file --log calls", &lab.read("a.ndjson"), None)];
+    for (command, text, extra) in cases {
+        lab.write("file", text);
+        let expected = lab.run(command).exits(0).stdout;
+        for bytes in encodings(text).into_iter().chain(extra) {
+            lab.write("file", bytes);
+            assert_eq!(lab.run(command).exits(0).stdout, expected, "{command}");
+        }
+        lab.write("file", &quotations(text)[0]);
+        lab.run(command).rejects("must not be quoted or wrapped");
+    }
+}
+
+#[test]
+fn a_scenario_and_a_history_survive_mail_and_word_processors() {
+    let lab = solution();
+    let typeset = SCENARIO.replace("\"RequestVote\"", "\u{201c}RequestVote\u{201d}").replace(' ', "\u{a0}");
+    for text in quotations(SCENARIO).into_iter().chain([typeset]) {
+        lab.write("a.scenario", text);
+        lab.run("scenario a.scenario").exits(0).prints(&["sends RequestVote: drop"]);
+    }
+    for text in quotations(HISTORY) {
+        lab.write("a.edn", text);
+        lab.run("history --model kv a.edn").exits(0).prints(&["linearizable, 1 operation"]);
+    }
+    lab.write("a.edn", HISTORY.replace(":value \"\"", ":value \"x \ny\""));
+    lab.run("history --model kv a.edn").warns(&["a string continues after line 2"]);
+    lab.write("a.edn", format!("My history\n{HISTORY}"));
+    lab.run("history --model kv a.edn").rejects("line 1: expected an operation").warns(&["if it is a title"]);
+}
+
+#[test]
+fn saved_runs_survive_mail_and_chat() {
+    for entry in fs::read_dir(root().join("tests/tools/audit/tests/planted/runs")).unwrap() {
+        let text = fs::read_to_string(entry.unwrap().path()).unwrap();
+        let clean: RunFile = text.parse().unwrap();
+        let others = [folded(&text, 72), folded(&text, 78), text.replace(' ', "\u{a0}"), format!("My run:\n{text}")];
+        let unindented = folded(&text, 72).lines().map(|line| format!("{}\n", line.trim())).collect();
+        for sent in quotations(&text).into_iter().chain(others).chain([unindented]) {
+            let read = sent.parse::<RunFile>().unwrap_or_else(|error| panic!("{error}:\n{sent}"));
+            assert_eq!((read.seed, read.hash, &read.kept), (clean.seed, clean.hash, &clean.kept), "{sent}");
+        }
+    }
+}
+
+#[test]
+fn a_bug_file_is_read_in_any_encoding() {
+    let name = "tests/suites/raft/bugs/16-term-not-saved.bug";
+    let text = fs::read_to_string(root().join(name)).unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    let load = |bytes: Vec<u8>| {
+        starter::write_over(&[("tests/bugs/16-term-not-saved.bug".into(), bytes)].into(), folder.path()).unwrap();
+        course::catalog::load(folder.path()).unwrap()
+    };
+    let expected = load(text.clone().into());
+    assert_eq!(expected.len(), 1);
+    for bytes in encodings(&text).into_iter().chain(quotations(&text).map(String::into_bytes)) {
+        assert_eq!(load(bytes), expected);
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 200, rng_seed: RngSeed::Fixed(0), ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_text_is_decoded_as_it_was_encoded(text in "[a-z][^\r\0\u{feff}]{0,40}", noise: Vec<u8>) {
+        for bytes in encodings(&text).into_iter().take(3) {
+            prop_assert_eq!(labsim::text::decode(bytes).unwrap(), text.clone());
+        }
+        let _ = labsim::text::decode_lossy(&noise).parse::<RunFile>();
+    }
+}
+
+#[test]
+fn a_closed_pipe_is_not_a_crash() {
+    let (reader, writer) = std::io::pipe().unwrap();
+    drop(reader);
+    let mut command = solution().command("replay step_asks_for_votes_2a --seed 0 --log short");
+    let status = command.stdin(Stdio::null()).stdout(writer.try_clone().unwrap()).stderr(writer).status().unwrap();
+    assert_eq!(status.code(), Some(0));
+}
+
+#[test]
+#[ignore = "takes more than a second"]
+fn an_endless_line_is_rejected_at_its_limit() {
+    use std::io::{BufReader, Read};
+    let error = story::events::read_ndjson(BufReader::new(b"{".chain(std::io::repeat(b' ')))).unwrap_err();
+    assert_eq!(error, "line 1: the line is longer than 128 MiB");
+}

@@ -1,0 +1,53 @@
+//! Defines the kinds of files that commands write to paths of the user's choice, and opens pages in a browser.
+
+use std::path::{Path, PathBuf};
+
+use labsim::text::decode_lossy;
+use plumbing::output_file::{FileKind, OutputFile};
+
+use super::workspace;
+use crate::run::paths::page_of;
+
+pub(super) const EVENTS: FileKind = FileKind::new("an event file", |head| {
+    let head = decode_lossy(head);
+    head.trim_start().starts_with("{\"version\":") && head.contains("\"fingerprint\":") && head.contains("\"test\":")
+});
+pub(super) const SAVED_RUN: FileKind = FileKind::new("a saved run", |head| {
+    let head = decode_lossy(head);
+    head.lines().find(|line| !line.is_empty() && !line.starts_with('#')).is_some_and(|it| it.starts_with("labsim run,"))
+});
+/// The second title is that of earlier releases.
+const PAGE: FileKind = FileKind::new("a run page", |head| {
+    let head = decode_lossy(head);
+    ["<title>Raftlab run</title>", "<title>A run of the labs</title>"].iter().any(|title| head.contains(title))
+});
+
+/// Returns the file for the HTML page, or `None` if neither `--html` nor `--open` (`is_opened`) was given. The path is
+/// `html`, or else a default made from `name`. `other_files` are the other inputs and outputs of the command.
+pub(super) fn page(
+    html: Option<PathBuf>,
+    is_opened: bool,
+    name: &str,
+    other_files: &[&Path],
+) -> Result<Option<OutputFile>, String> {
+    let path = match html {
+        Some(path) => path,
+        None if !is_opened => return Ok(None),
+        None => {
+            let root = workspace().map_err(|_| "no workspace to save the page in; add --html FILE")?;
+            let path = root.join(page_of(name));
+            // If this fails, so does the check below.
+            let _ = path.parent().map(std::fs::create_dir_all);
+            path
+        }
+    };
+    OutputFile::new(path, PAGE, other_files).map(Some)
+}
+
+/// Shows a page in the user's browser.
+pub(super) fn show(page: &OutputFile) {
+    // The library's error is a debug dump of the launcher and its exit status.
+    if open::that_detached(page.path()).is_err() {
+        eprintln!("note: could not start a browser; open {} manually", page.path().display());
+    }
+}
