@@ -162,9 +162,12 @@ const theLinesOfAFileStayText = async (page) => {
 };
 
 const aShrunkRunOffersTheWholeRun = async (page) => {
-  for (const key of ["Home", "ArrowRight", "i"]) await press(page, key);
+  for (const key of ["Home", "i"]) await press(page, key);
   assert.match(await text(page, "#what-if-lines"), /^cargo lab replay \S+\.scenario --seed 0 --open$/);
   assert.equal(await page.locator("#fate").isVisible(), false);
+  // The scenario drops the first message, and the saved run lists that decision.
+  for (const key of ["Escape", "ArrowRight", "i"]) await press(page, key);
+  assert.match(await text(page, "#what-if-help"), /scenario.*To see the run without this loss/);
 };
 
 // `call_commands.rs` has found that the message arrives once the decision with this name is deleted.

@@ -128,6 +128,7 @@ fn across_receive(_: &Lab) {
         let mut state = state.lock();
         *state += rx.recv().unwrap_or(0);
     });
+    thread::sleep(Duration::from_millis(1)); // A receive that does not have to wait is allowed.
     let _ = tx.send(7);
     let _ = hears.join();
 }

@@ -57,8 +57,22 @@ const messagesOf = (run, clients = new Map()) => {
   return [...messages.values()];
 };
 
-// The requests that a server sends within this many microseconds belong to one round.
-const ROUND = 1000;
+// A server's round of requests ends with a pause of this many microseconds.
+const ROUND_PAUSE = 1000;
+
+const roundsOf = (messages) => {
+  const rounds = [];
+  const latest = new Map();
+  for (const message of messages.filter(({ sent }) => sent.leg === "request")) {
+    const { from, at } = message.sent;
+    if (!latest.has(from) || at - latest.get(from).at(-1).sent.at >= ROUND_PAUSE) {
+      rounds.push([]);
+      latest.set(from, rounds.at(-1));
+    }
+    latest.get(from).push(message);
+  }
+  return rounds;
+};
 
 // Of the messages, those to draw, and the heartbeats that are only counted.
 const sorted = (run, named, all, ofClient) => {
@@ -70,10 +84,8 @@ const sorted = (run, named, all, ofClient) => {
   // A client asks one server after the other until one accepts its call.
   const idle = new Set(all.filter((message) => (isRequest(message) || ofClient(message)) && !calls.has(callOf(message))).map(callOf));
   // A round is drawn completely or not at all. Otherwise, the count of its heartbeats would stand beside its other arrows.
-  const roundOf = ({ sent }, offset = 0) => `${sent.from} ${Math.floor(sent.at / ROUND) + offset}`;
-  const rounds = new Set(all.filter((message) => message.sent.leg === "request" && !idle.has(callOf(message))).map((message) => roundOf(message)));
-  for (const message of all.filter(isRequest)) {
-    if ([-1, 0, 1].some((offset) => rounds.has(roundOf(message, offset)))) idle.delete(callOf(message));
+  for (const round of roundsOf(all)) {
+    if (round.some((message) => !idle.has(callOf(message)))) round.filter(isRequest).forEach((message) => idle.delete(callOf(message)));
   }
   return {
     messages: all.filter((message) => !idle.has(callOf(message))),
