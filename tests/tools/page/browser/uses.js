@@ -85,11 +85,13 @@ const aMessageSaysWhatTheNetworkDid = async (page, file, address) => {
     const run = readRun(JSON.parse(document.getElementById("run").textContent));
     const { messages } = drawnOf(run);
     const overtakes = (one, other) => ["from", "to"].every((end) => one.sent[end] === other.sent[end]) && one.sent.number > other.sent.number && one.arrived[0]?.number < other.arrived[0]?.number;
+    // A call does not return if its caller crashes first.
+    const returns = ({ call }) => eventsByCall(run).get(call).some(({ life }) => life.some((line) => line.includes("the call returns")));
     return {
       "a copy": messages.find(({ arrived }) => arrived.length > 1).arrived[1].number,
       waited: messages.find(({ sent, arrived }) => arrived[0]?.at > sent.at + 100000).arrived[0].number,
       overtaken: messages.find((other) => messages.some((one) => overtakes(one, other))).arrived[0].number,
-      cut: messages.find(({ losses }) => losses[0]?.why === "cut").sent.number,
+      cut: messages.find(({ sent, losses }) => losses[0]?.why === "cut" && returns(sent)).sent.number,
     };
   });
   for (const [words, event] of Object.entries(found)) {
@@ -98,10 +100,10 @@ const aMessageSaysWhatTheNetworkDid = async (page, file, address) => {
   }
   const cuts = (await eventsOfKind(page, "cut")).filter(({ number }) => number < found.cut);
   assert.ok(cuts.length < 2 * 4, "a partition of five servers cuts at least four links in both directions");
-  assert.match(await text(page, "#about"), /lost: the link from S\d to S\d is cut .* some links are cut/);
+  assert.match(await text(page, "#about"), /lost: the link from S\d to S\d is cut\b.* some links are cut/);
   assert.match(await text(page, "#life"), /^Call \d+.*stage 1: .*link: the (request|reply) is lost, because .*call\.rs:\d+.*returns Lost.*The handler/);
   await press(page, "i");
-  assert.match(await text(page, "#what-if-help"), /^This message is lost because the link from S\d to S\d is cut\. That is not a random loss/);
+  assert.match(await text(page, "#what-if-help"), /^This message is lost because the link from S\d to S\d is cut\b[^.]*\. That is not a random loss/);
   assert.equal(await page.locator("#what-if-lines").isVisible(), false);
 };
 

@@ -138,9 +138,11 @@ const pictureOf = (run, drawn, axis, colour) => {
     const [endX, endY] = [x + 28 * towards, y + 9];
     add("path", { class: `${names} lost`, d: `M${x} ${y}L${endX} ${endY}` });
     add("path", { class: "reach", d: `M${x} ${y}L${endX + 5 * towards} ${endY}` });
-    const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : roomy.has(sent) && `to ${nameOf(run, sent.to)}: ${sayingOf(sent)}`;
+    const why = axis.stretch > 1.5 && lost?.why;
+    const request = roomy.has(sent) && [`to ${nameOf(run, sent.to)}: ${sayingOf(sent)}`, why].filter(Boolean).join(", ");
+    const words = message.hasWords ? `${message.words}${lost ? ", lost" : ""}` : request;
     if (words) add("text", { class: `saying ${towards > 0 ? "after" : "before"}`, x: endX + 9 * towards, y: endY + 4 }, words);
-    else if (lost && axis.stretch > 1.5) add("text", { class: "saying", x: endX + 30 * towards, y: endY + 4 }, lost.why);
+    else if (why) add("text", { class: "saying", x: endX + 30 * towards, y: endY + 4 }, why);
     const cross = `M${endX - 4} ${endY - 4}l8 8m0 -8l-8 8`;
     const tip = `M${endX} ${endY}l${-7 * towards} -6m${7 * towards} 6l${-8 * towards} 2`;
     add("path", { class: "message lost", "stroke-dasharray": "none", d: lost ? cross : tip });
