@@ -89,7 +89,7 @@ impl TestTarget {
     pub fn may_define_lab_test(&self, name: &str) -> bool {
         let has = |text: &str| self.source.contains(text);
         // A macro may name a lab test after its function.
-        let is_generated = has("stringify!") && has(&format!("fn {name}("));
+        let is_generated = (has("lab_test!") || has("stringify!")) && has(&format!("fn {name}("));
         has("cargo_test_of") && (has(&format!("\"{name}\"")) || is_generated)
     }
 }

@@ -125,3 +125,9 @@ fn a_helper_function_is_not_taken_for_a_lab_test() {
     let targets = added_targets(&[("tests/tests/mine.rs", source)]);
     assert!(targets[0].may_define_lab_test("mine_2c") && !targets[0].may_define_lab_test("figure8"));
 }
+
+#[test]
+fn a_lab_test_may_be_named_after_its_function() {
+    let source = "fn mine_2c(lab: &Lab) {}\n#[test] fn mine() { cargo_test_of(&lab_test!(PART_2C, mine_2c)) }";
+    assert!(added_targets(&[("tests/tests/mine.rs", source)])[0].may_define_lab_test("mine_2c"));
+}
