@@ -11,6 +11,10 @@ fn both(bug: &str, run: &str) -> [String; 2] {
 #[test]
 #[ignore = "builds the workspace with bugs"]
 fn an_unsaved_term_is_a_violation() {
+    // A saved run is replayed with every check, so only new runs show how often the bug is found.
+    for output in both("term-not-saved", "adversary_2c --seeds 6 --no-shrink --search-steps 0") {
+        assert!(output.contains("error[term-not-saved]") && output.contains(" 0/6"), "{output}");
+    }
     Report::of("term-not-saved,no-view", "adversary_2c --seed 0").says("error[term-not-saved]");
 }
 
