@@ -10,6 +10,11 @@ use super::lab_command::solution;
 use super::root;
 
 const LOSSY: &str = "unreliable_agree_2c --seed 1";
+const SCENARIO: &str = "raft/scenarios/lossy.scenario";
+
+fn project_file(path: &str) -> String {
+    fs::read_to_string(root().join(path)).unwrap()
+}
 
 /// Returns the words of each line of a log.
 fn rows(log: &str) -> Vec<Vec<&str>> {
@@ -52,14 +57,35 @@ fn the_list_has_one_line_for_each_call_and_leads_to_its_explanation() {
 
 #[test]
 fn every_line_about_a_message_has_the_number_of_its_call() {
-    let log = solution().run(&format!("replay {LOSSY} --log short")).stdout;
-    for kind in ["send", "deliver", "loss", "no_reply"] {
+    let lab = solution();
+    lab.write(SCENARIO, project_file(SCENARIO));
+    let log = lab.run(&format!("replay {SCENARIO} --seed 1 --log short")).exits(0).stdout;
+    for kind in ["send", "deliver", "loss", "duplicate", "no_reply"] {
         let lines = Vec::from_iter(log.lines().filter(|line| line.split_whitespace().nth(3) == Some(kind)));
         let is_numbered =
             |line: &&str| line.split_once(" call ").is_some_and(|(_, rest)| rest.starts_with(char::is_numeric));
         assert!(!lines.is_empty() && lines.iter().all(is_numbered), "{kind}");
     }
-    assert!(log.contains(" returns Lost (rules)") && log.contains(" to S3: RequestVote: term 1"));
+    for words in [" to S2: RequestVote: term 1", " has its request duplicated (link)", " returns Lost (link)"] {
+        assert!(log.contains(words), "{words}");
+    }
+}
+
+#[test]
+fn the_scenario_that_the_readme_names_sets_loss_delay_and_duplication() {
+    assert!(project_file("labrpc/README.md").contains(SCENARIO));
+    let scenario = project_file(SCENARIO);
+    let network = scenario.lines().find(|line| line.starts_with("network ")).unwrap();
+    let lab = solution();
+    for (setting, row, reason) in [
+        ("loss 45%", " lost (link)", "loses 45% of its messages"),
+        ("duplicate 60%", "(duplicated)", "duplicates 60% of its requests"),
+        ("delay 70ms", ", entry 2 ", " to 70 ms"),
+    ] {
+        lab.write(SCENARIO, scenario.replace(network, &format!("network {setting}")));
+        let list = lab.run(&format!("replay {SCENARIO} --seed 1 --log calls")).exits(0).stdout;
+        lab.run(&format!("why {SCENARIO} --seed 1 --call {}", call_with(&list, row))).prints(&[reason]);
+    }
 }
 
 #[test]
@@ -152,12 +178,8 @@ fn deleting_the_decision_of_a_loss_from_a_saved_run_changes_its_call() {
 #[test]
 fn the_manual_shows_what_the_commands_print() {
     let lab = solution();
-    lab.write(
-        "raft/scenarios/lossy.scenario",
-        fs::read_to_string(root().join("raft/scenarios/lossy.scenario")).unwrap(),
-    );
-    let pages =
-        ["labrpc/README.md", "labrpc/docs/exercises.md"].map(|page| fs::read_to_string(root().join(page)).unwrap());
+    lab.write(SCENARIO, project_file(SCENARIO));
+    let pages = ["labrpc/README.md", "labrpc/docs/exercises.md"].map(project_file);
     let blocks = Vec::from_iter(pages.iter().flat_map(|page| page.split("```console\n$ cargo lab ").skip(1)));
     assert!(blocks.len() >= 5);
     for block in blocks {
