@@ -7,14 +7,10 @@ use serde_json::{Value, json};
 
 use super::html_pages::failure_path;
 use super::lab_command::solution;
-use super::root;
+use super::project_file;
 
 const LOSSY: &str = "unreliable_agree_2c --seed 1";
 const SCENARIO: &str = "raft/scenarios/lossy.scenario";
-
-fn project_file(path: &str) -> String {
-    fs::read_to_string(root().join(path)).unwrap()
-}
 
 /// Returns the words of each line of a log.
 fn rows(log: &str) -> Vec<Vec<&str>> {

@@ -75,3 +75,8 @@ use std::path::Path;
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("this package is three folders below it")
 }
+
+/// Reads the file at `path`, which is relative to the root folder.
+fn project_file(path: &str) -> String {
+    std::fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
+}

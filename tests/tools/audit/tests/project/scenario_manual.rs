@@ -1,29 +1,27 @@
 //! Tests that the examples and tables in the scenario file documentation are accurate.
 
-use std::fs;
-
 use runner::run::ScenarioFile;
 use serde_json::json;
 use tests::suites::Registry;
 
 use super::lab_command::solution;
-use super::root;
+use super::project_file;
 use super::scenario_steps::Played;
 
 const MANUAL: &str = "tests/docs/scenarios.md";
 
-fn read(path: &str) -> String {
-    fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
-}
-
 fn samples(page: &str) -> Vec<String> {
-    read(page).split("```scenario\n").skip(1).filter_map(|rest| Some(rest.split_once("```")?.0.to_owned())).collect()
+    project_file(page)
+        .split("```scenario\n")
+        .skip(1)
+        .filter_map(|rest| Some(rest.split_once("```")?.0.to_owned()))
+        .collect()
 }
 
 #[test]
 fn the_solution_passes_each_sample_and_each_moment_comes() {
     let lab = solution();
-    let file = |name| read(&format!("raft/scenarios/{name}.scenario"));
+    let file = |name| project_file(&format!("raft/scenarios/{name}.scenario"));
     let mut samples = samples(MANUAL);
     assert!(samples.contains(&file("figure8")), "the page does not show Figure 8 as it is");
     samples.extend(["lost-reply", "overtaking", "duplicate"].map(file));
@@ -47,7 +45,7 @@ fn figure_8_overwrites_an_entry_that_a_majority_has_stored() {
 
 #[test]
 fn the_first_column_of_each_table_is_in_the_language() {
-    let (manual, registry) = (read(MANUAL), Registry::labs());
+    let (manual, registry) = (project_file(MANUAL), Registry::labs());
     let cells = manual.lines().filter_map(|line| line.strip_prefix("| `")?.split(" | ").next());
     let examples = Vec::from_iter(cells.flat_map(|cell| cell.split('`').step_by(2)).filter(|code| !code.is_empty()));
     assert!(examples.len() > 80, "{examples:?}");
@@ -68,7 +66,7 @@ fn the_first_column_of_each_table_is_in_the_language() {
 
 #[test]
 fn the_quoted_messages_are_printed() {
-    let (lab, manual) = (solution(), read(MANUAL));
+    let (lab, manual) = (solution(), project_file(MANUAL));
     lab.write("my.scenario", "wait for a leader\nisolat the leader");
     let error = lab.run("run my.scenario").exits(2).stderr;
     assert!(manual.contains(&error[error.find("error: ").expect("it is an error")..]), "{error}");
