@@ -55,14 +55,16 @@ fn the_list_has_one_line_for_each_call_and_leads_to_its_explanation() {
 fn every_line_about_a_message_has_the_number_of_its_call() {
     let lab = solution();
     lab.write(SCENARIO, project_file(SCENARIO));
-    let log = lab.run(&format!("replay {SCENARIO} --seed 1 --log short")).exits(0).stdout;
+    // Only the scenario duplicates requests.
+    let runs = [LOSSY.to_owned(), format!("{SCENARIO} --seed 1")];
+    let log = runs.map(|run| lab.run(&format!("replay {run} --log short")).exits(0).stdout).concat();
     for kind in ["send", "deliver", "loss", "duplicate", "no_reply"] {
         let lines = Vec::from_iter(log.lines().filter(|line| line.split_whitespace().nth(3) == Some(kind)));
         let is_numbered =
             |line: &&str| line.split_once(" call ").is_some_and(|(_, rest)| rest.starts_with(char::is_numeric));
         assert!(!lines.is_empty() && lines.iter().all(is_numbered), "{kind}");
     }
-    for words in [" to S2: RequestVote: term 1", " has its request duplicated (link)", " returns Lost (link)"] {
+    for words in [" to S3: RequestVote: term 1", " returns Lost (rules)", " has its request duplicated (link)"] {
         assert!(log.contains(words), "{words}");
     }
 }
