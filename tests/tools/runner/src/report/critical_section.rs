@@ -1,9 +1,9 @@
 //! Scans source code to find where a critical section ends and which of its lines are most relevant to a finding.
 
-/// The number of lines after which the search for the end of a section stops.
+/// The maximum number of lines to scan for the start or end of a critical section.
 const SECTION_LINES_MAX: usize = 200;
 
-/// For each part of a server's state, the words that finding codes and programs use for it.
+/// For each part of a server's state, the substrings that refer to it in finding codes and in students' identifiers.
 const FIELDS: [&[&str]; 8] = [
     &["save", "persist", "sync"],
     &["vote"],
@@ -19,8 +19,8 @@ const MUTATIONS: [&str; 9] = [" = ", "+=", "-=", ".push", ".extend", ".truncate"
 const LIBRARY_METHODS: [&str; 11] =
     ["lock", "unwrap", "expect", "clone", "notify", "len", "is_", "min", "max", "iter", "into"];
 
-/// Returns how many of `lines` belong to the statement in the first line. If that statement binds a lock's guard, they
-/// extend to the `drop` of the guard, or to the end of the block.
+/// Returns the number of lines in the statement that starts at `lines[0]`. If the statement binds a lock guard, the
+/// count extends to the `drop` of the guard or to the end of the enclosing block.
 pub(super) fn length(lines: &[&str]) -> usize {
     let guard = lines.first().and_then(|first| guard_name(&code_of(first)).map(|name| format!("drop({name})")));
     let mut depth = 0;
@@ -39,8 +39,8 @@ pub(super) fn length(lines: &[&str]) -> usize {
     lines.len().min(SECTION_LINES_MAX)
 }
 
-/// Returns the position of the line that takes the lock, if the line at `marked` waits on a Condvar with that lock.
-/// Such a wait is usually in a loop, so the code that runs after it is above it.
+/// If the line at index `marked` waits on a `Condvar`, returns the index of the line that acquired the lock. A wait is
+/// usually in a loop, so the code that runs after the wait appears above it in the source.
 pub(super) fn start_before_wait(lines: &[&str], marked: usize) -> Option<usize> {
     let wait = code_of(lines.get(marked)?);
     let (_, arguments) = wait.split_once(".wait")?;
@@ -53,7 +53,7 @@ pub(super) fn start_before_wait(lines: &[&str], marked: usize) -> Option<usize> 
 
 /// Ranks each of `lines` with [`rank`]. A condition is as relevant as the most relevant line that it guards.
 pub(super) fn ranks(lines: &[&str], finding: &str) -> Vec<(usize, bool)> {
-    // A code may mention several fields, as `commit-of-other-entry` does. Its first word breaks ties between them.
+    // A finding code such as `commit-of-other-entry` mentions several fields. Ties go to the field in its first word.
     let subject = finding.split('-').next().unwrap_or_default();
     let own = Vec::from_iter(lines.iter().map(|line| (rank(line, finding), rank(line, subject) > 0)));
     let with_block = (0..lines.len()).filter_map(|start| {
@@ -63,7 +63,7 @@ pub(super) fn ranks(lines: &[&str], finding: &str) -> Vec<(usize, bool)> {
     with_block.collect()
 }
 
-/// If the first of `lines` is part of a condition, returns the number of lines up to the end of the block that it guards.
+/// If `lines[0]` is part of a condition, returns the number of lines up to the end of the guarded block.
 fn guarded_length(lines: &[&str]) -> Option<usize> {
     let first = code_of(lines.first()?);
     ["if ", "} else if ", "while ", "&& ", "|| "].iter().find(|start| first.starts_with(**start))?;
@@ -72,8 +72,8 @@ fn guarded_length(lines: &[&str]) -> Option<usize> {
     code_of(lines[opening]).ends_with('{').then(|| opening + length(&block))
 }
 
-/// Ranks a source line for the finding with this code, where 0 is the most relevant. Changes of the affected field come
-/// first, then its other uses. Calls of the program's own methods are preferred, because they may hide such a change.
+/// Ranks a source line by its relevance to the finding code `finding`, where 0 is the most relevant. Changes to the
+/// affected field rank first, then other uses of it. Calls to the student's methods are preferred: they may change it.
 fn rank(line: &str, finding: &str) -> usize {
     let code = code_of(line);
     // The name of a type, such as `AppendEntriesReply`, does not refer to a field.
@@ -92,7 +92,7 @@ fn rank(line: &str, finding: &str) -> usize {
     }
 }
 
-/// Returns true if `code` calls a method that is not a well-known one from a library, or lends out a value mutably.
+/// Returns true if `code` passes a `&mut` argument, or calls a method that is not in `LIBRARY_METHODS`.
 fn calls_own_method(code: &str) -> bool {
     let code = code.replace("..", " ");
     let methods = code.split('.').skip(1).filter_map(|rest| Some(rest.split_once('(')?.0));

@@ -6,7 +6,7 @@ use grading::suites::course;
 
 use crate::run::{sources, submission};
 
-/// Returns a warning for each such dependency, or an empty text.
+/// Returns a warning for each dependency that the grader does not provide, or an empty string if there are none.
 pub(crate) fn dependency_warnings() -> String {
     let Some(root) = sources::root().filter(|_| !submission::is_graded()) else { return String::new() };
     let crates = BTreeSet::from_iter(course().parts.iter().map(|part| &part.package));

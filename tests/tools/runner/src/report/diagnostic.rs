@@ -9,7 +9,7 @@ use super::fitted_excerpt::FittedExcerpt;
 use super::source_excerpt::{Excerpt, split_place};
 use crate::run::statement::Statement;
 
-/// The width of score cards and reports. Only a command or a path can be wider: it has to stay on one line.
+/// The width of report cards and reports. Only commands and paths may be wider, because they must stay on one line.
 pub(super) const COLUMNS: usize = 80;
 /// The width at which `--verbose` and `cargo test` shorten a source line.
 const VERBOSE_SOURCE_COLUMNS: usize = 200;
@@ -23,11 +23,11 @@ pub(super) const MOMENT_WIDTH: usize = 6;
 /// The display options of reports.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Style {
-    /// True if the user wants reports with all their notes, and the long form of the score card.
+    /// True if reports include all their notes, and the report card is printed in its long form.
     pub(crate) is_verbose: bool,
     /// True if the user has run `cargo test`, so that a report's commands use it too.
     pub(crate) is_cargo_test: bool,
-    /// True if the run's whole output is directly above the report, which therefore does not quote it.
+    /// True if the run's full output was printed directly above the report, so the report need not quote it.
     pub(crate) follows_output: bool,
     pub(crate) has_color: bool,
 }
@@ -50,7 +50,6 @@ impl Style {
         Self::for_stream(&std::io::stderr(), is_verbose)
     }
 
-    /// Returns this style for a report under `cargo test`.
     pub(crate) fn under_cargo_test(self) -> Self {
         Self { is_cargo_test: true, ..self }
     }
@@ -114,7 +113,6 @@ impl Note {
         Self { name, lines: lines.into_iter().map(|line| line.as_ref().replace(char::is_control, " ")).collect() }
     }
 
-    /// Truncates the note to `most` lines.
     pub(super) fn at_most(self, most: usize) -> Self {
         Self { lines: at_most(self.lines, most), ..self }
     }
@@ -152,7 +150,7 @@ pub(super) enum SourceLines {
     None,
     /// Shows only the source line that the diagnostic points at.
     Marked,
-    /// Shows the source line that the diagnostic points at, and the lines around it. A fold counts as a row.
+    /// Also shows the surrounding lines, in up to `extra_rows` more rows. Each `...` for hidden lines takes a row.
     Around { extra_rows: usize },
 }
 
@@ -166,7 +164,7 @@ pub(super) struct Diagnostic<'a> {
     /// The text that is printed beside the `^^^` under the source line.
     pub(super) label: Option<&'a str>,
     pub(super) source_lines: SourceLines,
-    /// The statement at `place`, if that line changes a field and does not take a lock.
+    /// The statement that changed the affected field, if `place` points at that statement rather than at a lock call.
     pub(super) statement: Option<&'a Statement>,
     /// Another location that is quoted below the first, with its label.
     pub(super) second_mark: Option<(&'a str, &'a str)>,
@@ -216,7 +214,7 @@ impl Diagnostic<'_> {
         let notes = [&label].into_iter().chain(&self.notes).filter(|note| !note.lines.is_empty());
         elements.extend(notes.map(|note| Level::NOTE.with_name(note.name).message(note.lines.join("\n")).into()));
         let renderer = if style.has_color { Renderer::styled() } else { Renderer::plain() };
-        // The lines fit already. With less room, the renderer would cut off their starts.
+        // The lines were already shortened to fit. A narrower `term_width` would make the renderer trim their starts.
         let text =
             renderer.term_width(4 * COLUMNS).render(&[level.primary_title(title).id(self.code).elements(elements)]);
         text.lines().map(|line| self.with_true_column(line) + "\n").collect()
@@ -230,7 +228,8 @@ impl Diagnostic<'_> {
         Some(snippet.annotation(AnnotationKind::Context.span(fitted.mark).label(label)).into())
     }
 
-    /// Corrects the line with the location, whose column the renderer has counted in the fitted source line.
+    /// Restores the original column in a `--> file:line:column` line. The renderer computes the column from the
+    /// shortened source line, so its value may be wrong.
     fn with_true_column(&self, line: &str) -> String {
         let corrected = self.place.filter(|_| line.contains("--> ")).and_then(|place| {
             let (path, number, _) = split_place(place)?;

@@ -20,8 +20,7 @@ fn remark_line(run: &Run, remark: &str) -> String {
 /// Remembers which bugs and notes a `lab run` has already printed.
 #[derive(Debug, Default)]
 pub struct ReportDeduplicator {
-    /// For each bug that has had its full report, the name of the first test that found it. Later reports of that bug
-    /// refer to this test.
+    /// For each bug that was reported in full, the first test that found it. Later reports refer to that test.
     by_bug: BTreeMap<BugKey, String>,
     /// For each test and note text, how many runs had that note, so that it is printed only once. Digits are removed
     /// from the text, so notes that differ only in numbers count as one.
@@ -29,8 +28,7 @@ pub struct ReportDeduplicator {
 }
 
 impl ReportDeduplicator {
-    /// Formats a run's remarks as `note:` lines, and leaves out those that an earlier run of the same test has already
-    /// had.
+    /// Formats a run's remarks as `note:` lines, omitting those already printed for the same test.
     pub(crate) fn remarks(&mut self, run: &Run) -> String {
         let is_new = |remark: &&String| {
             let count = self.remarks.entry((run.job.case.to_string(), without_numbers(remark))).or_default();
@@ -40,8 +38,7 @@ impl ReportDeduplicator {
         run.remarks.iter().filter(is_new).map(|remark| remark_line(run, remark)).collect()
     }
 
-    /// Formats a run's remarks as `note:` lines for the short output, wrapped to 80 columns. It leaves out those that
-    /// an earlier run of any test has already had.
+    /// Formats a run's remarks as `note:` lines wrapped to 80 columns, omitting those already printed for any test.
     pub(crate) fn short_remarks(&mut self, run: &Run) -> String {
         let file = run.job.case.file.map_or("", |file| &file.path);
         let is_new = |remark: &&String| self.remarks.insert((file.to_owned(), without_numbers(remark)), 1).is_none();
@@ -49,8 +46,7 @@ impl ReportDeduplicator {
         run.remarks.iter().filter(is_new).flat_map(wrap).map(|line| line + "\n").collect()
     }
 
-    /// Formats a line for each note that was printed only once although it recurred, which says how many more runs had
-    /// it.
+    /// Formats one line for each repeated note, saying how many more runs produced it.
     pub(crate) fn repeat_counts(&self) -> String {
         let more = self.remarks.iter().filter(|(_, count)| **count > 1);
         more.map(|((test, _), count)| format!("note: {test}: the same note applies to {} more runs\n", count - 1))
@@ -82,7 +78,7 @@ impl Diagnosis {
         let story = report.story.as_ref();
         Self {
             place: report.marked_place().map(str::to_owned),
-            // Whether a mark is proven depends on the run, and not on the bug.
+            // Ignore the label of a proven origin, because only some runs with the same bug can prove the origin.
             label: report
                 .origin
                 .as_ref()
@@ -94,8 +90,8 @@ impl Diagnosis {
     }
 }
 
-/// Removes the digits from a text, because two runs may differ in their numbers alone. A remark about a line of a
-/// scenario file stays whole, since its numbers say which line it is about.
+/// Removes the digits from `text`, so that texts that differ only in numbers compare equal. A remark about a line of a
+/// scenario file keeps its digits, which identify the line, and is instead truncated at the first `;`.
 fn without_numbers(text: &str) -> String {
     if text.starts_with("line ") {
         return text.split(';').next().unwrap_or(text).to_owned();
@@ -130,7 +126,7 @@ fn bug_key(report: &Report) -> Option<BugKey> {
         _ if finding.waited_since.is_some() => None,
         Kind::Safety | Kind::PromisedBeforePersisted => Some(BugKey::OfThread(run.failure_signature()?, diagnosis)),
         _ => {
-            // A message from elsewhere has no code of its own.
+            // Quoted messages, such as panics, share a finding code, so only a source location can tell them apart.
             let is_known = finding.place.is_some() || finding.quoted.is_none();
             is_known.then(|| BugKey::Finding(finding.signature()))
         }

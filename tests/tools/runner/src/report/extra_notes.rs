@@ -13,8 +13,8 @@ use crate::units::{seconds, timestamp};
 /// How many of the last faults, repairs and preemptions are shown. A whole run may have thousands.
 const FAULT_LINES_MAX: usize = 30;
 
-/// Returns the notes about the run: its faults and warnings, what shrinking has done, and where and when it has failed.
-/// `leading` is the warning that is printed above the report.
+/// Returns the notes that describe the run: its faults, its warnings, the result of shrinking, and where and when it
+/// failed. `leading` is the warning that is printed above the report.
 pub(super) fn about_run(report: &Report, finding: &Finding, story: &Story, leading: Option<&Finding>) -> Vec<Note> {
     let neighbour = story.neighbour.iter().map(|step| format!("{} {}", timestamp(step.at), step.text));
     let mut notes = vec![
@@ -53,7 +53,7 @@ fn faults(report: &Report, story: &Story) -> Vec<Note> {
     ]
 }
 
-/// Returns the further commands that examine the run or check a fix.
+/// Returns additional commands for examining the run or checking a fix.
 pub(super) fn commands(report: &Report, style: Style) -> Vec<Note> {
     let job = report.run.job;
     let is_known_to_lab = !style.is_cargo_test || own_test::is_known_to_lab(job.case.test);
@@ -75,7 +75,7 @@ pub(super) fn commands(report: &Report, style: Style) -> Vec<Note> {
     ]
 }
 
-/// Says when the run has failed, and which thread was running in which function.
+/// Describes when the run failed, and which thread and function were running.
 fn noticed(run: &Run, finding: &Finding) -> Option<String> {
     let by = run.caused_by()?;
     let mut text = format!("at {}", seconds(by.at));

@@ -7,7 +7,7 @@ use textwrap::core::display_width;
 use super::critical_section::ranks;
 use super::source_excerpt::{Excerpt, Focus};
 
-/// Stands for the part of a line that is left out, which is never its start.
+/// Replaces the omitted middle or end of a source line. The start of a line is always kept.
 const GAP: &str = " .. ";
 
 /// Source lines with the byte ranges that the renderer needs.
@@ -49,7 +49,7 @@ impl FittedExcerpt {
     }
 }
 
-/// Returns how much of the common indentation has to go, so that the lines fit into `width`.
+/// Returns how many columns of common indentation to remove so that the lines fit into `width`, as far as possible.
 fn removable_indent(excerpt: &Excerpt, width: usize) -> usize {
     let marked = excerpt.marked.concat();
     let lines = excerpt.above.iter().chain([&marked]).chain(&excerpt.below).filter(|line| !line.trim().is_empty());
@@ -65,14 +65,14 @@ fn shortened(line: &str, width: usize) -> String {
     format!("{}{GAP}", start_of(line, width - GAP.len()))
 }
 
-/// Returns the longest start of `text` that fits into `width` columns.
+/// Returns the longest prefix of `text` that fits into `width` columns.
 fn start_of(text: &str, width: usize) -> &str {
     let ends = text.char_indices().map(|(at, letter)| at + letter.len_utf8());
     &text[..ends.take_while(|end| display_width(&text[..*end]) <= width).last().unwrap_or(0)]
 }
 
-/// Returns the positions of the lines that are shown around the marked line: the first line, and as many others as fit
-/// into `rows`. Each run of hidden lines takes one row.
+/// Returns the indexes of the context lines to show: the excerpt's first line, and as many of the most relevant lines
+/// as fit into `rows`. Each group of consecutive hidden lines takes one row.
 fn unfolded(excerpt: &Excerpt, code: &str, rows: usize) -> Vec<usize> {
     let marked = excerpt.above.len();
     let marked_line = excerpt.marked.concat();
@@ -100,7 +100,7 @@ fn unfolded(excerpt: &Excerpt, code: &str, rows: usize) -> Vec<usize> {
 /// Ranks the lines around the statement at `marked` by their distance, where 0 is the most relevant. The conditions and
 /// loops around the statement come first.
 fn ranks_around_statement(lines: &[&str], marked: usize, focus: Focus) -> Vec<(usize, bool)> {
-    // Lines on the other side than the focus count as this many times as distant.
+    // The distance of a line is multiplied by this factor if the line is on the side that `focus` does not select.
     const OFF_FOCUS: usize = 4;
     let indent = |line: &str| line.len() - line.trim_start().len();
     let mut ranks = Vec::from_iter((0..lines.len()).map(|row| {

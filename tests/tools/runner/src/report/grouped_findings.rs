@@ -24,10 +24,10 @@ use super::source_excerpt::{Excerpt, split_place};
 use super::test_command::test_command;
 use crate::run::{Job, Report, Run, TestCase, strictness};
 
-/// How many errors get a report of their own without `--verbose`. One bug can break a dozen rules: then all errors but
-/// the worst get only their sentence and their command.
+/// The maximum number of errors that get separate reports without `--verbose`. One bug can break a dozen rules, so if
+/// there are more errors, all but the worst are reduced to a message and a command.
 const ERRORS_SHOWN: usize = 3;
-/// The largest number of warnings that get a sentence each when there is also an error. More are only named.
+/// The maximum number of warnings that are described after an error. If there are more, only their codes are listed.
 const WARNINGS_BESIDE_ERROR: usize = 2;
 /// How many other source locations the report of an error lists.
 const PLACES_SHOWN: usize = 2;
@@ -40,11 +40,11 @@ const OCCURRENCES_MAX: usize = 64;
 #[derive(Debug, Default)]
 pub(crate) struct Bugs {
     all: Vec<Bug>,
-    /// For each run with harm, the code of its finding, and that of a later violation that came closer to the harm.
+    /// For each harmful run, its finding code and the code of any later violation that came closer to the harm.
     harmful: BTreeSet<(String, Option<String>)>,
 }
 
-/// How close a finding has come to harm, the worst case first.
+/// How close a finding came to causing harm, ordered from most to least severe.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Danger {
     Harm,
@@ -103,8 +103,8 @@ impl Bugs {
         self.add_findings(run, None, strictness, is_real);
     }
 
-    /// Files each warning of a run, and its failure, under the bug with the same code and rule. If no earlier run
-    /// failed with that bug, returns the bug's index in the list.
+    /// Groups a run's warnings and failure under the bugs with the same code and rule. If the run is the first to fail
+    /// with its bug, returns the index of that bug.
     fn add_findings(
         &mut self,
         run: &RunSummary,
@@ -209,7 +209,7 @@ impl Bugs {
     }
 
     fn danger_of(&self, code: &str) -> Danger {
-        // A later violation is a separate bug if other runs begin with it. Otherwise it is a consequence of the first.
+        // Blame a later violation only if it was also reported as a separate bug. Otherwise, blame the first violation.
         let is_separate = |later: &&String| self.all.iter().any(|bug| bug.name == **later);
         let mut causes = self.harmful.iter().map(|(first, later)| later.as_ref().filter(is_separate).unwrap_or(first));
         if causes.any(|cause| cause == code) {
@@ -242,8 +242,8 @@ impl Bugs {
         })
     }
 
-    /// Formats one report per bug, each after an empty line. The most severe bug comes last, with the full report of
-    /// `worst_run`, a run that has it.
+    /// Formats one report per bug, each preceded by a blank line. The most severe bug comes last, and gets a full
+    /// report based on `worst_run`, which is a run with that bug.
     pub(crate) fn render(&self, worst_run: Option<&Report>, style: Style) -> String {
         let ranked = Vec::from_iter(self.ranked().into_iter().map(|number| &self.all[number]));
         let notice = self.stub_notice();
@@ -251,7 +251,7 @@ impl Bugs {
             return notice.map_or(String::new(), |notice| format!("\n{notice}"));
         };
         let (mut warnings, errors): (Vec<&Bug>, Vec<&Bug>) = others.iter().partition(|bug| bug.is_warning);
-        // The full report begins with the warning that explains it.
+        // The full report starts with the warning that explains the failure, so do not list that warning again.
         let leading = worst_run.filter(|_| !worst.is_warning).and_then(|report| explanation(&report.run));
         warnings.retain(|warning| leading.is_none_or(|leading| leading.definition().name() != warning.name));
         let mut reports = Vec::from_iter(notice);
@@ -287,7 +287,7 @@ impl Bugs {
     }
 }
 
-/// Formats the warnings of runs that also have errors. They are often effects of those errors, so they get little room.
+/// Briefly formats the warnings that follow the errors. They are often side effects of those errors.
 fn after_errors(warnings: &[&Bug]) -> String {
     if warnings.len() <= WARNINGS_BESIDE_ERROR {
         return warnings.iter().map(|warning| warning.brief()).collect();
@@ -302,8 +302,8 @@ fn after_errors(warnings: &[&Bug]) -> String {
     wrapped(&line, COLUMNS, 2).join("\n") + "\n"
 }
 
-/// Chooses the title of a finding's report: the first line of `message`, or the finding's short headline if that line
-/// is too long. A finding of wasted resources (`Thrift`) always uses the line, because that has the details.
+/// Chooses the title of a finding's report: the first line of `message`, or the short headline if that line is too
+/// long. An efficiency warning (`Thrift`) always uses the first line, which contains the details.
 fn title<'a>(finding: &'a FindingFields, message: &'a str) -> &'a str {
     let (code, sentence) = (finding.code.as_deref().unwrap_or_default(), message.lines().next().unwrap_or_default());
     let is_kept = suits_as_title(code, sentence) || code == Code::Thrift.name();
@@ -325,9 +325,9 @@ impl Bug {
         }
     }
 
-    /// Formats the reports of `warnings`, the least severe first, for an output that ends with this bug.
+    /// Formats the reports of `warnings`, least severe first, to be printed before the report of this bug.
     fn with_warnings(&self, warnings: Vec<&Self>, style: Style) -> Vec<String> {
-        // Warnings that mark the same line are one habit, which the worst of them explains.
+        // Warnings at the same source line are assumed to share a cause, so only the most severe one gets a report.
         let mut places = BTreeSet::from_iter(self.occurrences[0].place.clone());
         let is_new = |warning: &&Self| {
             style.is_verbose || warning.occurrences[0].place.clone().is_none_or(|place| places.insert(place))
@@ -346,7 +346,7 @@ impl Bug {
         reports
     }
 
-    /// Formats the bug as its sentence with its source line, and the command that prints its report.
+    /// Formats the bug's message and source location, followed by the command that prints its full report.
     fn brief(&self) -> String {
         let Occurrence { sentence, place, arguments, flags, .. } = &self.occurrences[0];
         let level = if self.is_warning { "warning" } else { "error" };
@@ -390,16 +390,15 @@ impl Bug {
         notes.push(Note::verbatim("report", [command]));
         let title = &first.sentence;
         let is_warning = self.is_warning;
-        // Without a label, the call of `lock` would seem to be at fault.
+        // Label a marked `lock` call as the start of a critical section. Otherwise the call itself would seem wrong.
         let marks_lock = place.and_then(Excerpt::at).is_some_and(|excerpt| excerpt.marked[1] == "lock");
         let label = (marks_lock && matches!(source_lines, SourceLines::Marked)).then_some(story::Origin::SECTION);
         Diagnostic { is_warning, code: &self.name, title, place, label, source_lines, notes, ..Diagnostic::default() }
             .render(style)
     }
 
-    /// Returns the `seen` and `also` notes of this bug's report. They say in how many runs and tests it occurred, and
-    /// at which other source lines or with which other measurements. `reported` is a location that the report already
-    /// shows.
+    /// Returns the `seen` and `also` notes, which count the runs and tests with this bug and list its other source
+    /// locations and measurements. `reported` is a location that the report already shows.
     fn elsewhere(&self, reported: Option<&str>) -> Vec<Note> {
         let tests = match &self.tests[..] {
             few if few.len() <= TESTS_SHOWN => few.join(" and "),
@@ -505,7 +504,7 @@ mod tests {
 
     #[test]
     fn a_finding_with_harm_outranks_a_more_frequent_one() {
-        // Each run is given as its violation, the violations in its continuation, and the end of that continuation.
+        // Each tuple holds a run's first violation, its later violations, and the finding that ends its continuation.
         let worst = |runs: &[(Code, &[Code], Option<Code>)]| {
             let mut bugs = Bugs::default();
             (0..5).for_each(|seed| bugs.add(run(0, seed, Some(finding(Code::TermNotSaved, 1)), Vec::new())));

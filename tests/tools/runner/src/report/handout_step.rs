@@ -6,7 +6,7 @@ use labsim::decision::{Kind, Taken};
 use super::diagnostic::{COLUMNS, Note, wrapped};
 use crate::run::Report;
 
-/// Formats the step's task and its place, such as `task 3 of raft/docs/2a.md:19`.
+/// Formats the step's task number and its location in the handout, such as `task 3 of raft/docs/2a.md:19`.
 fn task(step: &HandoutStep) -> String {
     let line = step.passage().map_or(String::new(), |passage| format!(":{}", passage.line));
     format!("task {} of {}{line}", step.task, step.page())
@@ -33,7 +33,7 @@ fn lacks_faults(Report { run, original, .. }: &Report) -> bool {
         || original.as_ref().is_some_and(|original| faults(&run.decisions) < faults(&original.decisions))
 }
 
-/// Formats all that is known of a step, for `cargo lab explain`.
+/// Formats a step's title, task, setup and hints for `cargo lab explain`.
 pub(crate) fn explanation(step: &HandoutStep) -> String {
     let heading = format!("{}: {} ({})", step.test.name, step.test.title, task(step));
     let hints = (1..).zip(step.hints).map(|(number, hint)| format!("Hint {number}: {hint}"));

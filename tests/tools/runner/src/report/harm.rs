@@ -11,11 +11,11 @@ use super::run_report::{full_report, report_of};
 use crate::run::{HarmSearch, Report, first_violation};
 use crate::units::{micros, seconds};
 
-/// Formats the report of a search for harm. `cause` is the report of the harmful run, or else of the first violating
-/// run, when that run ends at its first violation. `longer` is the command for a longer search.
+/// Formats the result of a harm search. `cause` is the report of a rerun that stops at the first violation. It repeats
+/// the harmful run if there is one, and otherwise the first violating run. `longer` is the command for a longer search.
 pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &str, style: Style) -> String {
     let Some(violation) = &search.violation else { return without_violation(search) };
-    // The details of the run are left to the report of the harm.
+    // If the first violation is itself harm, the report of the harmful run already shows it.
     let cause = cause.and_then(|report| Some((report, report.run.finding()?))).filter(|(_, it)| Harm::of(it).is_none());
     let text =
         cause.map_or(String::new(), |(report, finding)| report_of(report, finding, false, Vec::new(), style) + "\n");
@@ -48,8 +48,8 @@ pub(crate) fn harm_report(search: &HarmSearch, cause: Option<&Report>, longer: &
     text + &of_harm + "\n" + &paragraph(&summary)
 }
 
-/// Formats the report of a harmful run whose first violation was just reported. It leaves out that violation, and
-/// the source line at which the harm is noticed, because that line is seldom at fault.
+/// Formats the report of a harmful run whose first violation was reported just above. The report omits that violation,
+/// and also the source line where the harm was detected, because that line is seldom at fault.
 fn after_cause(harmful: &Report, style: Style) -> String {
     let mut report = harmful.clone();
     let first = first_violation(&harmful.run);

@@ -9,7 +9,7 @@ use linear::{Call, Clock, Operation, Outcome, Verdict};
 use serde_json::json;
 use story::{Story, stepped};
 
-/// How many operations the page shows, counted back from the first one that cannot be linearized.
+/// The maximum number of operations shown up to the first non-linearizable one. A tenth as many may follow it.
 const CALLS_MAX: usize = 5_000;
 
 /// Writes an HTML page that shows a history of client operations and whether it is linearizable.
@@ -65,14 +65,14 @@ pub fn write_history(name: &str, history: &History, verdict: &Verdict, to: &mut 
 /// Converts the client operations at the indexes `chosen` into a record with an event for each call and each return.
 /// Also returns the event number of each call. `order` lists the indexes of the linearized operations in their order.
 fn record(history: &History, chosen: &[usize], order: &[usize]) -> (Record, Vec<u64>) {
-    // Lines and events are counted, and are microseconds here.
+    // Display each line number or event number as that many microseconds.
     let at = |moment: u64| match history.clock {
         Clock::Seconds => Duration::from_nanos(moment),
         Clock::Lines | Clock::Events => Duration::from_micros(moment),
     };
     let mut place = vec![None; history.operations.len()];
     order.iter().zip(1_u64..).for_each(|(operation, nth)| place[*operation] = Some(nth));
-    // Of calls and returns at one moment, returns come last: only they can be of the same call.
+    // At equal times, calls sort before returns, so that an operation never returns before it is called.
     let mut moments: Vec<(Duration, bool, usize)> = Vec::new();
     for (slot, operation) in chosen.iter().enumerate() {
         let Operation { called_at, returned_at, outcome, .. } = &history.operations[*operation];

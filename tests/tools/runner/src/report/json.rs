@@ -14,13 +14,13 @@ use grading::check::Harm;
 use grading::suites::{LabTest, Registry, Scoring, points_digest};
 use grading::watch::Strictness;
 
-/// Says which share of a larger sweep a sweep is, so that `lab report` can name a missing shard.
+/// Identifies one shard of a larger sweep, so that `lab report` can detect missing shards.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct ShardLabel {
     pub(crate) shard: Shard,
     /// A checksum of the tests and seeds of all shards together.
     pub(crate) sweep: u32,
-    /// The number of runs of this shard.
+    /// The number of runs planned for this shard.
     pub(crate) planned: u64,
 }
 
@@ -45,7 +45,7 @@ struct SummaryLine<'a> {
     tests: &'static str,
     /// A hash of the course's scoring settings (points and weights) that the score was computed with.
     course: String,
-    /// A hash of the source files. With other sources, the same seeds give different runs.
+    /// A hash of the source files. If the sources change, the same seeds produce different runs.
     #[serde(skip_serializing_if = "Option::is_none")]
     sources: Option<&'a str>,
     #[serde(flatten)]
@@ -62,7 +62,7 @@ struct PartLine<'a> {
     safety_violation: bool,
     limited: bool,
     harm: Option<Harm>,
-    /// The arguments of the run that shows the harm.
+    /// The command-line arguments that select the harmful run.
     #[serde(skip_serializing_if = "Option::is_none")]
     harmful: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -77,13 +77,13 @@ pub(crate) use self::std_use_warnings::{std_use_reminder, std_use_warnings};
 pub(crate) use self::test_command::{Runs, is_shrinking_wanted, test_command};
 use crate::run::Run;
 
-/// Prints the test and the seed to standard error as a run begins, so that they are known if it is killed.
+/// Prints the test and seed to standard error before a run, so that they are known even if the process is killed.
 pub fn announce(test: &str, seed: u64) {
     to_stderr(&format!("run {test} --seed {seed}\n"));
 }
 
-/// Formats the line that gives the verdict on a failed run, while its report is being prepared. A run that has damaged
-/// its process is not shrunk, so it needs no such line.
+/// Formats the line that announces a failure while its report is being prepared. Returns an empty string if the run did
+/// not end cleanly, because such a run is not shrunk and its report follows quickly.
 pub(crate) fn preparation_notice(run: &Run) -> String {
     if !run.has_ended_cleanly() {
         return String::new();
@@ -92,8 +92,8 @@ pub(crate) fn preparation_notice(run: &Run) -> String {
     format!("{} failed with error[{code}]; preparing the report\n", run.job)
 }
 
-/// Prints on standard error, in one write. This bypasses the output capture of the test runner, and std's lock, which a
-/// dead thread of a run may still hold.
+/// Prints to standard error in a single write. On Unix, this bypasses the test harness's output capture and std's
+/// stderr lock, which a dead thread of a run may still hold.
 pub fn to_stderr(text: &str) {
     #[cfg(unix)]
     let stderr = std::os::fd::AsFd::as_fd(&std::io::stderr()).try_clone_to_owned().map(std::fs::File::from);

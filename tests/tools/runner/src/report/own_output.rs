@@ -15,10 +15,10 @@ use crate::units::timestamp;
 const NOTES_MAX: usize = 3;
 const VERBOSE_NOTES_MAX: usize = 15;
 const PRINTS_MAX: usize = 4;
-/// About three lines of a report.
+/// The length at which a note is truncated, which is about three lines of a report.
 const NOTE_CHARS_MAX: usize = 160;
 
-/// The topic of the notes in which a step says what it does.
+/// The topic of the notes that a handout step writes to describe its own actions.
 const STEP_TOPIC: &str = "step";
 
 /// The part of a run's output that its report shows.
@@ -62,13 +62,13 @@ impl Excerpts {
     }
 
     pub(super) fn into_notes(self) -> [Note; 2] {
-        // A printed line may wrap.
+        // Allow two rows for each printed line, because it may wrap.
         let rows_max = if self.is_verbose { usize::MAX } else { 2 * PRINTS_MAX + 1 };
         [Note::of("printed", self.prints, 2).at_most(rows_max), Note::of("notes", self.notes, MOMENT_WIDTH)]
     }
 }
 
-/// Says where to find `count` earlier lines, if there are any. `is_recorded` is true if the run's record has them.
+/// Tells the user how to see `count` omitted lines, if any. `is_recorded` is true if the run's record contains them.
 fn omission(count: u64, is_recorded: bool, report: &Report, style: Style) -> Option<String> {
     let way = match (is_recorded, style.is_cargo_test) {
         (true, true) => "set LAB_VERBOSE=1",
@@ -83,7 +83,7 @@ fn omission(count: u64, is_recorded: bool, report: &Report, style: Style) -> Opt
     }
 }
 
-/// Formats the whole output of a run, with a server and a time on each line. Returns `None` if it is not known.
+/// Formats a run's full output, labeling each line with its time and server. Returns `None` if it was not captured.
 pub(crate) fn transcript(report: &Report) -> Option<String> {
     let transcript = report.transcript.as_ref().filter(|transcript| transcript.includes_prints)?;
     let lines = String::from_iter(transcript.lines.iter().map(|line| without_controls(&labeled(line)) + "\n"));
@@ -93,7 +93,7 @@ pub(crate) fn transcript(report: &Report) -> Option<String> {
     Some(lines)
 }
 
-/// Returns what the run printed, preferably with servers and times.
+/// Returns what the run printed, labeled with times and servers if the transcript includes printed lines.
 fn printed(report: &Report) -> Cow<'_, Output> {
     let Some(transcript) = report.transcript.as_ref().filter(|transcript| transcript.includes_prints) else {
         return Cow::Borrowed(&report.run.output);
@@ -113,7 +113,7 @@ fn first_and_last(output: &Output) -> Vec<String> {
     output.first.iter().cloned().chain(gap).chain(output.last.iter().cloned()).collect()
 }
 
-/// Returns true for a note or log record that the student's code has written, in the layer that has failed.
+/// Returns true for a note or log record from the student's code, except for Raft's notes when a service has failed.
 fn is_relevant(run: &Run, note: &Line) -> bool {
     let is_of_other_layer = run.finding().is_some_and(story::is_above_raft) && service_failures::is_note_of_raft(note);
     ![PRINTED, STEP_TOPIC].contains(&&*note.topic) && !is_of_other_layer

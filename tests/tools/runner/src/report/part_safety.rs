@@ -10,18 +10,18 @@ use super::points::PartPoints;
 use super::run_json::RunSummary;
 use crate::run::{Job, PartSearch, TestCase};
 
-/// What the runs of one test have shown of its safety.
+/// The safety violations and harm found in the runs of one test.
 #[derive(Debug, Default)]
 pub(super) struct TestSafety {
     /// The lowest seed whose run violated a Raft safety rule and was continued.
     first_seed: Option<u64>,
     /// The number of runs that were continued after a violation.
     continued_runs: u64,
-    /// The number of those runs that have then passed.
+    /// The number of continued runs that passed, and therefore keep their points.
     pub(super) kept_runs: u64,
-    /// True if a run has shown harm, or has broken a safety rule that needs no harm.
+    /// True if the part's score must be capped, because a run caused harm or violated another lab's safety rule.
     is_limited: bool,
-    /// The lowest seed that has shown harm, and that harm.
+    /// The lowest seed whose run caused harm, and the kind of harm.
     harm: Option<(u64, Harm)>,
 }
 
@@ -47,20 +47,20 @@ impl TestSafety {
     }
 }
 
-/// What the runs of a part, and its search for harm, have shown of its safety.
+/// The safety violations and harm found by a lab part's runs and by its harm search.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PartSafety {
     /// The first run, ordered by test and seed, that violated a Raft safety rule and was continued.
     pub(super) first_violation: Option<Job>,
     pub(super) continued_runs: u64,
     pub(super) is_limited: bool,
-    /// The first harm that was found, and the arguments of the run that shows it.
+    /// The first harm that was found, and the command-line arguments that select the harmful run.
     pub(super) harm: Option<(Harm, String)>,
     pub(super) search: Option<PartSearch>,
 }
 
 impl PartSafety {
-    /// Adds the runs of the part's next test.
+    /// Adds the results of one test. Tests must be added in order, because the first violation and harm are kept.
     pub(super) fn add_test(&mut self, case: TestCase, test: &TestSafety) {
         let job = |seed| Job { case, seed, strictness: Strictness::Lenient };
         self.first_violation = self.first_violation.or(test.first_seed.map(job));
@@ -71,8 +71,8 @@ impl PartSafety {
         }
     }
 
-    /// Adds the result of a search in this part. Any search may show harm, but only the search that begins at the
-    /// part's first violation can say that there is none to be found.
+    /// Adds the result of a harm search in this part. Harm counts whichever search found it, but a search that found no
+    /// harm counts only if it started from the part's first violation.
     pub(super) fn add_search(&mut self, search: &PartSearch) {
         let Some(first) = self.first_violation.filter(|_| !self.is_limited) else { return };
         if let Some(harm) = search.harm {
@@ -84,13 +84,13 @@ impl PartSafety {
         }
     }
 
-    /// Returns the run at which a search for harm has to begin, if the part's points depend on such a search.
+    /// Returns the run from which a harm search must start, if the part's score still depends on a search.
     pub(super) fn unsettled(&self) -> Option<Job> {
         let is_settled = self.is_limited || self.search.as_ref().is_some_and(|search| search.is_complete);
         self.first_violation.filter(|_| !is_settled)
     }
 
-    /// Returns the number of runs in which no harm was found, if the part has a broken rule and is not limited.
+    /// Returns the number of runs in which no harm was found, if the part has a violation but its score is not capped.
     pub(super) fn runs_without_harm(&self) -> Option<u64> {
         let searched = self.search.as_ref().map_or(0, |search| search.runs);
         (self.first_violation.is_some() && !self.is_limited).then_some(self.continued_runs + searched)

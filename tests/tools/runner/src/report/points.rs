@@ -14,7 +14,7 @@ use grading::suites::{Part, Scoring};
 
 use super::part_safety::PartSafety;
 
-/// A score: the points earned, in tenths, out of the whole points that can be earned.
+/// A score. `tenths` is the amount earned in tenths of a point, and `of` is the maximum in whole points.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct Points {
     pub(super) tenths: u64,
@@ -47,15 +47,15 @@ pub struct PartPoints {
     pub lost_to_failures: u64,
     /// The points lost to warnings, in tenths.
     pub lost_to_warnings: u64,
-    /// The points, in tenths, that are lost for broken safety rules of Raft whose harm was not found.
+    /// The points lost to Raft safety violations for which no harm was found, in tenths.
     pub lost_to_violations: u64,
-    /// The points, in tenths, that are lost for safety violations in a part that is limited.
+    /// The points lost to safety violations if the part's score is capped, in tenths.
     pub lost_to_safety_cap: u64,
     /// The ids of the rules that caused warnings in the runs of this lab part.
     pub warned_rules: BTreeSet<String>,
     /// True if a run has a safety violation.
     pub has_safety_violation: bool,
-    /// True if the part's points are limited, since its tests have shown harm or a violation that needs no harm.
+    /// True if the score is capped, because a run caused harm or violated a safety rule that is not one of Raft's.
     pub is_limited: bool,
 }
 
@@ -66,7 +66,7 @@ pub(super) fn total(parts: &[PartPoints]) -> Points {
 }
 
 impl PartPoints {
-    /// Returns true if this part's points are not in the total of `all` parts that were run.
+    /// Returns true if this part is excluded from the total, because it is optional and `all` includes a required part.
     pub(super) fn stands_apart(&self, all: &[Self]) -> bool {
         self.part.is_optional() && all.iter().any(|other| !other.part.is_optional())
     }
@@ -84,7 +84,7 @@ impl PartPoints {
         let mut after_warnings = earned.tenths;
         let mut tenths = after_warnings;
         if let Scoring::ByHarm(weights) = scoring {
-            // Millionths of the part are whole numbers, so that no tenth depends on floating-point rounding.
+            // Compute in integer millionths, so that the score does not depend on floating-point rounding.
             let share = |percent: f64| of * 10 * (percent * 10_000.0).round() as u64;
             let percent = (weights.warning_percent * warned_rules.len() as f64).min(weights.warnings_max_percent);
             after_warnings = earned.tenths.saturating_sub(share(percent).div_ceil(1_000_000));
@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn points_follow_the_harm() {
         let scoring = Scoring::ByHarm(Weights::default());
-        // Tenths for the seeds, points of the part, rules with warnings, a safety violation; and what is earned.
+        // Columns: tenths for passing seeds, maximum points, rules with warnings, whether capped, expected tenths.
         let rows = [
             (300, 30, 0, false, 300),
             (300, 30, 1, false, 294),

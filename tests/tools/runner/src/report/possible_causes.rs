@@ -14,11 +14,11 @@ use crate::units::seconds;
 
 /// How many of the warnings before a failure are listed.
 const WARNINGS_SHOWN: usize = 3;
-/// The longest time from an event to the check that objects to it.
+/// The maximum time between an event and the check that it causes to fail.
 const CHECK_DELAY_MAX: Duration = Duration::from_millis(100);
 
-/// The warnings about behavior that can by itself make a server miss a test's expectation. Each has the part and the
-/// task after which a program must be free of it. Until then, it only shows that the task is still to be done.
+/// The warnings whose behavior is enough to make a test's expectation fail, each with the part and task that should
+/// eliminate it. In a step for an earlier task, the warning only shows that the student has not reached that task.
 const DISRUPTIONS: [(Code, (&str, u32)); 13] = [
     (Code::ElectionTooEarly, ("2a", 2)),
     (Code::NoElection, ("2a", 2)),
@@ -48,8 +48,8 @@ pub(super) fn possible_causes(run: &Run) -> Vec<String> {
     earlier_warnings(run, &|warning| may_cause(run, warning))
 }
 
-/// Formats the possible causes for a report that begins with the warning `leading`. With `omits_delays`, it leaves out
-/// the warnings that something was late, which add nothing once a report marks the reason.
+/// Formats the possible causes other than `leading`, the warning printed above the report. If `omits_delays` is true,
+/// warnings about lateness are omitted too, because they add nothing to a report that marks the failure's origin.
 pub(super) fn further_causes(run: &Run, leading: Option<&Finding>, omits_delays: bool) -> Vec<String> {
     let is_delay = |warning: &Finding| {
         matches!(warning.code, Code::ApplyLate | Code::RetryLate | Code::HeartbeatLate | Code::FirstHeartbeatLate)
@@ -58,7 +58,7 @@ pub(super) fn further_causes(run: &Run, leading: Option<&Finding>, omits_delays:
     earlier_warnings(run, &|warning| may_cause(run, warning) && is_new(warning))
 }
 
-/// Formats the warnings of a run that are not offered as causes, for a report that begins with the warning `leading`.
+/// Formats the warnings that are not possible causes, except for `leading`, the warning printed above the report.
 pub(super) fn other_warnings(run: &Run, leading: Option<&Finding>) -> Vec<String> {
     earlier_warnings(run, &|warning| !may_cause(run, warning) && !is_like(warning, leading))
 }
@@ -67,17 +67,18 @@ fn is_like(warning: &Finding, other: Option<&Finding>) -> bool {
     other.is_some_and(|other| other.definition() == warning.definition())
 }
 
-/// True if `warning` is one of the [`DISRUPTIONS`], and happened where and when the test expected something else.
+/// True if `warning` is one of the [`DISRUPTIONS`], and occurred on the server and at the time of a failed expectation.
 fn disrupts(run: &Run, failure: &Finding, warning: &Finding) -> bool {
     let Some((_, due)) = DISRUPTIONS.iter().find(|(code, _)| *code == warning.code) else { return false };
     let test = run.job.case.test;
     let is_due = test.handout_step().is_none_or(|step| (test.part.name, step.task) >= *due);
     let is_expectation = failure.code == Code::ExpectationMissed || failure.waited_since.is_some();
-    // An expectation without a wait is checked within moments of the event that violates it.
+    // If the test was not waiting, the event that violated the expectation happened just before the check.
     let since = failure.waited_since.unwrap_or(failure.at.saturating_sub(CHECK_DELAY_MAX));
     let is_in_group = failure.group.is_none() || failure.group == warning.group;
     let is_there = if failure.node.is_some() { is_same_server(run, failure, warning) } else { is_in_group };
-    // An index that has fallen may stay too low. Outside of steps, late replies often lower it without any harm.
+    // A match index that decreased earlier may still be too low. This counts only in handout steps, because in other
+    // tests late replies often lower the index harmlessly.
     let lasts = warning.code == Code::MatchIndexFalls && test.handout_step().is_some();
     is_due && is_expectation && is_there && (warning.at >= since || lasts)
 }
@@ -89,8 +90,8 @@ pub(super) fn blocks_test(run: &Run, warning: &Finding) -> bool {
     holds_up_server(warning) && is_current || is_about_elections && warning.code == Code::VoteLeftOver
 }
 
-/// True unless the warning came before the test began to wait. Its server has long recovered from such a warning, except
-/// if a thread still waits at the same line.
+/// True unless the warning occurred before the test began to wait. The server is assumed to have recovered from such a
+/// warning, unless a thread is still waiting at the same line, which `is_same_call` checks.
 fn overlaps(failure: &Finding, warning: &Finding) -> bool {
     failure.waited_since.is_none_or(|since| warning.at >= since)
 }
@@ -124,7 +125,7 @@ fn may_cause(run: &Run, warning: &Finding) -> bool {
     if warning.class() != Class::Warning || failure.class() != Class::Safety && disrupts(run, failure, warning) {
         return true;
     }
-    // A step fails because its task is not done, and most warnings are about other tasks.
+    // A handout step tests one task, so ignore warnings that probably belong to other tasks.
     if run.job.case.test.handout_step().is_some() && !blocks_test(run, warning) {
         return false;
     }
@@ -132,7 +133,7 @@ fn may_cause(run: &Run, warning: &Finding) -> bool {
         return is_same_call(failure, warning);
     }
     if !is_about_time(failure) {
-        // A late message or a wasted byte breaks no rule, and makes no thread panic.
+        // Warnings about timing or efficiency cannot explain a rule violation or a panic.
         let is_connected = is_same_server(run, failure, warning) && concerns_same_state(failure, warning);
         return warning.kind == Kind::Safety && (is_connected || is_same_call(failure, warning));
     }
@@ -148,7 +149,7 @@ fn may_cause(run: &Run, warning: &Finding) -> bool {
         || is_same_server(run, failure, warning)
 }
 
-/// True if the state that `warning` is about takes part in the failure. A panic may depend on any state.
+/// True if the failure involves the state that `warning` is about. A panic may involve any state.
 fn concerns_same_state(failure: &Finding, warning: &Finding) -> bool {
     let is_about_role = |finding: &Finding| {
         matches!(finding.rule, Some(Rule::AllServers2 | Rule::Candidates1 | Rule::Candidates2 | Rule::ElectionSafety))
@@ -174,13 +175,14 @@ fn is_same_server(run: &Run, failure: &Finding, warning: &Finding) -> bool {
     if failure.node.is_some() {
         return failure.group == warning.group && [failure.node, failure.peer].contains(&Some(server));
     }
-    // A panic names only the node of its thread. Any thread may be the one that judges a history, or notices an omission.
+    // If the failure names no server, as with a panic, use the server of the failing thread. That does not work for
+    // omissions and linearizability failures, which any thread may detect.
     let is_by_thread = !failure.is_omission && failure.kind != Kind::NotLinearizable;
     let name = warning.group.as_ref().map_or(format!("S{server}"), |group| format!("{group}/S{server}"));
     is_by_thread && run.caused_by().is_some_and(|by| by.node.as_ref() == Some(&name))
 }
 
-/// True if both findings cite one event, or if the failure has a thread that waits at the line of the warning.
+/// True if both findings cite the same event, or if a thread in the failure is waiting at the warning's source line.
 fn is_same_call(failure: &Finding, warning: &Finding) -> bool {
     let is_there = |(file, line, _): (&str, usize, _)| {
         let place = format!("{file}:{line}:");

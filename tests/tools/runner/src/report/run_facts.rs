@@ -13,12 +13,12 @@ use crate::units::{seconds, timestamp};
 /// How many threads with the same stack are named.
 const STACK_THREADS_SHOWN: usize = 4;
 
-/// Says that a finding rests on the view, if it does, and what the view has to show for that check.
+/// If the finding depends on the student's `View`, says so and states the requirement that the view must meet.
 pub(super) fn evidence(finding: &Finding) -> Option<String> {
     finding.demand_on_view().map(|requirement| format!("your `View`; also check that {requirement}"))
 }
 
-/// Lists the stacks of a failed run. Threads with the same stack are listed together, after the others.
+/// Lists the stack traces of a failed run. Threads with identical stacks share an entry, and shared entries come last.
 pub(super) fn stacks(run: &Run) -> String {
     let mut alike: Vec<(&str, Vec<&str>)> = Vec::new();
     for ThreadStack { thread, stack } in run.failure().iter().flat_map(|failure| &failure.stacks) {
@@ -61,14 +61,14 @@ pub(super) fn symptom(report: &Report) -> Option<String> {
     ))
 }
 
-/// True if the finding's source location is where a lock was taken, and not a call or a wait. That is so for safety
-/// findings, because those checks run when the lock is released, and blame the whole critical section.
+/// True if the finding's source location is a lock acquisition. Safety checks run when a lock is released, so they
+/// blame the whole critical section.
 fn is_critical_section(run: &Run, finding: &Finding) -> bool {
     let is_watched = matches!(finding.kind, Kind::Safety | Kind::PromisedBeforePersisted) && !finding.is_omission;
     is_watched && run.caused_by().is_some_and(|by| by.place == finding.place)
 }
 
-/// Returns the words beside the marked source line of a finding, if the line needs any.
+/// Returns the label for a finding's marked source line, if the line needs one.
 pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
     if is_critical_section(run, finding) {
         return Some(Origin::SECTION);
@@ -79,7 +79,7 @@ pub(super) fn label(run: &Run, finding: &Finding) -> Option<&'static str> {
     is_of_restart(finding).then_some("the last sync before the crash")
 }
 
-/// True if the finding is about what a server has read from its disk. It marks the server's last sync, if there was any.
+/// True if the finding is about state that a server restored after a crash. Its location is the last sync, if any.
 pub(super) fn is_of_restart(finding: &Finding) -> bool {
     use Code::*;
     matches!(finding.code, TermForgotten | VoteForgotten | EntryForgotten | RestartWithOtherLog)
@@ -99,7 +99,7 @@ pub(super) fn callers(run: &Run) -> (Option<&str>, Vec<&str>) {
     (frames.next_if(is_here).and_then(|frame| frame.split(" at ").next()), frames.collect())
 }
 
-/// True for a frame of a stack that is not in code that the course provides.
+/// True if a stack frame is not in code that the course provides.
 fn is_students(frame: &str) -> bool {
     frame.rsplit_once(" at ").is_none_or(|(_, place)| !course_config::layout::is_given(place))
 }
@@ -114,12 +114,12 @@ pub(super) fn page(report: &Report) -> Option<String> {
 /// Returns the command that repeats the run.
 pub(super) fn command(report: &Report, style: Style) -> String {
     if style.is_cargo_test {
-        // Without a transcript, only the uncaptured output of a run is complete. However, `--nocapture` would keep a
-        // saved run from being varied after an edit.
+        // If the transcript lacks the printed lines, only `--nocapture` shows them all. Omit the flag for a saved run,
+        // because it would prevent variations of the run from being tried after an edit.
         let has_transcript = report.transcript.as_ref().is_some_and(|transcript| transcript.includes_prints);
         return test_command(report.run.job, runs_of(report), !has_transcript && report.saved.is_none());
     }
-    // A single run would pass: only two runs can differ.
+    // Nondeterminism shows only when two runs are compared.
     let twice = if report.run.kind() == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
     format!("cargo lab run {}{twice}", report.command_arguments())
 }
@@ -148,7 +148,7 @@ pub(super) fn caveats(report: &Report) -> Vec<String> {
     let has_added_steps =
         report.run.job.case.file.is_some_and(|file| file.script.test.is_some() && !file.script.steps.is_empty());
     let is_expectation = |finding: &Finding| {
-        // An added step that repairs links may also end the test's own partition, and added commands move its indexes.
+        // These checks rely on the test's own partitions and log indexes, which added steps can heal or shift.
         matches!(finding.code, Code::MinorityAnswers | Code::AppliedWithoutMajority | Code::LeaderWithoutQuorum)
             || finding.class() == Class::Failure && matches!(finding.kind, Kind::Liveness | Kind::Safety)
     };

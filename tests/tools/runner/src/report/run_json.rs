@@ -30,7 +30,7 @@ pub enum Verdict {
     Unknown,
 }
 
-/// The verdict and the statistics of one run, as a line of JSON holds them.
+/// The verdict and statistics of one run, as stored in a line of JSON.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct RunLine {
     /// The name of the test.
@@ -107,12 +107,12 @@ pub struct RunSummary {
     /// The verdict and the statistics of the run.
     #[serde(flatten)]
     pub line: RunLine,
-    /// The finding that has failed the run.
+    /// The finding that failed the run.
     #[serde(flatten)]
     pub(crate) finding: FindingFields,
     #[serde(default)]
     pub(crate) warnings: Vec<WarningLine>,
-    /// The harm that the finding is by itself.
+    /// The kind of harm, if the finding itself counts as harm.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) harm: Option<Harm>,
     /// How the run ends when it continues after its violation. A safety violation without a continuation caps the
@@ -146,7 +146,6 @@ pub(crate) struct FindingFields {
     rests_on_view: bool,
 }
 
-/// A warning in JSON.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) struct WarningLine {
     #[serde(flatten)]
@@ -188,9 +187,9 @@ impl WarningLine {
 }
 
 impl RunSummary {
-    /// Returns the severity of the finding that failed the run, or `None` if the run did not fail. Results from an
-    /// earlier release store none, so it is inferred: a safety violation if all finding codes with the run's rule and
-    /// kind are one, and otherwise an ordinary failure.
+    /// Returns the class of the finding that failed the run, or `None` if the run did not fail. Results from earlier
+    /// releases do not store a class. For them, it is `Safety` if every finding code with the run's rule and kind has
+    /// that class, and `Failure` otherwise.
     pub(crate) fn class(&self) -> Option<Class> {
         let by_rule = || {
             let rule = self.rule.as_deref().and_then(Rule::from_id);
@@ -261,7 +260,7 @@ impl From<&Run> for RunSummary {
             finding,
             warnings: run.warnings.iter().map(WarningLine::of).collect(),
             harm: run.finding().and_then(Harm::of),
-            // `--check-determinism` may have replaced the violation.
+            // Drop the continuation if `--check-determinism` has replaced the violation with its own finding.
             continuation: run.continuation.clone().filter(|_| Continuation::job_after(run).is_some()),
         }
     }
@@ -300,7 +299,7 @@ mod tests {
         assert!(line.sights.contains(&Goal::Election) && !line.spent.is_empty(), "{line:?}");
         assert_eq!(serde_json::from_str::<RunLine>(&line.whole()).expect("it is one"), line);
 
-        // The output of `--json` has the keys that programs know, and no others.
+        // Other programs parse the output of `--json`, so it must have exactly these keys.
         let printed: serde_json::Map<_, _> = serde_json::from_str(&line.json()).expect("it is an object");
         let keys = "test part seed verdict kind rule message virtual_us wall_us cpu_us steps rpcs bytes hash";
         assert_eq!(printed.keys().map(String::as_str).collect::<BTreeSet<_>>(), keys.split(' ').collect());

@@ -22,7 +22,7 @@ use crate::run::sources::{digest, root};
 use crate::run::{Report, ScenarioFile, strictness};
 use crate::units::micros;
 
-/// The number of lines of a critical section that fit beside the picture.
+/// The maximum number of source lines that the page shows on each side of a marked line.
 const SECTION_LINES_MAX: usize = 24;
 
 /// The header of a recorded run, with its findings.
@@ -44,7 +44,7 @@ struct RunHeader {
     /// The path and the lines of the run's scenario file, if it has one.
     #[serde(skip_serializing_if = "Option::is_none")]
     scenario: Option<String>,
-    /// The lines of a scenario file that repeats the run, to which the page adds a step for one message.
+    /// A scenario file that reproduces the run. The page can add a step to it that drops or delays one message.
     what_if: WhatIf,
     /// The source excerpts for the finding and for the steps that led to it. Only an HTML page has them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -89,13 +89,13 @@ pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Writ
 /// Returns `None` if the run passed, there is no workspace, or writing fails.
 pub(crate) fn store_page(report: &Report, record: &Record) -> Option<String> {
     report.run.failure()?;
-    // A student's own file may be reported beside a seed of its test.
+    // Name the page after a student's own `.run` file, so that it does not overwrite the page of the test's seed.
     let is_own = |path: &&Path| !path.starts_with(DEFAULT_FOLDER) && !path.starts_with(lab_folder());
     let own = report.saved.as_ref().map(|saved| Path::new(&saved.path)).filter(is_own);
     let name = own.and_then(Path::file_stem).map(|stem| format!("run-{}", stem.display()));
     let name = name.unwrap_or_else(|| report.run.job.case.to_string()) + strictness::suffix(report.run.job.strictness);
     let (root, path) = (root()?, page_of(&name));
-    // Another process may write it too, or a browser read it.
+    // Write to a temporary file and rename it, because another process or a browser may be using the page.
     let new = root.join(format!("{path}.{}", std::process::id()));
     let written = fs::create_dir_all(root.join(lab_folder())).and_then(|()| {
         let mut to = BufWriter::new(File::create(&new)?);
@@ -109,14 +109,14 @@ pub(crate) fn store_page(report: &Report, record: &Record) -> Option<String> {
     written.is_ok().then_some(path)
 }
 
-/// Writes the page of a recorded run that was read from a file of any release.
+/// Writes the HTML page for a run that was read from an event file, which may come from any release.
 ///
 /// # Errors
 ///
 /// Returns any error from writing to `to`.
 pub fn write_page_of(recorded: &Recorded, to: &mut dyn Write) -> io::Result<()> {
     let mut header = recorded.header.clone();
-    // Version 1 has no story, and a damaged one is of no use.
+    // Rebuild the story if it is damaged or missing, as it is in version 1 of the format.
     if header.get("story").is_none_or(|story| serde_json::from_value::<Story>(story.clone()).is_err()) {
         let broken = recorded.broken();
         let mut story = Story::of(&recorded.record, recorded.servers(), broken.as_ref());
@@ -143,7 +143,7 @@ fn header(report: &Report, record: &Record) -> RunHeader {
     let mut header = Header {
         version: VERSION,
         fingerprint: digest().to_owned(),
-        // The field is `&'static str`, and a process writes few headers.
+        // The field needs a `&'static str`. Leaking is acceptable because a process writes few headers.
         test: case.to_string().leak(),
         part: case.test.part.name,
         seed: run.job.seed.to_string(),

@@ -1,7 +1,7 @@
 //! Formats the report for a single run.
 //!
-//! A report says what happened, and shows the code, the rule and the story. It ends with three lines on how to continue,
-//! the last of which repeats the run. `--verbose` and the run's page add the notes of `extra_notes.rs`.
+//! A report says what happened, and shows the code, the rule and the story. It ends with suggested next steps, the last
+//! of which is the command that reproduces the run. `--verbose` and the HTML page add the notes from `extra_notes.rs`.
 
 use grading::check::{Class, Code, Finding, Kind};
 use story::Story;
@@ -12,9 +12,9 @@ use super::possible_causes::{blocks_test, explanation, further_causes};
 use super::{extra_notes, handout_step, run_facts, shrink};
 use crate::run::Report;
 
-/// The largest number of lines in a report's note with the further details of a finding, such as the blocked threads.
+/// The maximum number of lines in the note that gives a finding's details, such as the blocked threads.
 const DETAIL_LINES_MAX: usize = 12;
-/// The largest number of lines in that note for a warning that precedes a report.
+/// The maximum number of lines in the details of a warning that precedes a report.
 const WARNING_LINES_MAX: usize = 8;
 /// The most rows of source code around the marked line.
 const SOURCE_ROWS_MAX: usize = 8;
@@ -35,8 +35,8 @@ pub(super) fn repeated_report(report: &Report, earlier: &str, style: Style) -> S
     render(report, finding, Context { elsewhere, ..Context::default() }, &is_shown, style)
 }
 
-/// Formats the report of a failed run for `lab watch` and `lab next`. It begins with a warning that may explain the
-/// failure. It has no notes about the step and its hints, for which these commands have their own places.
+/// Formats the report of a failed run for `lab watch` and `lab next`, starting with any warning that may explain the
+/// failure. It omits the step's description and hints, which those commands display separately.
 pub(crate) fn guided_report(report: &Report) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let is_explained = finding.class() == Class::Safety || finding.code == Code::Panic;
@@ -48,17 +48,17 @@ pub(crate) fn guided_report(report: &Report) -> String {
         + &run_facts::stacks(&report.run)
 }
 
-/// Formats the verbose report for the run's page. The page has the program's output among its events, and does not
-/// depend on the wall time.
+/// Formats the verbose report for the run's HTML page. It omits the program's output, which the page shows among the
+/// events, and the wall time, so that the page is reproducible.
 pub(super) fn report_for_page(report: &Report) -> Option<String> {
     let is_shown = |note: &Note| !["printed", "notes", "time", "page"].contains(&note.name);
     Some(render(report, report.run.finding()?, Context::default(), &is_shown, Style::VERBOSE))
 }
 
-/// Formats the warning with which a report begins because it may explain the failure.
+/// Formats a warning that is printed above a report because it may explain the failure.
 fn leading_warning(report: &Report, warning: Option<&Finding>, style: Style) -> String {
     let Some(warning) = warning else { return String::new() };
-    // A long message of labsim has more room below the source line.
+    // Move a long quoted message, such as one from labsim, from the title to a note.
     let sentence = warning.sentence();
     let is_moved = warning.quoted.is_some() && sentence != warning.headline();
     let title = if is_moved { warning.headline() } else { sentence.clone() };
@@ -92,7 +92,7 @@ pub(super) fn report_of(
     style: Style,
 ) -> String {
     let leading = explanation(&report.run).filter(|_| !is_warning);
-    // LAB_STACKS asks for the stacks of all threads. Their length is not limited.
+    // `LAB_STACKS` requests the stack traces of all threads, which are printed in full.
     leading_warning(report, leading, style)
         + &render(report, finding, Context { is_warning, elsewhere, leading }, &|_| true, style)
         + &run_facts::stacks(&report.run)
@@ -124,7 +124,7 @@ fn render(
     let noticed_after = finding.place.as_deref().filter(|own| Some(*own) != place);
     let second_lock = noticed_after.filter(|_| finding.code == Code::Deadlock && finding.blame.is_some());
 
-    // A long message of labsim or of a panic has more room below the source lines.
+    // Move a long quoted message, such as one from labsim or a panic, from the title to a note.
     let (sentence, headline) = (finding.sentence(), finding.headline());
     let is_moved =
         finding.quoted.is_some() && sentence != headline && !suits_as_title(finding.definition().name(), &sentence);
@@ -138,7 +138,7 @@ fn render(
     let has_marked_origin = report.origin.as_ref().is_some_and(|origin| origin.place.is_some());
     let causes = further_causes(&report.run, leading, has_marked_origin && !style.is_verbose);
 
-    // The line at which a check has failed may be correct, so it is shown only for want of any other.
+    // The line where a check failed may be correct, so a short report shows it only if it has no other location.
     let has_location = place.is_some() || story.steps.iter().any(|step| step.place.is_some());
 
     let mut notes = vec![
@@ -178,7 +178,7 @@ fn render(
     diagnostic.render(style)
 }
 
-/// Returns the words beside the marked line. They begin with how far the mark can be trusted.
+/// Returns the label for the marked line, which starts with either "proven origin" or "place to start".
 fn mark_label(report: &Report, finding: &Finding) -> String {
     let origin = report.origin.as_ref();
     let trust = if origin.is_some_and(|origin| origin.is_proven) { "proven origin" } else { "place to start" };
@@ -186,8 +186,8 @@ fn mark_label(report: &Report, finding: &Finding) -> String {
     words.map_or(trust.to_owned(), |words| format!("{trust}: {words}"))
 }
 
-/// Returns the table of the servers' states. A short report has it only if the test has expected something of
-/// the servers, and no marked line explains why that did not happen.
+/// Returns the table of the servers' states. A short report includes it only if the servers did not meet an expectation
+/// of the test and no source line is marked.
 fn servers(finding: &Finding, story: &Story, has_mark: bool, style: Style) -> Note {
     let table = if story.servers.is_empty() { &finding.servers } else { &story.servers };
     if style.is_verbose {
@@ -199,7 +199,7 @@ fn servers(finding: &Finding, story: &Story, has_mark: bool, style: Style) -> No
     Note::verbatim("servers", table.iter().filter(|_| is_needed)).cut()
 }
 
-/// Returns the notes on how to continue. A short report has at most three, of one line each.
+/// Returns the notes that suggest what to do next. A short report has at most three, of one line each.
 fn next_steps(report: &Report, is_warning: bool, style: Style) -> Vec<Note> {
     let mut notes = Vec::from_iter(report.run.job.case.test.handout_step().map(handout_step::hints));
     if style.is_verbose {
@@ -209,7 +209,7 @@ fn next_steps(report: &Report, is_warning: bool, style: Style) -> Vec<Note> {
         notes.push(Note::verbatim("more", [format!("{option} for faults, server states and more commands")]));
     }
     notes.push(Note::verbatim("page", run_facts::page(report)));
-    // The run of a warning is reported whole, and the command would otherwise show a smaller run.
+    // A warning's run is reported without shrinking, so the command must not shrink it either.
     let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
     notes.push(Note::verbatim("again", [run_facts::command(report, style) + whole]));
     notes
@@ -230,9 +230,9 @@ fn origin(report: &Report, finding: &Finding) -> String {
         None if report.saved.is_some() => ", saved",
         _ => "",
     };
-    // Any thread may be the one that runs when a history is judged, or when the time is over.
+    // For these findings, the thread that happened to be running is not at fault.
     let is_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable || finding.code == Code::TimeLimit;
-    // A finding that leads back to an earlier critical section names no thread.
+    // `finding.thread` is `None` if the finding blames an earlier critical section rather than the running thread.
     let by = report
         .run
         .caused_by()
@@ -443,7 +443,7 @@ mod tests {
     fn a_report_claims_only_what_holds_in_every_cluster_and_lab() {
         let text =
             |code| full_report(&Run::sample("reelection_2a", 0, Some(Finding::new(code))).into(), Style::default());
-        // Every majority intersects half of an even cluster.
+        // With an even number of servers, an entry stored on exactly half of them cannot be lost in an election.
         assert!(!text(Code::CommitWithoutMajority).contains("lost"));
         assert!(text(Code::NotLinearizable).contains("= rule: Linearizable: "));
     }

@@ -1,4 +1,4 @@
-//! Says what it proves when the replay of a `.run` file does not fail.
+//! Formats the result of replaying a `.run` file that no longer fails, including whether that proves the bug is fixed.
 
 use grading::watch::Strictness;
 
@@ -13,7 +13,7 @@ pub(crate) fn file_verdict(report: &Report) -> String {
     file_verdict_in(report, Style::default())
 }
 
-/// Formats [`file_verdict`] with the commands that suit `style`.
+/// Like [`file_verdict`], but suggests `cargo test` or `cargo lab` commands according to `style`.
 pub(crate) fn file_verdict_in(report: &Report, style: Style) -> String {
     let Some(saved @ Saved { path, file }) = &report.saved else { return String::new() };
     if let Some(text) = remaining_warning(report, saved, style) {
@@ -53,7 +53,7 @@ pub(crate) fn recurrence(report: &Report) -> Option<String> {
     Some(format!("{original} no longer shows the bug, but this variation of it {how}"))
 }
 
-/// Returns the reason why the replay alone says little about the bug, if there is one.
+/// Returns the reason why a passing replay does not show that the bug is fixed, if there is one.
 fn doubt(report: &Report, saved: &Saved) -> Option<String> {
     let run = &report.run;
     if saved.lacks_verdict(run) {

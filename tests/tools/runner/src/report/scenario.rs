@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::run::sources::quoted;
 use crate::run::{Job, Report, SwarmScenario, strictness};
 
-/// The most steps of a swarm run's scenario file that a report prints.
+/// A report lists the steps of a swarm run's scenario only if there are at most this many.
 const STEPS_MAX: usize = 12;
 
 /// Returns the command that plays the scenario file of a failed swarm run. If no file was written, returns the command
@@ -30,7 +30,7 @@ pub(super) fn steps(report: &Report) -> Vec<String> {
     settings.settings = script.settings.clone();
     settings.settings.insert(Setting::Servers, script.servers() as u64);
     let settings = Vec::from_iter(settings.to_string().lines().skip(1)).join(", ");
-    // The story above is of the shrunk run, whose times and servers may differ.
+    // The report's story describes the shrunk run, whose times and servers may differ from this scenario's.
     let mut lines = vec![format!("another run fails in the same way, with `{settings}`:")];
     lines.extend(script.steps.iter().map(ToString::to_string));
     if script.steps.is_empty() {
@@ -41,13 +41,14 @@ pub(super) fn steps(report: &Report) -> Vec<String> {
     lines
 }
 
-/// What a page needs to offer a scenario file in which one message of its run is dropped or delayed.
+/// The data from which an HTML page builds a scenario file that drops or delays one of the run's messages.
 #[derive(Serialize)]
 #[serde(untagged)]
 pub(super) enum WhatIf {
-    /// The lines that repeat the run. The page puts its step between the two texts.
+    /// A scenario file that reproduces the run, split at the point where the page inserts its step.
     Lines { before: String, after: String },
-    /// The command that shows the whole run. A shrunk run has other messages than its seed, so no file can name them.
+    /// The command that opens the unshrunk run. A scenario file cannot refer to the messages of a shrunk run, because
+    /// they differ from the messages that the seed produces.
     Shrunk { whole: String },
 }
 

@@ -7,7 +7,7 @@
 use labsim::decision::{Decision, Kind};
 use labsim::note::Note;
 
-/// The topics under which the given Raft, and the handouts' examples, leave notes.
+/// The note topics used by the provided Raft and by the examples in the handouts.
 const RAFT_TOPICS: [&str; 3] = ["election", "members", "log"];
 const RAFT_METHODS: [&str; 3] = ["AppendEntries", "RequestVote", "InstallSnapshot"];
 
@@ -15,8 +15,8 @@ pub(super) fn is_note_of_raft(note: &Note) -> bool {
     RAFT_TOPICS.contains(&note.topic.as_str())
 }
 
-/// True if a decision is worth a line. If the list of decisions `is_crowded`, delays and Raft's messages give way to the
-/// faults of machines, links and clients' messages.
+/// True if a service's report should list `decision`. Preemptions inside Raft or std are never listed. If the list is
+/// too long (`is_crowded`), delays and the loss or duplication of Raft's messages are omitted too.
 pub(super) fn is_worth_a_line(decision: &Decision, is_crowded: bool) -> bool {
     let text = decision.text.replace('\\', "/");
     match decision.name.kind() {
@@ -62,7 +62,7 @@ mod tests {
         };
         failure.notes = vec![note("mine"), note("election")];
         let saved = Some(Saved { path: String::new(), file: Default::default() });
-        // Only a verbose report lists the decisions, and only a short one selects among the notes.
+        // Check both styles: only a verbose report lists the decisions, and only a short report filters the notes.
         let report = Report { saved, ..run.into() };
         full_report(&report, Style { follows_output: true, ..Style::VERBOSE }) + &full_report(&report, Style::default())
     }

@@ -12,8 +12,7 @@ use super::test_command::{Runs, test_command};
 use crate::run::{Job, Original, Report, Run, TestCase, strictness};
 use crate::units::{seconds, timestamp};
 
-/// True if shrinking has made the run smaller: its numbers of random decisions have changed, and neither the faults nor
-/// the preemptions have increased.
+/// True if shrinking made the run smaller: the decision counts changed, and neither faults nor preemptions increased.
 pub(super) fn has_shrunk(report: &Report) -> bool {
     let Some(Original { decisions: before, .. }) = &report.original else { return false };
     let after = &report.run.decisions;
@@ -75,8 +74,8 @@ pub(super) fn lists_calls(report: &Report, lines: &[String]) -> bool {
     calls.any(|call| lines.iter().any(|line| line.contains(&call.text)))
 }
 
-/// Returns the time of the last call in the story of a wrong history. The history is judged much later, and the faults in
-/// between cannot have caused its answers.
+/// For a linearizability failure, returns the time of the story's last event before the check. The history is checked
+/// much later, and faults after that event cannot have caused the wrong answer.
 fn wrong_answer_at(report: &Report) -> Option<Duration> {
     let finding = report.run.finding().filter(|finding| finding.kind == grading::check::Kind::NotLinearizable)?;
     let times = || report.story.iter().flat_map(|story| &story.steps).map(|step| step.at);
@@ -94,7 +93,7 @@ pub(super) fn sweep_command(run: &Run, style: Style) -> String {
         return test_command(Job { case, ..run.job }, Runs::Seeds(200), false);
     }
     if strictness == Strictness::UntilHarm {
-        // A fix has to remove the violation, which needs no added faults, and not only its harm.
+        // A fix must remove the violation and not just its harm, so run the original test without the added faults.
         let test = case.file.and_then(|file| file.script.test.clone()).unwrap_or_else(|| case.to_string());
         return format!("cargo lab run {test} --seeds 200");
     }

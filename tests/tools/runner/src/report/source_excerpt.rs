@@ -6,11 +6,11 @@ use super::critical_section;
 use crate::run::sources;
 use crate::run::statement::{Statement, function_start};
 
-/// The number of source lines shown above the marked line, unless it waits inside a critical section.
+/// The default number of lines above the marked line. An excerpt may instead start at a lock call or a function.
 const LINES_BEFORE: usize = 1;
 /// The number of source lines shown below the marked line, unless it begins a longer statement or a critical section.
 const LINES_AFTER: usize = 2;
-/// The number of source lines below a statement that only leads to an assignment.
+/// The number of lines shown below a marked statement, such as a borrow, whose assignment happens further down.
 const LINES_TO_ASSIGNMENT: usize = 6;
 /// The number of characters of a source line that an excerpt keeps.
 const LINE_CHARS_MAX: usize = 300;
@@ -18,15 +18,13 @@ const LINE_CHARS_MAX: usize = 300;
 /// A few lines of a source file, one of which is highlighted.
 #[derive(PartialEq, Debug, Serialize)]
 pub(super) struct Excerpt {
-    /// The location of the marked line as `file:line`, the form that a report's steps to the failure use.
+    /// The location of the marked line as `file:line`, which is the format used in a report's story.
     pub(super) place: String,
     /// The line number of the excerpt's first line in its file.
     pub(super) first_line: usize,
-    /// The lines above the marked line.
     pub(super) above: Vec<String>,
     /// The marked line: the text before the mark, the marked text, and the text after it.
     pub(super) marked: [String; 3],
-    /// The lines below the marked line.
     pub(super) below: Vec<String>,
     #[serde(skip)]
     pub(super) focus: Focus,
@@ -102,8 +100,8 @@ fn printable(line: &str) -> String {
     shown.replace('\t', "    ").replace(char::is_control, "?") + rest
 }
 
-/// Splits `line` around the text to highlight: the word at `column`, or the whole line if there is no such column. In a
-/// statement, that word includes the path to the field. A statement that lends the state is highlighted as a whole.
+/// Splits `line` around the text to highlight: the word at `column`, or the whole line if there is no such column. For
+/// a marked statement, the word is a whole field path such as `s.commit`, and a `&` at `column` selects the whole line.
 fn marked(line: &str, column: Option<usize>, focus: Focus) -> [String; 3] {
     let is_in_word =
         |letter: char| letter.is_alphanumeric() || letter == '_' || focus != Focus::Section && "*.".contains(letter);

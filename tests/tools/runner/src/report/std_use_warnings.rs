@@ -19,10 +19,10 @@ const IS_INTERCEPTED: bool = cfg!(all(target_os = "linux", target_env = "gnu"));
 /// How many further places a warning lists.
 const PLACES_MAX: usize = 20;
 
-/// The uses in the crates of the course's parts. `LAB_STD_USES=1` asks for all kinds on any system, and `0` for none.
+/// The problematic uses of `std` in the lab crates. `LAB_STD_USES=1` reports all kinds on any system, and `0` none.
 static USES: LazyLock<BTreeSet<StdUse>> = LazyLock::new(|| {
     let asked = variable("LAB_STD_USES").map(|value| value != "0");
-    // On Linux the grader has no use for warnings that do not affect the score.
+    // Skip the scan when grading on Linux, because the warnings do not affect the score.
     let is_wanted = asked.unwrap_or(!(IS_INTERCEPTED && submission::is_graded()));
     let Some(root) = is_wanted.then(sources::root).flatten() else { return BTreeSet::new() };
     let crates = BTreeSet::from_iter(course().parts.iter().map(|part| &part.package));
@@ -30,7 +30,7 @@ static USES: LazyLock<BTreeSet<StdUse>> = LazyLock::new(|| {
     crates.iter().flat_map(|folder| uses_in(&root, folder, only_blocking)).collect()
 });
 
-/// Returns the uses in the crate in `folder`. With `only_blocking`, it returns just the locks and channels.
+/// Scans the crate in `folder` for problematic uses of `std`. With `only_blocking`, it finds only locks and channels.
 fn uses_in(root: &Path, folder: &str, only_blocking: bool) -> Vec<StdUse> {
     let find = if only_blocking { std_uses::find_blocking } else { std_uses::find };
     let version = format!("{} {folder} {only_blocking}", sources::build_id());
@@ -39,7 +39,7 @@ fn uses_in(root: &Path, folder: &str, only_blocking: bool) -> Vec<StdUse> {
     })
 }
 
-/// The words of the warning for one kind of use.
+/// The text of the warning for one kind of `std` use.
 struct Wording {
     code: &'static str,
     title: &'static str,
@@ -47,7 +47,7 @@ struct Wording {
     instead: &'static str,
 }
 
-/// What a use does to a run.
+/// How using a `std` feature affects a run, which may depend on the operating system.
 enum Effect {
     Everywhere(&'static str),
     BySystem { on_linux: &'static str, elsewhere: &'static str },
@@ -121,12 +121,12 @@ fn place(found: &StdUse) -> String {
     format!("{}:{}:{}", found.file, found.line, found.column)
 }
 
-/// Returns the uses of each kind that has any.
+/// Groups the uses of `std` by kind.
 fn by_kind() -> Vec<Vec<&'static StdUse>> {
     Vec::from_iter(USES.iter()).chunk_by(|one, other| one.kind == other.kind).map(<[_]>::to_vec).collect()
 }
 
-/// Returns a warning for each kind of use, with all its places. The text is empty if there is nothing to warn of.
+/// Returns one warning for each kind of `std` use, listing its locations, or an empty string if there are none.
 pub(crate) fn std_use_warnings(style: Style) -> String {
     let warning = |uses: Vec<&StdUse>| {
         let Wording { code, title, effect, instead } = wording(uses[0].kind);
@@ -155,7 +155,7 @@ pub(crate) fn std_use_warnings(style: Style) -> String {
     by_kind().into_iter().map(warning).collect()
 }
 
-/// Returns a line for each kind of use, to follow the report of a failure whose cause it may be.
+/// Returns a one-line warning for each kind of `std` use. These follow a failure report, as they may be its cause.
 pub(crate) fn std_use_reminder() -> String {
     let line = |uses: Vec<&StdUse>| {
         let Wording { code, instead, .. } = wording(uses[0].kind);

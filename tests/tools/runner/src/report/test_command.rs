@@ -2,13 +2,13 @@
 
 use crate::run::{Job, own_test, strictness, variable};
 
-/// The package of the lab tests. A plain `cargo test` finds its tests from any folder that students work in.
+/// The package that contains the lab tests. It needs no `-p` flag in any folder that students work in.
 const LABS: &str = "labs";
 
 /// The runs of a test that a command selects.
 #[derive(Clone, Copy)]
 pub(crate) enum Runs<'a> {
-    /// The job's seed. A failure is shrunk, unless that is turned off for this process too.
+    /// The job's seed. The command shrinks a failure, unless this process was started with `LAB_SHRINK=0`.
     Seed,
     /// The job's seed, without shrinking.
     WholeSeed,
@@ -33,7 +33,7 @@ pub(crate) fn test_command(job: Job, runs: Runs<'_>, is_uncaptured: bool) -> Str
     let scenario = job.case.scenario.filter(|_| !matches!(runs, Runs::Saved(_)));
     variables.extend(scenario.map(|number| ("LAB_ONLY", number.to_string())));
     variables.extend(strictness::value(job.strictness).map(|value| ("LAB_STRICT", value.to_owned())));
-    // The filter selects the records that are shown. With a logger of the program's own, it can even change the run.
+    // Preserve `RUST_LOG`, which selects the log records shown. With a student's own logger, it can change the run.
     variables.extend(variable("RUST_LOG").map(|filter| ("RUST_LOG", filter)));
 
     // The test runner names each thread after its test.
@@ -45,8 +45,8 @@ pub(crate) fn test_command(job: Job, runs: Runs<'_>, is_uncaptured: bool) -> Str
     labsim::test_command::cargo_test(&variables, &format!("{package}{name} -- --exact{flag}"))
 }
 
-/// Returns cargo's flags for the `#[test]` called `name`. They name its program if that is known, because the package's
-/// other programs may not compile.
+/// Returns the cargo flags that select the package of the `#[test]` called `name`. They also select its test target if
+/// that is known, because the package's other targets may not compile.
 fn selection(package: &str, name: &str) -> String {
     let flag = format!("--package={package}");
     let of_package = own_test::targets().iter().filter(|target| target.selection.contains(&flag));

@@ -78,20 +78,19 @@ struct Row {
     usage: BTreeMap<String, ResourceUsage>,
     /// The virtual time and the seed of the shortest failed run.
     shortest: Option<(Duration, u64)>,
-    /// The ids of the rules about which the test's runs had warnings.
+    /// The ids of the rules that caused warnings in the test's runs.
     warned_rules: BTreeSet<String>,
     safety: TestSafety,
 }
 
 impl Row {
-    /// Returns how many kinds of resource, such as RPCs or bytes, the test's runs used more of than an economical Raft
-    /// needs.
+    /// Returns the number of resources, such as RPCs or bytes, whose soft limit the test's runs exceeded.
     fn wasted(&self) -> u64 {
         self.usage.values().filter(|usage| is_waste(usage)).count() as u64
     }
 
-    /// Returns the points that the test has earned, in proportion to its seeds that passed. The first element is before
-    /// the deduction for wasted resources, and the second after it.
+    /// Returns the test's points before and after the deduction for wasted resources. Points are proportional to the
+    /// number of seeds that passed.
     fn points(&self, case: TestCase, scoring: Scoring) -> [Points; 2] {
         let known = self.tally.runs - self.tally.unknown;
         if known == 0 {
@@ -132,7 +131,7 @@ pub struct Card {
     /// should reach. The card then reports no goal as missed.
     lacks_goals: bool,
     searches: Vec<PartSearch>,
-    /// The command that runs the harm searches missing from this card, if any command can continue from its results.
+    /// The command that completes this card by running its missing harm searches, if there is such a command.
     pub(crate) settled_by: Option<String>,
 }
 
@@ -168,8 +167,8 @@ impl Card {
         self.lacks_goals = true;
     }
 
-    /// Shortens a run's line for the results file. It removes the coverage goals that earlier runs of the test have
-    /// already reached, and the resource measurements that are no new maximum.
+    /// Shortens a run's line for the results file, by removing the coverage goals that earlier runs of the test have
+    /// already reached and the resource measurements that do not set a new maximum.
     pub fn strip(&self, run: &mut RunLine) {
         let Some(row) = self.rows.get(&run.test) else { return };
         run.sights.retain(|goal| !row.goals.contains(goal));
@@ -213,12 +212,11 @@ impl Card {
         registry.parts.iter().copied().filter_map(of_part).collect()
     }
 
-    /// Adds the result of a search for harm.
     pub(crate) fn add_search(&mut self, search: PartSearch) {
         self.searches.push(search);
     }
 
-    /// Returns what the runs of `part` and its search have shown of its safety. Steps of the handouts do not count.
+    /// Summarizes the safety violations and harm found by the runs and searches of `part`, ignoring handout steps.
     pub(super) fn safety(&self, registry: &Registry, part: Part) -> PartSafety {
         let mut safety = PartSafety::default();
         for (case, row) in self.rows(registry) {
@@ -230,8 +228,8 @@ impl Card {
         safety
     }
 
-    /// Returns the runs at which the searches for harm begin that this card lacks. Only a part that was run with all its
-    /// tests is searched, so that a student who examines a few runs does not wait.
+    /// Returns the starting run of each harm search that this card still needs. A part is searched only if all its
+    /// tests were run, so that a student who examines a few runs does not have to wait for a search.
     pub(crate) fn due_searches(&self, registry: &Registry) -> Vec<Job> {
         let parts = registry.parts.iter().filter(|part| self.has_whole(registry, **part));
         parts.filter_map(|part| self.unsettled(registry, *part)).collect()
@@ -249,7 +247,7 @@ impl Card {
         self.safety(registry, part).unsettled().filter(|_| has_points)
     }
 
-    /// Returns the command that settles the points of `part`, if they are provisional.
+    /// If the score of `part` is provisional, returns the command that runs the missing harm search.
     pub(super) fn settling_command(&self, registry: &Registry, part: Part) -> Option<String> {
         self.unsettled(registry, part)?;
         let own = self.settled_by.clone().filter(|_| self.has_whole(registry, part));

@@ -105,8 +105,8 @@ impl Card {
         .collect()
     }
 
-    /// Returns a note for the card if no Raft published its state to the tests. There is none if all its runs failed, as
-    /// they may have had no time to publish it.
+    /// Returns a note if no Raft server published its view. The note is omitted if every Raft run failed, because the
+    /// runs may have ended before a server could publish.
     pub(super) fn lack_of_views(&self, registry: &Registry) -> Option<String> {
         let has_views = self.rows.values().any(|row| row.goals.contains(&Goal::View));
         let has_passed =

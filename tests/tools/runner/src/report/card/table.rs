@@ -18,7 +18,7 @@ const ROWS_BESIDE_REPORT: usize = 5;
 /// The maximum width of the name column in the short report card. A longer name gets a line of its own.
 const SHORT_NAME_WIDTH_MAX: usize = 44;
 
-/// The width of the column of names in the long card, unless a name is longer.
+/// The minimum width of the name column in the long report card.
 const NAME_WIDTH: usize = 31;
 
 /// A row of the report card's table, for a test, a lab part or the total.

@@ -74,7 +74,8 @@ fn by_harm() -> Scoring {
     Scoring::ByHarm(Weights::default())
 }
 
-/// Returns a card of two seeds of each test of 2A and 2B. In `reelection_2a`, seed 1 breaks a rule and continues.
+/// Returns a card with two seeds of each 2A and 2B test. Seed 1 of `reelection_2a` violates a safety rule and has the
+/// given `continuation`.
 fn card_with(continuation: Option<Continuation>) -> Card {
     let mut card = Card::default();
     for test in Registry::labs().all().filter(|test| ["2a", "2b"].contains(&test.part.name)) {
@@ -101,7 +102,7 @@ fn search(from: &str, harm: Option<Harm>) -> PartSearch {
     }
 }
 
-/// Returns the tenths of 2A and 2B, and the words of the short card.
+/// Returns the scores of 2A and 2B in tenths of a point, and the short card with its whitespace collapsed.
 fn graded(card: &Card) -> (Vec<u64>, String) {
     let text = card.short(&Registry::labs(), by_harm(), Duration::ZERO);
     let tenths = card.points(&Registry::labs(), by_harm()).iter().map(|part| part.tenths).collect();
@@ -168,7 +169,7 @@ fn findings_count_for_their_part_and_the_short_card_says_so() {
     for test in registry.all() {
         (0..100).for_each(|_| card.count(&run(test.name, None, &[])));
     }
-    // Two codes of one rule, and one of another rule.
+    // Two of these warning codes belong to the same rule, so the part is penalized for two rules.
     card.count(&run("reelection_2a", None, &[Code::HeartbeatLate, Code::FirstHeartbeatLate]));
     card.count(&run("many_elections_2a", None, &[Code::HeartbeatLate, Code::WaitUnderLock]));
     card.count(&run("adversary_2b --only 3", Some(Code::TwoLeaders), &[]));
@@ -178,7 +179,7 @@ fn findings_count_for_their_part_and_the_short_card_says_so() {
     alone.count(&run(longest, Some(Code::Panic), &[]));
     let text = alone.short(&registry, by_harm(), Duration::ZERO);
     assert!(text.contains(longest) && text.lines().all(|line| line.len() <= COLUMNS), "{text}");
-    // A strict run that a warning has ended is no safety violation, whatever its exit code is.
+    // A warning that fails a strict run does not count as a safety violation, whatever its exit code.
     card.count(&run("adversary_2d", Some(Code::MatchIndexFalls), &[]));
     let tenths = Vec::from_iter(card.points(&registry, by_harm()).iter().map(|part| part.tenths));
     assert_eq!(tenths, [100, 100, 192, 150, 299, 199, 0, 600, 400]);
