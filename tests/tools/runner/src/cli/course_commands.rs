@@ -10,14 +10,14 @@ use std::process::ExitCode;
 use plumbing::cargo::{self, Program};
 use plumbing::commands::{self, Subcommand};
 
-/// The names and help texts of the maintainers' subcommands `cargo lab bugs` and `cargo lab starter`. The list lacks
-/// the later subcommands, because a longer array would change its type.
+/// The names and help texts of the maintainers' subcommands `cargo lab bugs` and `cargo lab starter`. Newer subcommands
+/// are not listed, because the array's length is part of its public type.
 pub const COURSE_VERBS: [(&str, &str); 2] = [
     ("bugs", "Inject known bugs into the solution and see which tests catch them"),
     ("starter", "Create a student workspace without the solution"),
 ];
 
-/// Returns true if this program implements the subcommand. The guide is linked into `lab`.
+/// Returns true if `lab` itself implements the subcommand. This includes the guide's, since the guide is linked in.
 pub(super) fn is_built_in(command: &Subcommand) -> bool {
     [Program::LAB, Program::GUIDE].contains(&command.program)
 }
@@ -39,14 +39,14 @@ pub(super) fn extended(command: clap::Command, root: Option<&Path>) -> clap::Com
 pub(super) fn forward(root: &Path) -> Option<Result<ExitCode, String>> {
     let words = Vec::from_iter(std::env::args_os().skip(1));
     let verb = words.first()?.to_str()?;
-    // `report` joins the results of sweeps, which are files, and those of `lab grade`, which are folders.
+    // `report` merges sweep results, which are files. Given folders, it is the grader's report on a class instead.
     let is_about_class = verb == "report" && words[1..].iter().any(|word| Path::new(word).is_dir());
     let verb = if is_about_class { "grade" } else { verb };
     let Some(command) = forwarded(root).find(|command| command.name == verb) else {
         let advice = "a starter does not include the grader; use the installed `lab grade` or `lab report` instead";
         return (verb == "grade" && !is_about_class).then(|| Err(advice.to_owned()));
     };
-    // The build may take minutes, so a terminal shows its progress.
+    // The build may take minutes, so show cargo's progress on a terminal.
     let quiet = (!std::io::stderr().is_terminal()).then_some("--quiet");
     Some(command.program.run(cargo::command().arg("run").args(quiet), root, &words).map_err(cargo::unstarted))
 }

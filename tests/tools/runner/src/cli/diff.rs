@@ -151,7 +151,7 @@ impl Side {
         } else {
             title(&(name + remark), run.violation().as_ref())
         };
-        // A seed beside steps that are added to a test means the test without those steps.
+        // If the scenario file adds steps to a test, a seed given as the other run refers to the unmodified test.
         let is_added = run.job.case.file.is_some_and(|file| file.script.test.is_some());
         let test = if is_added { run.job.case.test.name.to_owned() } else { run.job.case.to_string() };
         Ok(Self { test, title, record, is_cut: false })

@@ -44,7 +44,6 @@ impl LogOptions {
         self.log.is_some()
     }
 
-    /// Prints the log, if one is requested.
     pub(super) fn print(&self, record: &Record) -> Result<(), String> {
         let Some(log) = self.log else { return Ok(()) };
         log.print(record, &LogFilter::new(record, &self.server, &self.method, self.time.clone())?)

@@ -26,7 +26,7 @@ impl Explain {
     }
 }
 
-/// The end of the explanation of a safety rule of Raft.
+/// The advice that ends the explanation of a Raft safety rule.
 const HARM_ADVICE: &str = "\nTo see the consequences of a violation, rerun the failing test with --harm.\n";
 
 /// Formats the list of all rules, each with the first paragraph of its description.
@@ -35,7 +35,7 @@ fn list() -> String {
     sections().map(|(rule, text)| format!("{rule:<28} {}\n", first(text))).collect()
 }
 
-/// Returns the codes of this workspace's labs. A built-in code of another lab has no explanation here.
+/// Returns the finding codes that have an explanation, which excludes the codes of labs that are not in this workspace.
 fn codes() -> impl Iterator<Item = CodeDefinition> {
     CodeDefinition::all().filter(|code| !code.reason().is_empty())
 }
@@ -49,7 +49,7 @@ fn explained(words: &[String]) -> Result<String, String> {
             Vec::from_iter(RuleId::all().filter(|rule| is_meant(rule.as_str())).map(|rule| rule_text(rule, true)));
         let alike = Vec::from_iter(codes().filter(|code| is_meant(code.name())).map(code_text));
         let steps = Vec::from_iter(handout_steps().filter(|step| is_meant(step.test.name)).map(step_explanation));
-        // `deadlock` is a code, and `Deadlock` a rule.
+        // An exact code takes precedence over a rule: `deadlock` is a code, and `Deadlock` is a rule.
         match codes().find(|code| code.name() == word) {
             Some(code) => found.push(code_text(code)),
             None if !rules.is_empty() => found.extend(rules),
@@ -76,7 +76,7 @@ fn rule_text(rule: RuleId, offers_harm: bool) -> String {
 
 /// Formats the explanation of an error or warning code: its class (such as `safety`), the reason for it, and its rule.
 fn code_text(code: CodeDefinition) -> String {
-    // A lab's own code may name a rule of Raft's services, but `--harm` rejects such a code.
+    // A lab-specific code may cite one of the Raft rules, but `--harm` rejects such codes.
     let offers_harm = code.code() != Code::Registered;
     let rule = code.rule().map_or(String::new(), |rule| format!("\nRule: {}", rule_text(rule, offers_harm)));
     format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())

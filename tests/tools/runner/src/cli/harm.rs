@@ -18,7 +18,6 @@ use crate::worker;
 pub(super) enum NamedRuns {
     /// Tests, with the seeds that the command line names, or else with the seeds of a graded run.
     Tests(Vec<TestCase>, Option<SeedRange>),
-    /// A saved run.
     File(Job, Box<Saved>),
 }
 
@@ -84,8 +83,8 @@ pub(super) fn show_harm(named: &NamedRuns, registry: &Registry, options: &HarmOp
     Ok(exit_code(violation.or_else(|| search.other_failure.as_ref()?.kind())))
 }
 
-/// Returns the report of the first violation: it repeats the harmful run, or else the first violating run, as a run
-/// that ends at its first violation.
+/// Returns the report of the violation that caused the harm. It repeats the harmful run, or the first violating run if
+/// no harm was found, and stops at the first violation.
 fn cause(search: &HarmSearch, named: &NamedRuns, pool: &mut Pool, shrinks: bool) -> Option<Report> {
     let (job, saved) = match (&search.harmful, named) {
         (Some(harmful), _) => (harmful.run.job, harmful.saved.as_ref()),

@@ -61,7 +61,7 @@ pub(super) struct History {
     open: bool,
 }
 
-/// The table of the choices for `--model`. Each row has the model, its name on the command line, what messages call its
+/// The choices for `--model`. Each row holds the model, its command-line name, the noun that messages use for its
 /// object, and its help text.
 const MODELS: [(Model, &str, &str, &str); 3] = [
     (Model::Register, "register", "a register", "A single value, or one per key: read, write, cas"),
@@ -119,7 +119,7 @@ impl History {
             })
         };
         let codes: Vec<u8> = self.files.iter().map(judge).collect();
-        // The worst result decides.
+        // Exit with the code of the worst result.
         let worst = [super::USAGE, BROKEN, UNKNOWN].into_iter().find(|code| codes.contains(code));
         Ok(ExitCode::from(worst.unwrap_or(LINEARIZABLE)))
     }
@@ -128,7 +128,7 @@ impl History {
     /// of an error.
     fn judge(&self, file: &Path, initial: Option<Arc<str>>, page: Option<&OutputFile>) -> Result<u8, String> {
         let bytes = input::read(file)?;
-        let started = Instant::now(); // Whoever pipes a history may take long.
+        let started = Instant::now(); // The deadline excludes reading, because a pipe may be slow.
         let history = self.read(bytes)?;
         let limits = Limits {
             deadline: started.checked_add(self.deadline),

@@ -111,7 +111,7 @@ impl ReportCommand {
                     .to_owned(),
             );
         }
-        let _ = note_signals(); // Without it, Ctrl-C ends the search with no card.
+        let _ = note_signals(); // If this fails, Ctrl-C exits without printing the card.
         search_parts(card, registry, scoring, &Setting::of(processors()), SearchLimits::default(), self.json, |_| {})
     }
 }

@@ -2,7 +2,7 @@
 
 use course_config::Course;
 
-/// Explains a `name` that selects no test in a workspace with these `parts`.
+/// Returns a hint for a `name` that matches no test in a workspace with these `parts`.
 pub(super) fn hint(name: &str, parts: &[&str], course: &Course) -> Option<String> {
     course.name_hint(&super::workspace().unwrap_or_default(), name, parts, "cargo lab run")
 }
@@ -13,7 +13,7 @@ mod tests {
 
     use super::*;
 
-    /// The parts of the README's starter for MIT's course.
+    /// The parts in the starter that the README creates for MIT's course.
     const MIT_STARTER: &[&str] = &["mr", "1a", "1b", "2a", "2b", "2c", "2d", "rsm", "vkv"];
 
     #[track_caller]

@@ -96,7 +96,7 @@ pub fn main() -> ExitCode {
     main_with(&Registry::labs())
 }
 
-/// Executes the command that `lab` has passed to the program of `test`, one of the student's own tests.
+/// Runs a `lab` command that was forwarded to this test executable, which contains the student's own `test`.
 pub(crate) fn main_in_own_test(test: &'static LabTest) -> ! {
     own_test_commands::swap_output_streams();
     let mut registry = Registry::labs();
@@ -128,8 +128,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     let matches = parser.try_get_matches_from(std::env::args_os().take(1).chain(command_line()));
     let (arguments, matches) = match matches.and_then(|matches| Ok((Arguments::from_arg_matches(&matches)?, matches))) {
         Ok(parsed) => parsed,
-        // Clap suggests the nearest valid flag or verb, prints help on request, and has the exit
-        // code for both.
+        // Clap's error covers both usage errors and `--help`, and provides the exit code for each.
         Err(error) => {
             if let Some(message) = unknown_command::suggestion(&error, registry) {
                 return finish(Err(message));
@@ -164,7 +163,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
         Verb::History(history) => history.execute(),
         Verb::Worker => return worker::serve(registry),
     };
-    // These warnings come last, since they may name the cause of the failure above them.
+    // Print these warnings last, because they may explain the failure reported above them.
     if runs_code && done.is_ok() {
         report::to_stderr(&report::dependency_warnings());
         report::to_stderr(&report::std_use_warnings(Style::for_stderr(false)));
@@ -213,7 +212,7 @@ pub fn workspace() -> Result<PathBuf, String> {
     workspace_around(&here).ok_or_else(|| "this folder is not in a Raftlab workspace; `cd` into one first".to_owned())
 }
 
-/// Prints to standard output. If the reader has closed it, this process ends.
+/// Prints to standard output. Exits the process if writing fails, for example because the pipe was closed.
 pub fn print(text: &str) {
     let mut out = std::io::stdout().lock();
     if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -231,7 +230,7 @@ pub fn processors() -> usize {
     jobs.or_else(|| std::thread::available_parallelism().ok()).map_or(1, usize::from)
 }
 
-/// Makes a progress bar, which is shown if standard error is a terminal.
+/// Creates a progress bar, which is visible only if standard error is a terminal.
 pub fn progress_bar(count: u64) -> ProgressBar {
     if !std::io::stderr().is_terminal() {
         return ProgressBar::hidden();
@@ -246,7 +245,7 @@ pub fn progress_bar(count: u64) -> ProgressBar {
 mod tests {
     use super::*;
 
-    /// The help lists only the commands in the table.
+    /// The help text is built from `plumbing::commands::ALL`, so a command that is missing there would not be listed.
     #[test]
     fn every_visible_command_is_in_the_table() {
         let parser = Arguments::command();

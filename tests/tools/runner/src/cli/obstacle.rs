@@ -14,7 +14,7 @@ use guide::message::Obstacle;
 use crate::report;
 use crate::run::Report;
 
-/// True if the run has failed because it has reached a stub of the skeleton.
+/// True if the run failed because it reached an unimplemented stub in the skeleton code.
 pub(super) fn reached_stub(report: &Report) -> bool {
     report.run.finding().is_some_and(|finding| finding.message().contains(STUB_MARKER))
 }
@@ -58,7 +58,7 @@ pub(super) fn obstacle(report: &Report, registry: &Registry, course: &Course, ro
     Obstacle { headline, steps_passed: steps.len(), place, task, hints, ..obstacle }
 }
 
-/// Returns the line of the heading `## title` in a handout, and the text below it.
+/// Returns the line number of the heading `## title` in a handout, and the text of that section.
 fn section(handout: &str, title: &str) -> Option<(usize, String)> {
     let mut lines = (1..).zip(handout.lines());
     let (line, _) = lines.find(|(_, line)| line.strip_prefix("## ").is_some_and(|own| own.starts_with(title)))?;
@@ -66,7 +66,7 @@ fn section(handout: &str, title: &str) -> Option<(usize, String)> {
     Some((line, text.join("\n").trim().to_owned()))
 }
 
-/// Returns the items of the list in a section. The further lines of an item are indented.
+/// Returns the items of a section's bulleted list, joining each item's indented continuation lines.
 fn items(section: &str) -> Vec<String> {
     section.replace("\n  ", " ").lines().filter_map(|line| line.strip_prefix("- ")).map(str::to_owned).collect()
 }
@@ -126,7 +126,7 @@ mod tests {
 
     #[test]
     fn a_task_fits_the_screen_and_needs_no_table() {
-        /// The rows of an 80 by 24 terminal that the header and the footer leave for a task.
+        /// The number of rows available for a task in an 80 by 24 terminal, between the header and the footer.
         const TASK_LINES_MAX: usize = 14;
 
         for page in HANDOUTS_WITH_STEPS {

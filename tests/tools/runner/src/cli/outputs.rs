@@ -16,7 +16,7 @@ pub(super) const SAVED_RUN: FileKind = FileKind::new("a saved run", |head| {
     let head = decode_lossy(head);
     head.lines().find(|line| !line.is_empty() && !line.starts_with('#')).is_some_and(|it| it.starts_with("labsim run,"))
 });
-/// The second title is that of earlier releases.
+/// An HTML run page, recognized by its title. Earlier releases used the second title.
 const PAGE: FileKind = FileKind::new("a run page", |head| {
     let head = decode_lossy(head);
     ["<title>Raftlab run</title>", "<title>A run of the labs</title>"].iter().any(|title| head.contains(title))
@@ -36,7 +36,7 @@ pub(super) fn page(
         None => {
             let root = workspace().map_err(|_| "no workspace to save the page in; add --html FILE")?;
             let path = root.join(page_of(name));
-            // If this fails, so does the check below.
+            // If the folder cannot be created, `OutputFile::new` reports the error.
             let _ = path.parent().map(std::fs::create_dir_all);
             path
         }
@@ -46,7 +46,7 @@ pub(super) fn page(
 
 /// Shows a page in the user's browser.
 pub(super) fn show(page: &OutputFile) {
-    // The library's error is a debug dump of the launcher and its exit status.
+    // The library's error is only a debug dump of the launcher and its exit status, so it is not printed.
     if open::that_detached(page.path()).is_err() {
         eprintln!("note: could not start a browser; open {} manually", page.path().display());
     }

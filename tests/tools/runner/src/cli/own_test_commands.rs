@@ -1,4 +1,4 @@
-//! Passes a command that names one of the student's own tests to that test's program. See `run/own_test.rs`.
+//! Forwards a command that names one of the student's own tests to that test's executable. See `run/own_test.rs`.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -15,10 +15,10 @@ use crate::debug::{latest_failure, launch};
 use crate::run::own_test::{self, FIND, OwnTest};
 use crate::run::parse_seed;
 
-/// How much of a file is searched for the name of its test.
+/// How many bytes at the start of a file are searched for a test name.
 const HEAD_BYTES: u64 = 16 << 10;
 
-/// Runs the command in the program of the student's test that it names. Returns `None` if it names no such test.
+/// If the command names one of the student's own tests, runs it in that test's executable. Otherwise returns `None`.
 pub(super) fn forward(root: &Path, command: &ArgMatches, registry: &Registry) -> Result<Option<ExitCode>, String> {
     let mut names = mentioned_names(root, command, registry);
     names.retain(|name| registry.find(name).is_none() && parse_seed(name).is_err());
@@ -27,7 +27,7 @@ pub(super) fn forward(root: &Path, command: &ArgMatches, registry: &Registry) ->
     for name in names {
         for target in own_test::targets().iter().filter(|target| target.may_define_lab_test(&name)) {
             if cfg!(windows) {
-                guide::move_running_program_aside(); // Cargo builds `lab` together with the tests of its package.
+                guide::move_running_program_aside(); // Cargo may relink the running `lab` with the tests.
             }
             let program = launch::build(root, Some(&target.selection), &[])?;
             let Some(function) = function_of(&program, &name) else { continue };
@@ -70,7 +70,7 @@ fn tests_in(file: &Path) -> Vec<String> {
 
 /// Asks a test program which `#[test]` runs the lab test `name`.
 fn function_of(program: &Path, name: &str) -> Option<String> {
-    // The function is usually named after its lab test, and then no other function needs to be called.
+    // The function is usually named after its lab test, so try that name first to avoid running other tests.
     [[name, "--include-ignored"], ["", "--quiet"], ["", "--ignored"]].into_iter().find_map(|arguments| {
         let output = Command::new(program).args(arguments).env(FIND, name).output().ok()?;
         let answer = String::from_utf8_lossy(&output.stderr);
@@ -78,8 +78,8 @@ fn function_of(program: &Path, name: &str) -> Option<String> {
     })
 }
 
-/// Exchanges standard output and standard error. They are exchanged while a test program starts, so that the harness's
-/// "running 1 test" does not end up in JSON output. This does nothing on Windows.
+/// Swaps standard output and standard error. They stay swapped while a test executable starts, so that the harness's
+/// "running 1 test" line does not end up in JSON output. This does nothing on Windows.
 pub(super) fn swap_output_streams() {
     #[cfg(unix)]
     if let Ok(stdout) = rustix::io::dup(std::io::stdout()) {

@@ -9,7 +9,7 @@ use super::progress::Progress;
 use crate::report::Card;
 use crate::run::{HarmSearch, HarmSearcher, PartSearch, Pool, Setting, interrupted};
 
-/// The limits of the searches for harm of one command.
+/// The limits on the harm searches that one command runs.
 #[derive(Clone, Copy, Default)]
 pub(super) struct SearchLimits {
     /// The budget of each search in simulator operations, if the command line overrides the course's budget.
@@ -18,8 +18,8 @@ pub(super) struct SearchLimits {
     pub(super) deadline: Option<Instant>,
 }
 
-/// Runs the searches that the points on `card` depend on, and adds their results to the card. `store` gets each result
-/// that settles a part. `is_quiet` turns off the lines that show progress in a pipe.
+/// Runs the harm searches that the scores on `card` depend on, and adds their results to the card. `store` is called
+/// for each complete search. `is_quiet` suppresses the progress lines that are printed when there is no terminal.
 ///
 /// # Errors
 ///

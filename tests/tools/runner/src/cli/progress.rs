@@ -8,7 +8,7 @@ use indicatif::ProgressBar;
 
 use super::progress_bar;
 
-/// The time between two lines of progress, where there is no terminal.
+/// The interval between progress lines when standard error is not a terminal.
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The progress of one stage of a command, on standard error.
@@ -20,19 +20,18 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Begins to show the progress of `count` units of work. If `is_quiet` is true, a pipe gets no lines.
+    /// Starts showing the progress of `count` units of work. If `is_quiet` is true, no progress lines are printed.
     pub(super) fn new(count: u64, is_quiet: bool) -> Self {
         let bar = progress_bar(count);
         let last_line = Cell::new((bar.is_hidden() && !is_quiet).then(Instant::now));
         Self { bar, last_line }
     }
 
-    /// Shows nothing.
     pub(super) fn hidden() -> Self {
         Self { bar: ProgressBar::hidden(), last_line: Cell::new(None) }
     }
 
-    /// Says what begins now: beside the bar, or in a line.
+    /// Announces a new activity, next to the progress bar or on a line of its own.
     pub(super) fn announce(&self, text: &str) {
         self.bar.set_message(text.to_owned());
         if self.last_line.get().is_some() {
@@ -40,7 +39,7 @@ impl Progress {
         }
     }
 
-    /// Prints the line that `text` returns, if there is no bar and the last line is some seconds old.
+    /// Prints the result of `text` as a progress line, if such lines are enabled and `LINE_INTERVAL` has passed.
     pub(super) fn remind(&self, text: impl FnOnce() -> String) {
         if self.last_line.get().is_some_and(|last| last.elapsed() >= LINE_INTERVAL) {
             eprintln!("{}", text());

@@ -110,7 +110,7 @@ impl Replay {
         let path = Path::new(&self.run.what);
         let recorded = read_record(path);
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
-        // A page that only names an error replaces no file.
+        // Never overwrite an existing file with an error page.
         let html = page(self.html, self.open, &name, &[path])?;
         if let Some(html) = html.filter(|html| recorded.is_ok() || !html.path().exists()) {
             html.write(|to| match &recorded {
@@ -132,7 +132,7 @@ impl Why {
         if self.call.is_none() && self.server.is_none() {
             return Err("pass --call NUMBER to explain an RPC, or --server and --field to trace a field".to_owned());
         }
-        // The numbers of calls are those in the file, whose seed may now give another run.
+        // Read the call from the file. Rerunning its seed in this build might number the calls differently.
         if let Some(call) = self.call.filter(|_| self.run.is_record()) {
             let recorded = read_record(Path::new(&self.run.what))?;
             print(&story::explain_call(&recorded.record, call)?);
@@ -176,7 +176,7 @@ fn field_changes(record: &Record, servers: usize, server: &str, field: &str) -> 
     Ok(lines.iter().map(|line| format!("{line}\n")).collect())
 }
 
-/// Returns a record with only the lines that the program has printed, and its records of the `log` crate.
+/// Returns a copy of `record` that contains only the program's printed lines and `log` messages.
 fn own_output(record: &Record) -> Record {
     let is_own = |topic: &str| topic == labsim::note::PRINTED || logger::is_topic_of_record(topic);
     let mut own = record.clone();

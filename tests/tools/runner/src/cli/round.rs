@@ -30,9 +30,9 @@ use crate::run::{
     FailFast, Job, Jobs, Pool, Report, Run, Saved, SeedRange, Setting, TestCase, VariationBudget, sources, strictness,
 };
 
-/// How many seeds a sample has of each step. It has one seed of each graded test.
+/// The number of seeds for each handout step at `Depth::Sample`. Each graded test gets one seed at that depth.
 const SAMPLED_STEP_SEEDS: u64 = 2;
-/// How often a round says how many runs have passed.
+/// The interval between messages that report how many runs have passed.
 const ACTIVITY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Run the tests of one round of `watch` or `next` (internal)
@@ -57,7 +57,7 @@ impl Round {
             send(&Message::Stale(difference.paths()));
             return Ok(ExitCode::from(USAGE));
         }
-        // The input ends when the process that has started this round does.
+        // Exit when standard input closes, which means that the parent process has ended.
         std::thread::spawn(|| {
             let _ = std::io::stdin().read_to_end(&mut Vec::new());
             std::process::exit(USAGE.into());
@@ -95,7 +95,7 @@ impl Round {
 }
 
 fn stage(course: &Course, name: &str, strictness: Strictness) -> Stage {
-    // A part needs only parts above it, so one pass upwards finds all of them.
+    // A part depends only on parts listed before it, so one reverse pass finds all transitive dependencies.
     let (mut used, mut crates) = (vec![name.to_owned()], Vec::new());
     for part in course.parts.iter().rev() {
         if used.contains(&part.name) {
@@ -124,19 +124,19 @@ struct Tests<'a> {
     /// The runs that the student has saved, which `cargo lab run` replays too.
     saved: Vec<Saved>,
     pool: Pool,
-    /// What to show in place of the last failure, if the current graded run takes a while.
+    /// The status that replaces the previous failure on the screen if grading takes longer than `ACTIVITY_INTERVAL`.
     grading: Option<Standing>,
     /// The violations that the student has skipped, keyed by part name.
     skipped_violations: BTreeMap<&'static str, Vec<SkippedViolation>>,
-    /// The skipped violations that runs have encountered since the route last asked for them.
+    /// The skipped violations that runs have encountered since the last call to `take_skipped_violations`.
     encountered_skips: Vec<SkippedViolation>,
     /// The response to show if the student has asked this round to skip a failure.
     answer: Option<String>,
-    /// The first warning in a step that has passed.
+    /// The first warning from a handout step that passed.
     step_warning: Option<StepWarning>,
 }
 
-/// A warning in a passing run of a step. The graded tests may report it too, but only after the part's last task.
+/// A warning from a passing handout step. The graded tests may report it too, but they run only after the last step.
 struct StepWarning {
     code: CodeDefinition,
     job: Job,
@@ -200,7 +200,7 @@ impl Tests<'_> {
             later = report.run.failure().is_some().then_some(report);
             ControlFlow::Break(())
         };
-        // Without a worker, the first report is still true.
+        // If no worker starts, fall back to the original report.
         let _ = self.pool.sweep(&jobs, &mut FailFast::default(), |_, _| {}, keep);
         later.unwrap_or(failing)
     }
@@ -242,7 +242,7 @@ impl Tests<'_> {
         let fault = self.pool.sweep(&jobs, &mut FailFast::default(), |_, _| {}, each).err();
         let unknown = last.as_ref().filter(|last| last.run.is_unknown()).map(|last| last.run.remarks.join("\n"));
         if let Some(fault) = fault.or(unknown) {
-            // Neither a pass nor a failure may be remembered.
+            // Exit without a verdict, so that the guide records neither a pass nor a failure.
             eprintln!("error: {fault}\nthis is a problem with the test framework or this machine; try again");
             std::process::exit(USAGE.into());
         }
@@ -259,7 +259,7 @@ impl Tests<'_> {
     }
 }
 
-/// Keeps one warning of each code, and prefers a warning that has a place.
+/// Adds `warning` to `kept`, which holds one warning per code. A warning with a source location is preferred.
 fn add_warning(kept: &mut Vec<Finding>, warning: &Finding) {
     match kept.iter_mut().find(|known| known.definition() == warning.definition()) {
         Some(known) if known.place.is_none() && warning.place.is_some() => *known = warning.clone(),
@@ -268,7 +268,7 @@ fn add_warning(kept: &mut Vec<Finding>, warning: &Finding) {
     }
 }
 
-/// Says what was seen and where, and why that matters. The whole sentence is needed, since its end often names the fix.
+/// Formats a warning with its location and rationale. It uses the full message, whose end often suggests the fix.
 fn warning_line(warning: &Finding) -> String {
     let place = warning.place.as_ref().map_or(String::new(), |place| format!(" at {place}"));
     let guess = warning.guess.as_ref().map_or(String::new(), |guess| format!(" Guess: {guess}."));
@@ -287,8 +287,8 @@ fn failed(report: Report) -> Failed<Box<Report>> {
 impl Examiner for Tests<'_> {
     type Run = Box<Report>;
 
-    /// A bonus has no stubs, so it is begun if `cargo lab run` runs it. Any other part is begun if its first step
-    /// passes, or its first test reaches no stub.
+    /// A bonus part has no stubs, so it counts as started if its tests run by default. Any other part counts as started
+    /// if its first step passes, or if its first test does not reach a stub.
     fn is_begun(&mut self, stage: &Stage) -> bool {
         let graded = self.graded(stage);
         if stage.is_bonus {
@@ -296,7 +296,7 @@ impl Examiner for Tests<'_> {
         }
         let steps = self.steps(stage);
         let mut run = |test: Option<&&'static LabTest>| test.map(|test| self.run("the tests", vec![(*test, 0)]));
-        // A first step may fail without reaching a stub, if it only looks at constants.
+        // Check a graded test too, because a first step that only inspects constants can fail without reaching a stub.
         matches!(run(steps.first()), Some(Ok(_)))
             || !matches!(run(graded.first()), Some(Err(failed)) if reached_stub(&failed.run))
     }
@@ -373,7 +373,7 @@ impl Examiner for Tests<'_> {
         let Some(failed) = failed.as_deref().filter(|failed| failed.saved.is_none()) else {
             return show(failed.as_deref());
         };
-        // Shrinking the run of a graded test may take seconds, so the whole run is shown meanwhile.
+        // Shrinking a graded test's run may take seconds, so show the unshrunk run in the meantime.
         if failed.run.job.case.test.handout_step().is_none() {
             show(Some(failed));
         }

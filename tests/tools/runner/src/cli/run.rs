@@ -32,7 +32,7 @@ const REAL_SEEDS: SeedRange = SeedRange { first: 0, end: 1 };
 #[derive(Clone, Copy)]
 enum Seeds {
     Range(SeedRange),
-    /// Each test gets as many seeds as in a graded run, from this seed on.
+    /// Runs each test with its default number of seeds, starting from this seed.
     From(u64),
 }
 
@@ -128,13 +128,13 @@ impl RunCommand {
         if !sources::has_raft() && workspace().is_err() {
             eprintln!("note: this folder contains no Raft source code; testing the Raft built into this program");
         }
-        // This comes before there is a record: a sweep that is stopped prints how to continue.
+        // Handle signals before creating the results file, so that an interrupted sweep can print how to resume it.
         if !self.debug
             && let Err(error) = note_signals()
         {
             eprintln!("note: Ctrl-C will exit immediately without printing a report card: {error}");
         }
-        logger::install(); // This warns about an invalid `RUST_LOG`, which a worker cannot do.
+        logger::install(); // Warn about an invalid `RUST_LOG` here, because a worker's warning is not shown.
         let of_files = Setting { limits: self.limits(), ..Setting::of(usize::from(!self.debug)) };
         let style = Style::for_stdout(self.verbose);
         if self.strict.harm {
@@ -154,7 +154,7 @@ impl RunCommand {
             self.rest(word, registry)?
         } else if let Some(word) = &self.failed {
             let plan = failed(word, self.strict, registry)?;
-            // No record says which of the saved runs failed.
+            // Results files do not record which saved runs failed, so replay all of them.
             saved = run_saved(&Vec::from_iter(registry.all().map(TestCase::whole)), registry, plan.strictness, &replay);
             if plan.runs.jobs(registry, plan.strictness).is_empty() {
                 if let Some(code) = saved.code() {
@@ -196,8 +196,8 @@ impl RunCommand {
         Ok(sweep.carry_out(registry, options, saved))
     }
 
-    /// Returns true if the arguments of `lab run` name saved runs (`.run` files), and false if they name tests. Fails
-    /// if files are mixed with tests, or with flags that select seeds or a mode. No test's name has a dot or a slash.
+    /// Returns true if the arguments name saved runs (`.run` files), and false if they name tests. Fails if files are
+    /// mixed with tests, or with flags that select seeds or a mode. Test names never contain a dot or a slash.
     fn has_files(&self) -> Result<bool, String> {
         let is_file = |word: &&String| {
             let path = Path::new(word);
@@ -341,8 +341,8 @@ fn failed(word: &str, strict: StrictFlag, registry: &Registry) -> Result<SweepPl
     Ok(plan)
 }
 
-/// Returns a hash that identifies the code under test, so that results of different builds are not mixed. It is of the
-/// sources, or of the executable if `registry` has tests other than the labs' own.
+/// Returns a hash that identifies the code under test, so that results from different builds are not mixed. It hashes
+/// the sources, or the executable if `registry` contains tests that are not part of the labs.
 pub(super) fn digest(registry: &Registry) -> String {
     let is_of_labs = registry.all().all(|test| suites::find(test.name).is_some());
     if is_of_labs { sources::digest().to_owned() } else { sources::digest_of_program() }
@@ -352,7 +352,7 @@ pub(super) fn digest(registry: &Registry) -> String {
 fn begin(mut plan: SweepPlan, registry: &Registry) -> Sweep {
     plan.scenarios = plan.runs.scenario_digests(registry);
     let jobs = plan.runs.jobs(registry, plan.strictness);
-    // Outside a workspace there is no place for it.
+    // Results are not saved outside a workspace.
     let record = SweepStore::here().ok().and_then(|store| match store.begin(&plan) {
         Ok(record) => Some(record),
         Err(why) => {
@@ -366,7 +366,7 @@ fn begin(mut plan: SweepPlan, registry: &Registry) -> Sweep {
 }
 
 /// Returns the path of the results file that `--resume` or `--failed` refers to. `word` is its number or path, or empty
-/// for the latest. The search for the latest skips a file with a single run if nothing in it is left to do.
+/// for the latest sweep. In that case, a single-run sweep is ignored if it has nothing to resume or repeat.
 pub(super) fn earlier_sweep(word: &str, repeats_failures: bool, registry: &Registry) -> Result<PathBuf, String> {
     let store = SweepStore::here()?;
     if !word.is_empty() {

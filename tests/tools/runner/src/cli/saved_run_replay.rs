@@ -48,8 +48,8 @@ impl SavedResults {
         self.failures.iter().flat_map(|(_, line)| [line, "\n"]).collect()
     }
 
-    /// Replays one saved run (a `.run` file), and records its failure, if any. The callback `say` gets the run's
-    /// report, and either prints it or hands it back to be printed later.
+    /// Replays one saved run and records its failure, if any. The callback `say` receives the run's report, and either
+    /// prints it or returns it to be printed later.
     fn run(
         &mut self,
         job: Job,
@@ -144,7 +144,7 @@ pub(super) fn run_saved(
         }
         None
     };
-    // The run of a scenario file has no test of its own, so it is replayed with the tests of its lab part.
+    // A saved run of a scenario file is replayed whenever a whole test of the same lab part is selected.
     let is_of_part = |job: Job, case: &TestCase| {
         job.case.file.is_some() && case.is_whole() && job.case.test.part.name == case.test.part.name
     };

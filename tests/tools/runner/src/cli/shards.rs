@@ -6,29 +6,29 @@ use course_config::Shard;
 
 use crate::report::ShardLabel;
 
-/// The shards that were found in the files of `lab report`.
+/// The shards found in the files passed to `lab report`, grouped by sweep checksum and shard count.
 #[derive(Default)]
 pub(super) struct ShardList(BTreeMap<(u32, u32), BTreeMap<Shard, Vec<Occurrence>>>);
 
-/// One file that has runs of a shard.
+/// A file that contains runs of a shard.
 struct Occurrence {
     file: String,
     is_complete: bool,
 }
 
 impl ShardList {
-    /// Notes that `file` has `runs` runs of a shard.
+    /// Records that `file` contains `runs` runs of the shard `label`.
     pub(super) fn add(&mut self, file: &str, label: ShardLabel, runs: u64) {
         let of_sweep = self.0.entry((label.sweep, label.shard.count)).or_default();
         let occurrence = Occurrence { file: file.to_owned(), is_complete: runs >= label.planned };
         of_sweep.entry(label.shard).or_default().push(occurrence);
     }
 
-    /// Prints a warning for each shard that is there twice.
+    /// Checks that every shard is present and complete, and prints a warning for each duplicate.
     ///
     /// # Errors
     ///
-    /// If a shard is missing, or was stopped before its end.
+    /// If a shard is missing or was interrupted.
     pub(super) fn check(&self) -> Result<(), String> {
         let mut faults = Vec::new();
         for found in self.0.values() {

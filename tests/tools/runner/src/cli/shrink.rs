@@ -151,7 +151,7 @@ fn stopped_or(error: &str) -> Result<ExitCode, String> {
     Ok(ExitCode::from(code))
 }
 
-/// Checks the output path before shrinking begins. It may be the input, since [`keep_former`] keeps a copy of that.
+/// Checks the output path before shrinking begins. It may be the input file, because [`keep_former`] backs that up.
 fn output_file(path: &Path) -> Result<OutputFile, String> {
     if path.is_dir() || path.file_name().is_none() || path.to_string_lossy().ends_with(std::path::is_separator) {
         return Err(format!("-o requires a file name, such as {}", path.join("mine.run").display()));
@@ -161,12 +161,12 @@ fn output_file(path: &Path) -> Result<OutputFile, String> {
     {
         return Err(format!("a saved run is replayed only if its name ends in .run; use -o {}.run", path.display()));
     }
-    // If this fails, so does the check below.
+    // If the folder cannot be created, `OutputFile::new` reports the error.
     let _ = path.parent().map(std::fs::create_dir_all);
     OutputFile::new(path.to_owned(), SAVED_RUN, &[])
 }
 
-/// Copies the saved run at `path` to an `.oldN` file before another replaces it, since it may have taken long to find.
+/// Backs up the saved run at `path` to an `.oldN` file before `new` replaces it, as it may have been hard to find.
 fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
     let is_filled = path.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
     if is_filled && !RunFile::read(path).is_ok_and(|former| former.hash == new.hash) {

@@ -13,7 +13,7 @@ use guide::message::RunName;
 
 use crate::run::{Continuation, HarmSearch, HarmSearcher, Job, Pool, Report, Run};
 
-/// The search for the harm of a step has this share of a part's budget, since it has only that step to try.
+/// A harm search for a handout step gets the part's budget divided by this number, because it tries only that step.
 const STEP_BUDGET_DIVISOR: u64 = 10;
 
 /// The response to a student's request to skip a failing run.
@@ -28,7 +28,7 @@ fn scope_of(job: Job) -> Scope {
     if job.case.test.handout_step().is_some() { Scope::Steps } else { Scope::Tests }
 }
 
-/// Returns the entry of `list`, which is that of the run's part, that covers the failure of `run`.
+/// Returns the skipped violation that matches the failure of `run`. `list` holds the skips for the run's part.
 pub(super) fn covering<'a>(list: &'a [SkippedViolation], run: &Run) -> Option<&'a SkippedViolation> {
     let finding = run.finding().filter(|finding| Continuation::can_follow(finding))?;
     list.iter().find(|entry| entry.code == finding.definition().name() && entry.scope == scope_of(run.job))

@@ -24,8 +24,8 @@ impl StrictFlag {
         self.or_recorded(Strictness::Lenient)
     }
 
-    /// Returns which warnings count as failures when an earlier run is repeated. The flags have priority. Next
-    /// comes `recorded`, the setting of the earlier run, unless that is lenient, and last the variable `LAB_STRICT`.
+    /// Returns the strictness for repeating an earlier run. The flags take precedence, followed by that run's
+    /// `recorded` setting unless it is lenient, and finally `LAB_STRICT`.
     pub(super) fn or_recorded(self, recorded: Strictness) -> Result<Strictness, String> {
         let recorded = Some(recorded).filter(|recorded| *recorded != Strictness::Lenient);
         self.strict

@@ -25,7 +25,7 @@ use crate::worker;
 use grading::check::Kind;
 use grading::suites::{Registry, Scoring};
 
-/// The time after the start of `lab run` during which its progress bar stays at zero, and no failing run is announced.
+/// For this long after a sweep starts, its progress bar stays at zero and no failure is announced.
 const BAR_AFTER: Duration = Duration::from_secs(1);
 
 /// A sweep (a batch of runs of tests under many seeds) that is about to begin or to resume.
@@ -67,7 +67,7 @@ impl SweepOptions {
         if mode != Mode::Simulated || self.debug || failed.saved.is_some() {
             return failed;
         }
-        // A stub gets no report.
+        // A run that reached a stub gets only a short notice, so do not announce a report.
         if !reached_stub(&failed) {
             bar.suspend(|| eprint!("{}", report::preparation_notice(&failed.run)));
         }
@@ -85,17 +85,17 @@ impl SweepOptions {
     }
 }
 
-/// What the runs of a sweep leave for its end, besides their results.
+/// The state, other than results, that is collected during a sweep for its final output.
 #[derive(Default)]
 struct Aftermath {
     dedup: ReportDeduplicator,
-    /// The remarks of the runs, which stand above the short card.
+    /// The runs' remarks, which are printed above the short report card.
     remarks: String,
     /// The number of runs that were not executed.
     missing: u64,
     /// The reason why some runs were not executed, if the tests or the machine are at fault.
     fault: Option<String>,
-    /// True if a run in this process has damaged it.
+    /// True if a run executed in this process (`--debug`) and damaged it, so that the process must exit.
     must_exit: bool,
 }
 
@@ -151,7 +151,7 @@ impl Sweep {
         self.exit_code(&after, &saved)
     }
 
-    /// Returns true for a sweep of a single run, whose output is shown as it comes.
+    /// Returns true if the sweep consists of a single run, whose output is then shown as it is printed.
     fn shows_output(&self) -> bool {
         self.jobs.len() == 1 && self.results.card.total().runs == 0
     }
@@ -169,7 +169,7 @@ impl Sweep {
         let mut reported = BTreeSet::new();
         let mut owes_first_error = !json && !style.is_verbose;
 
-        // The current run of each worker: if a sweep is killed, these are on the screen.
+        // Show each worker's current run beside the progress bar, so that it stays visible if the sweep is killed.
         let mut at_work = BTreeMap::new();
         let begins = |worker: usize, job: Job| {
             if shows_output || debug {
@@ -181,7 +181,7 @@ impl Sweep {
         };
         let each = |result: Report| {
             let run = &result.run;
-            // In this process a run may be the last one, if the program has damaged the process.
+            // With `--debug`, runs share this process, so the sweep must stop if one of them damages it.
             after.must_exit |= debug && run.process.must_exit();
             let mut summary = RunSummary::from(run);
             let mut text = String::new();
@@ -200,7 +200,7 @@ impl Sweep {
             card.strip(&mut summary.line);
             add(record, &summary.whole());
             card.count(&summary);
-            // The report of each test's first failed run is printed as soon as that run is known.
+            // With `--verbose`, report each test's first failure immediately.
             if !json && style.is_verbose && run.failure().is_some() && reported.insert(summary.test.clone()) {
                 let report = options.investigate(result.clone(), plan.mode, bar);
                 latest_failure::record(&report);
@@ -220,7 +220,7 @@ impl Sweep {
             if begun.elapsed() > BAR_AFTER {
                 bar.set_position(card.total().runs);
             }
-            // A sweep that soon ends has its report early enough.
+            // Announce the first error early only if the final report is not about to follow.
             let is_long = begun.elapsed() > BAR_AFTER && card.total().runs < all_runs;
             if is_long
                 && owes_first_error
@@ -235,8 +235,8 @@ impl Sweep {
         };
         let setting = Setting { workers, mode: plan.mode, limits, shows_output, program: None };
         let mut pool = if debug { Pool::in_process(&setting, worker::execute) } else { Pool::new(&setting) };
-        // Programs that read the lines of `--json` find the runs of each test together. So does the check of determinism,
-        // which compares a process that has just run the test with a process that has not.
+        // Keep each test's runs together for programs that read `--json`, and for `--check-determinism`, which
+        // compares a process that has just run the test with one that has not.
         if !json && plan.mode != Mode::Twice {
             *jobs = jobs.likeliest_first();
         }

@@ -7,7 +7,7 @@ use crate::run::{ScenarioFile, TestCase};
 use course_config::Course;
 use grading::suites::{LabTest, Registry};
 
-/// The least similarity (1 means equal) that a name needs to be suggested for a mistyped word.
+/// The minimum similarity, from 0 to 1, at which a name is suggested for a mistyped word.
 const ALIKE: f64 = 0.5;
 
 /// Returns the tests that the command-line arguments `words` name. With `--only`, they must name a single test, which
@@ -26,7 +26,7 @@ pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u
         let files = paths.iter().map(|path| ScenarioFile::read(registry, path).map(TestCase::of_file));
         return tests.into_iter().map(Ok).chain(files).collect();
     }
-    // A recorded run names its scenario together with its test.
+    // Event files store a test and its scenario as one word, such as `adversary_2b --only 3`.
     if let ([word], None) = (words, only)
         && let Some(case) = TestCase::find(registry, word)
     {
@@ -40,9 +40,9 @@ pub(super) fn select_cases(registry: &Registry, words: &[String], only: Option<u
     }
 }
 
-/// Returns the tests that the command-line arguments `words` name, in registry order. Without arguments, returns all
-/// but the bonus tests that the student has not begun. A word matches as a substring only if it is neither a lab part
-/// nor an exact name, and it matches a step of a handout only if it matches no graded test.
+/// Returns the tests that the command-line arguments `words` name, in registry order. Without arguments, returns the
+/// tests that run by default. A word matches as a substring only if it is neither a lab part nor an exact name, and it
+/// matches a handout step only if it matches no graded test.
 fn select(registry: &Registry, words: &[String]) -> Result<Vec<&'static LabTest>, String> {
     if words.is_empty() {
         return Ok(registry.all().filter(|test| test.is_expected()).collect());
@@ -108,7 +108,7 @@ fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     }
     let names = parts.iter().copied().chain(registry.with_steps().map(|test| test.name));
     let names = names.map(|name| (name.to_owned(), name));
-    // A test also counts as similar if its name is given without the part.
+    // Also compare the word with each test's name without its part suffix, such as `reelection`.
     let bare = |name: &str, part| name.trim_end_matches(part).trim_end_matches('_').to_owned();
     let bare = registry.all().map(|test| (bare(test.name, test.part.name), test.name));
     let hint = suggestion(lower, names.chain(bare));

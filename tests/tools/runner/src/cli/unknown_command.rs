@@ -8,7 +8,7 @@ use super::command_line;
 use crate::run::ScenarioFile;
 use crate::run::sources::quoted;
 
-/// Returns the message to print in place of `error`, if that is about a command whose meaning is clear.
+/// If `error` is about an unknown command whose intent is clear, returns a message to print instead.
 pub(super) fn suggestion(error: &clap::Error, registry: &Registry) -> Option<String> {
     if error.kind() != ErrorKind::InvalidSubcommand {
         return None;

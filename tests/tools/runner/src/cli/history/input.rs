@@ -10,7 +10,7 @@ const BYTES_MAX: u64 = 1 << 30;
 /// The file name that stands for standard input.
 const STANDARD: &str = "-";
 
-/// Returns the name of an input for a message.
+/// Returns the name to display for an input in messages.
 pub(super) fn name(path: &Path) -> String {
     if path == Path::new(STANDARD) { "standard input".to_owned() } else { path.display().to_string() }
 }

@@ -30,9 +30,9 @@ use grading::check::{Class, Kind};
 use grading::suites::{Registry, points_digest};
 use grading::watch::Strictness;
 
-/// The version of the results file's format. It rises when an older program would misread what a newer one writes.
+/// The version of the results file format. Increment it if an older release would misread the new files.
 const VERSION: u32 = 3;
-/// The first version whose runs have their coverage goals.
+/// The first format version that records each run's coverage goals.
 const VERSION_WITH_GOALS: u32 = 2;
 /// The maximum length of a line in a results file. It is large because the plan for `--failed` lists each seed.
 const LINE_BYTES_MAX: u64 = 64 << 20;
@@ -43,22 +43,22 @@ const PREAMBLE_LINES_MAX: u64 = 1000;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct SweepPlan {
     version: u32,
-    /// A digest of the program's sources. With other sources, the same seeds lead to different runs.
+    /// A digest of the program's sources. If the sources change, the same seeds produce different runs.
     pub(super) sources: String,
     /// A digest of the course's points and scoring weights when the runs began.
     course: Option<String>,
     pub(super) mode: Mode,
     #[serde(default)]
     pub(super) strictness: Strictness,
-    /// True if this plan is for `lab run --failed`, so that all of its runs have failed before. If the command is
-    /// interrupted, those that it has not repeated still count as failed.
+    /// True if this plan is for `lab run --failed`, so all its runs failed before. If the command is interrupted, the
+    /// runs that it has not repeated still count as failed.
     #[serde(default)]
     pub(super) have_failed: bool,
     pub(super) runs: RunSet,
-    /// A checksum of each scenario file in `runs`. With other lines, the same seeds lead to different runs.
+    /// A checksum of each scenario file in `runs`. If a file changes, the same seeds produce different runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) scenarios: Vec<u32>,
-    /// Which share of a larger sweep `runs` is, with `--shard`.
+    /// With `--shard`, identifies which shard of the larger sweep `runs` is.
     #[serde(flatten)]
     pub(super) shard: Option<ShardLabel>,
 }
@@ -85,14 +85,14 @@ impl SweepPlan {
         serde_json::from_slice(&line).ok()
     }
 
-    /// Returns true if this sweep runs the harm searches that its points depend on. A shard lacks the first violation
-    /// of the whole sweep, `--failed` lacks the runs that passed, and no seed repeats a run on OS threads.
+    /// Returns true if this sweep runs its own harm searches. A shard does not, since it may lack the sweep's first
+    /// violation. Neither does `--failed`, which lacks the passing runs, nor `--real`, whose runs are not reproducible.
     pub(super) fn runs_searches(&self) -> bool {
         self.shard.is_none() && !self.have_failed && self.mode != Mode::Real
     }
 
-    /// Returns true if the user has asked for exactly one run, as is done to examine a failure. A `--failed` that
-    /// repeats only one run does not count.
+    /// Returns true if the user asked for exactly one run, typically to examine a failure. A shard or a `--failed`
+    /// sweep does not count, even if it has only one run.
     fn is_single(&self) -> bool {
         self.runs.len() == 1 && !self.have_failed && self.shard.is_none()
     }
@@ -142,19 +142,18 @@ struct SummaryLine {
     shard: Option<ShardLabel>,
 }
 
-/// A part in the summary line, with only its search for harm.
+/// A lab part in the summary line. Only the result of its harm search is read.
 #[derive(Deserialize)]
 struct PartLine {
     search: Option<PartSearch>,
 }
 
-/// The line of a results file that has a search for harm.
+/// A line of a results file that stores the result of a harm search.
 #[derive(Serialize, Deserialize)]
 struct SearchLine {
     search: PartSearch,
 }
 
-/// Formats a search for harm as a line of a results file.
 pub(super) fn search_line(search: &PartSearch) -> String {
     serde_json::to_string(&SearchLine { search: search.clone() }).expect("names and numbers are valid JSON")
 }
@@ -183,10 +182,10 @@ pub(super) struct SweepResults {
 impl SweepResults {
     fn add(&mut self, run: &RunSummary, plan: Option<&SweepPlan>) {
         let is_real = plan.is_some_and(|plan| plan.mode == Mode::Real);
-        // The output of `--json` names its strictness only at its end. Only in a strict run is a warning a failure.
+        // `--json` output states its strictness only at the end, so infer it: a warning fails only a strict run.
         let own = if run.class() == Some(Class::Warning) { Strictness::Strict } else { Strictness::Lenient };
         let strictness = plan.map_or(own, |plan| plan.strictness);
-        // In real time the same seed produces a different run.
+        // With `--real`, the same seed produces a different run each time, so it is never a duplicate.
         if self.runs.contains(&run.test, run.seed) && !is_real {
             self.repeated += 1;
             if self.compare(run) {
@@ -246,11 +245,11 @@ pub(super) struct SweepFile {
     pub(super) summed: Option<u64>,
     /// The byte offset just after the last valid line of the results file. `--resume` appends from there.
     pub(super) end: u64,
-    /// True if the file has been saved in another encoding, so that nothing can be appended to it.
+    /// True if the file was re-saved in another encoding, so that nothing can be appended to it.
     pub(super) is_converted: bool,
     /// The number of damaged lines in the results file, and the line number of the first.
     pub(super) damaged: Option<(u64, u64)>,
-    /// The shards that the file has, each with the number of its runs that are there. Files may have been concatenated.
+    /// The shards in the file, each with the number of its runs found. A concatenated file may have several.
     pub(super) shards: Vec<(ShardLabel, u64)>,
 }
 
@@ -268,7 +267,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     let (mut lines, is_unconverted) = File::open(path).and_then(labsim::text::reader).map_err(failed)?;
     let mut file = SweepFile { is_converted: !is_unconverted, ..SweepFile::default() };
     let (mut line, mut position, mut swept_us) = (Vec::new(), 0, 0);
-    // A record names its shard before the runs, and the output of `--json` names it after them.
+    // A results file names its shard before the runs, whereas `--json` output names it after them.
     let (mut is_in_shard, mut unlabelled_runs) = (false, 0);
     let wall_before = results.card.total().wall;
     for number in 1.. {
@@ -325,7 +324,7 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
     if file.plan.as_ref().is_none_or(|plan| plan.version < VERSION_WITH_GOALS) {
         results.card.lacks_sights();
     }
-    // Without the duration of the sweep, the durations of its runs are used.
+    // If the file does not record the sweep's duration, use the sum of its runs' durations.
     let runs = results.card.total().wall - wall_before;
     results.wall += if swept_us > 0 { Duration::from_micros(swept_us) } else { runs };
     Ok(file)
@@ -355,7 +354,7 @@ impl SweepFile {
         self.plan.as_ref().is_some_and(|plan| plan.runs.without(&results.runs).is_empty())
     }
 
-    /// Checks that two results files may share a report card. They need the same sources, mode and strictness.
+    /// Checks that two results files can be merged, which requires the same sources, mode and strictness.
     pub(super) fn may_be_joined(&self, other: &Self) -> Result<(), String> {
         let mode = |file: &Self| file.plan.as_ref().map(|plan| plan.mode);
         match (&self.sources, &other.sources) {
@@ -393,8 +392,8 @@ impl SweepFile {
     }
 }
 
-/// Parses `line` as the header of a results file, which lists the planned runs, in the current or the older format.
-/// Returns `None` if it is no header.
+/// Parses `line` as the header of a results file, in the current or the older format. Returns `None` if the line is not
+/// a header.
 fn first_line(line: &[u8], registry: &Registry) -> Result<Option<SweepPlan>, String> {
     #[derive(Deserialize)]
     struct Version {
@@ -476,7 +475,7 @@ mod tests {
         let (file, results) = reading(&[&lines[..], &["{\"te"]].concat()).expect("it is a record");
         assert_eq!((counts(&results), file.damaged), ((2, 0, 0), Some((2, 3))));
         assert_eq!(file.end as usize, lines.concat().len(), "half a line goes");
-        // The same run twice is one run.
+        // A duplicated run is counted once.
         assert_eq!(counts(&reading(&[&first, &one, &two, &one]).expect("a record").1), (2, 0, 1));
     }
 

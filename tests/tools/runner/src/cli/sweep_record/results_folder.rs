@@ -117,8 +117,8 @@ impl SweepStore {
         Err(format!("there is no sweep {word}: {} contains {known}", self.folder.display()))
     }
 
-    /// Returns the path of the newest results file, for `--resume` or `--failed`. It skips a file with a single run if
-    /// `is_over` says that nothing in it is left to do, unless there is no other kind of file.
+    /// Returns the path of the newest results file, for `--resume` or `--failed`. A single-run file for which `is_over`
+    /// returns true is skipped, unless all files are of that kind.
     pub(in crate::cli) fn last(
         &self,
         registry: &Registry,
@@ -156,7 +156,7 @@ impl SweepStore {
             bytes += record.bytes;
             let is_old = newer + 1 >= KEPT_MAX || (newer > 0 && bytes > KEPT_BYTES_MAX);
             let is_replaced = || begins.is_single() && record.is_single();
-            // A running sweep has a lock on its own record.
+            // Opening fails if a running sweep has locked the file, which must not be deleted.
             if (is_old || is_replaced()) && RecordWriter::open(&record.path).is_ok() {
                 let _ = fs::remove_file(&record.path);
             }
@@ -200,7 +200,7 @@ fn link(_to: &str, _from: &Path) -> std::io::Result<()> {
 
 /// Returns the test and the seed of the last run in a results file, by reading only the file's end.
 fn last_run(path: &Path) -> Option<(String, u64)> {
-    /// How many bytes to read from the end of the file, which is more than most lines have.
+    /// How many bytes to read from the end of the file. Most lines are shorter than this.
     const TAIL_BYTES: u64 = 64 << 10;
     let mut file = File::open(path).ok()?;
     let length = file.metadata().ok()?.len();

@@ -19,7 +19,6 @@ use grading::watch::Strictness;
 pub(in crate::cli) struct RunSet(BTreeMap<String, RangeSet<u64>>);
 
 impl RunSet {
-    /// Adds the runs of `test` under each seed in `seeds` to the set.
     pub(in crate::cli) fn add(&mut self, test: &str, seeds: SeedRange) {
         if !seeds.is_empty() {
             self.0.entry(test.to_owned()).or_default().insert(seeds.first..seeds.end);
@@ -30,7 +29,6 @@ impl RunSet {
         self.0.get(test).is_some_and(|seeds| seeds.contains(&seed))
     }
 
-    /// The number of runs.
     pub(in crate::cli) fn len(&self) -> u64 {
         self.ranges().fold(0, |sum, (_, seeds)| sum.saturating_add(seeds.len()))
     }
@@ -39,7 +37,6 @@ impl RunSet {
         self.0.is_empty()
     }
 
-    /// Returns the ranges of seeds that the set has for `test`.
     fn seeds(&self, test: &str) -> impl Iterator<Item = SeedRange> {
         self.0
             .get(test)
@@ -72,11 +69,12 @@ impl RunSet {
         self
     }
 
-    /// Returns the runs of one shard. Each shard gets an equal piece of each test's seeds, since tests differ in cost.
+    /// Returns the runs of one shard. Each test's seeds are split evenly among the shards, because tests differ in
+    /// cost.
     pub(in crate::cli) fn of_shard(&self, shard: Shard) -> (Self, ShardLabel) {
         let (mut runs, mut position) = (Self::default(), 0);
         for (test, seeds) in self.ranges() {
-            // The seeds that are left over go to the shards in turn, across all tests.
+            // Leftover seeds are assigned round-robin, continuing from one test to the next.
             let count = u64::from(shard.count);
             let (each, left_over) = (seeds.len() / count, seeds.len() % count);
             let first = seeds.first + each * u64::from(shard.number - 1);

@@ -45,17 +45,15 @@ impl RecordWriter {
         self.file.seek(SeekFrom::Start(end.saturating_sub(1)))?;
         self.file.read_exact(&mut last)?;
         if last != *b"\n" {
-            writeln!(self.file)?; // Somebody has edited it.
+            writeln!(self.file)?; // The final newline is missing, for example after a manual edit.
         }
         Ok(())
     }
 
-    /// Appends a line to the results file.
     pub(in crate::cli) fn add(&mut self, line: &str) -> std::io::Result<()> {
         self.file.write_all(format!("{line}\n").as_bytes())
     }
 
-    /// Returns the path of the results file.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
@@ -78,8 +76,8 @@ fn open_locked(path: &Path, options: &mut OpenOptions) -> std::io::Result<File> 
     }
 }
 
-/// Opens a file as its only writer. Fails with `WouldBlock` if it has another writer. A lock of Windows would keep out
-/// readers too, even those of this process, so the file is opened without sharing the right to write.
+/// Opens a file as its only writer. Fails with `WouldBlock` if it has another writer. On Windows, a file lock would
+/// also block readers, even in this process, so the file is instead opened without write sharing.
 #[cfg(windows)]
 fn open_locked(path: &Path, options: &mut OpenOptions) -> std::io::Result<File> {
     use std::os::windows::fs::OpenOptionsExt;
