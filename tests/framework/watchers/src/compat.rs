@@ -10,18 +10,17 @@ use crate::watch::{Applies, ClusterModel, MessageEvent, ViewDiff, Watchers, watc
 
 /// A checker that is called for each event of a run. A method that returns a violation ends the run.
 ///
-/// `model` has what the servers have shown so far, this event included, unless a method's comment
-/// differs.
+/// `model` already includes the current event, unless a method's documentation says otherwise.
 #[doc(hidden)]
 pub trait Watcher: Debug + Send {
     /// Turns on a stricter check: whatever a server acknowledges must be in the state that a restart would load from
     /// its disk.
     fn thorough(&mut self) {}
 
-    /// Is called just before a server crashes.
+    /// Called just before a server crashes.
     fn crashes(&mut self, _server: ServerId) {}
 
-    /// Is called when a server starts or restarts. `model` still describes the server before the restart.
+    /// Called when a server starts or restarts. `model` still describes the server before the restart.
     fn begin_life(&mut self, _model: &ClusterModel, _server: ServerId, _moment: Duration) {}
 
     /// Checks the first state that a server publishes after it starts. `model` still has the log from before the
@@ -30,7 +29,7 @@ pub trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// Checks that no action that a server owed before the time `moment`, such as a heartbeat, is still missing.
+    /// Reports a server that has missed a deadline, such as that of a heartbeat, by the time `moment`.
     fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Violation> {
         Ok(())
     }

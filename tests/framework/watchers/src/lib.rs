@@ -1,6 +1,6 @@
 //! Checks every view, message and disk sync in a run against Raft's rules, and records what the servers do.
 //!
-//! Each module depends only on the modules above it in this table.
+//! Read `watch/mod.rs` first, which lists the checks. Each module depends only on the modules above it in this table.
 //!
 //! | module | contents |
 //! |---|---|

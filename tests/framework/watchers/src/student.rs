@@ -65,7 +65,8 @@ pub trait Student: Sync {
     /// Converts a network message to one of Raft's requests or replies. Returns `None` for any other message.
     fn read(&self, message: &dyn Message) -> Option<Contents>;
 
-    /// Returns a sender of RequestVotes in the program's own type. It copies any additional fields from `template`.
+    /// Returns an object that sends RequestVote calls using the student's own request type. Any fields that the student
+    /// has added to that type are copied from `template`.
     #[doc(hidden)]
     fn vote_requester(&self, _template: &dyn Message) -> Option<Arc<dyn VoteRequester>> {
         None
@@ -108,13 +109,13 @@ pub type Applied = Box<dyn Iterator<Item = ApplyMsg> + Send>;
 pub trait Server: Send + Sync {
     /// Returns the RPC service that other servers and clients call.
     fn service(&self) -> Service;
-    /// The server's term, and whether it claims to lead.
+    /// Returns the server's term, and whether it believes that it is the leader.
     fn status(&self) -> (Term, bool);
     /// Offers a command to Raft, and returns the term and index of its new log entry.
     ///
     /// # Errors
     ///
-    /// If the server does not take it.
+    /// Returns an error if the server is not the leader or has been killed.
     fn start(&self, command: Bytes) -> Result<EntryId, StartError>;
     /// Gives Raft the service's snapshot of all entries up to `index`.
     fn snapshot(&self, index: Index, data: Bytes);
@@ -122,7 +123,7 @@ pub trait Server: Send + Sync {
     fn kill(&self);
 }
 
-/// A client of the key-value service. An error is the reason why a call was given up.
+/// A client of the key-value service. If a call is abandoned, the error string gives the reason.
 pub trait Clerk: Send {
     /// Returns the value of a key.
     ///

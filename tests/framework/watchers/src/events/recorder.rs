@@ -15,10 +15,10 @@ use crate::model::Log;
 use crate::student::Contents;
 use testbed::topology::GroupLayout;
 
-/// The minimum number of events between two dumps of all servers' full state into a run's record. With long logs the
-/// dumps are rarer still, so that they cost less than the events in between.
+/// The minimum number of events between two dumps of all servers' full state into a run's record. The interval grows
+/// with the total size of the logs, so that the dumps cost less than the events in between.
 const STATE_EVERY_MIN: u64 = 500;
-/// The most bytes of a command that an event shows.
+/// The maximum number of bytes of a command that an event shows.
 const COMMAND_BYTES_SHOWN: usize = 24;
 
 /// Records the changes of each server's state as events, by comparing each published view with the last one.
@@ -28,7 +28,7 @@ pub struct Recorder {
     last: Vec<Option<(View, Log)>>,
     /// The mapping from the group's servers to simulator nodes. An event's `server` field holds the node's number.
     group: GroupLayout,
-    /// The number of servers in the first configuration.
+    /// The number of servers in the initial configuration.
     first_members: usize,
     /// For each server, whether its disk was synced since it last published its state.
     synced: Vec<bool>,
@@ -55,7 +55,7 @@ impl Recorder {
     pub(crate) fn set_group(&mut self, group: &GroupLayout, first_members: usize) {
         self.group = group.clone();
         self.first_members = first_members;
-        // A `boot` event has this number too, but servers without a view have no such event.
+        // `boot` events also contain `first_members`, but they are not emitted for servers that publish no views.
         if first_members < self.last.len() {
             let fields = vec![("server", group.first.into()), ("first_members", first_members.into())];
             record::emit_as(Class::Milestone, "membership", || fields);
@@ -90,7 +90,7 @@ impl Recorder {
             shows(Class::Milestone, "log_mismatch", node, fields);
         }
         *last = kept;
-        // Data that was synced since its last view may have been created in this critical section.
+        // A sync since the previous view may already have saved the changes that this view shows.
         if is_synced {
             self.note_saved(slot);
         }
@@ -101,7 +101,7 @@ impl Recorder {
                 let Some((view, log)) = last else { continue };
                 let vote = vote.map(|candidate| candidate.0).into();
                 let saved = || vec![("saved", (*index).into()), ("saved_term", (*term).into()), ("saved_vote", vote)];
-                // No thread caused this event, and it must not become a cause.
+                // This periodic dump has no cause, and must not be recorded as the cause of a later event.
                 record::emit_caused_by("state", &[], || {
                     [state(self.group.node(view.server), view, log), saved()].concat()
                 });
@@ -144,7 +144,7 @@ fn changes(node: NodeId, before: &View, view: &View) {
         let fields = vec![("role", role(view.role)), ("before", role(before.role)), ("term", view.term.into())];
         milestone("role", fields);
     }
-    // A new term begins without a vote.
+    // A new term starts without a vote, so ignore the vote from an earlier term.
     let vote_before = before.voted_for.filter(|_| view.term == before.term);
     if view.voted_for != vote_before {
         milestone("vote", vec![("candidate", vote(view)), ("term", view.term.into())]);
@@ -169,7 +169,7 @@ fn changes(node: NodeId, before: &View, view: &View) {
         normal("progress", progress(&view.progress));
     }
     if view.election_deadline != before.election_deadline {
-        // A timer that is off explains why something does not happen later.
+        // Turning the timer off is a milestone, because it can explain why no election starts later.
         let class = if view.election_deadline.is_some() { Class::Detail } else { Class::Milestone };
         shows(class, "deadline", node, vec![("due_us", due(view))]);
     }
@@ -305,7 +305,7 @@ pub fn transfers_snapshot(kind: &'static str, index: Index, data: &Bytes) {
 /// Starts to record how values move through the student's code, with the same digests as in Raft's events.
 #[doc(hidden)]
 pub fn follow_values() {
-    // Raft makes most of a run's calls, and its critical sections already locate them.
+    // Skip stack traces for calls in `raft/`. They are the most frequent, and their critical sections identify them.
     let needs_stack = |file: &str| !std::path::Path::new(file).starts_with("raft");
     record::flow::start(|bytes| digest_of(Bytes::copy_from_slice(bytes)), needs_stack);
 }
@@ -337,8 +337,8 @@ pub fn returns(call: u64, taken: Option<(Index, Term)>) {
     });
 }
 
-/// Records the outcome of a call of a key-value clerk, or its error. The field `outcome` is for people, and programs read
-/// `ending` and `returned`.
+/// Records the outcome or the error of a key-value clerk's call. The event's `outcome` field is human-readable text,
+/// while `ending` and `returned` are meant for programs.
 pub fn results_in(invoked: u64, outcome: impl FnOnce() -> Result<Outcome, String>) {
     let event = record::emit_caused_by("result", &[invoked, record::last()], || {
         let outcome = outcome();

@@ -3,7 +3,7 @@
 use raft_interface::{RoleName, ServerId};
 pub use testbed::events::value_formatting::{from_json, intern};
 
-/// The name of a role, in events and in sentences.
+/// Returns the name of a role, as used in events and reports.
 pub fn role_name(role: RoleName) -> &'static str {
     match role {
         RoleName::Follower => "follower",

@@ -25,7 +25,7 @@ impl Log {
         item_after(&self.entries, self.base.index, index).map(shown)
     }
 
-    /// The term at an index, if it is known.
+    /// Returns the term of the entry at `index`, or `None` if the index is before `base` or past the end of the log.
     pub fn term_at(&self, index: Index) -> Option<Term> {
         if index == self.base.index { Some(self.base.term) } else { self.at(index).map(|entry| entry.term) }
     }
@@ -40,8 +40,8 @@ impl Log {
         (self.base.index + 1..).zip(self.entries.iter().map(shown))
     }
 
-    /// Updates this copy of the log from a server's published state. If entries were truncated, it returns their first
-    /// index and the entries. Entries that went into a snapshot do not count as truncated.
+    /// Updates this copy of the log from a server's view. If entries were truncated, returns the index of the first one
+    /// and the entries themselves. Entries that were compacted into a snapshot do not count as truncated.
     pub fn fold(&mut self, view: &View) -> Option<(Index, Vec<Shown>)> {
         let from = view.changed_from.max(view.base.index + 1).max(self.base.index + 1);
         let removed = self.truncate(from);
@@ -66,7 +66,7 @@ impl Log {
         self.entries.extend(entries.iter().map(|entry| (entry.term, entry.digest)));
     }
 
-    /// How many of the entries after the snapshot come before an index.
+    /// Returns the number of items in `entries` whose log index is below `index`.
     fn count_before(&self, index: Index) -> usize {
         usize::try_from(index.saturating_sub(self.base.index + 1)).unwrap_or(usize::MAX).min(self.entries.len())
     }

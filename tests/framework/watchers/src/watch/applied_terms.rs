@@ -9,7 +9,6 @@ use super::ClusterModel;
 use super::watcher::Watcher;
 use testbed::check::{Code, Finding};
 
-/// Reports a command that reaches the service with another term than it has in the log.
 #[derive(Debug, Default)]
 pub(super) struct AppliedTerms;
 

@@ -28,12 +28,10 @@ pub struct ApplyProgress {
 
 #[derive(Debug, Default)]
 struct Handed {
-    /// The last index that the server has delivered to its service.
     last: Index,
     entries: u32,
-    /// The last index in the server's snapshot.
     base: Index,
-    /// The time since which committed entries wait for delivery, and the last applied and the commit index at that time.
+    /// If committed entries await delivery: when the wait began, and the applied and commit index at that time.
     waits: Option<(Duration, Index, Index)>,
 }
 
@@ -66,7 +64,7 @@ impl ApplyProgress {
             handed.entries = u32::try_from(last_applied - handed.last).unwrap_or(u32::MAX);
             handed.last = last_applied;
         }
-        // A service that makes a snapshot is still at work on what it was given: the wait is not the applier's fault.
+        // A new snapshot shows that the service is still busy with earlier entries, so do not blame the applier.
         let has_made_snapshot = std::mem::replace(&mut handed.base, view.base.index) < view.base.index;
         if last_applied >= commit_index || has_made_snapshot && view.base.index <= last_applied {
             handed.waits = None;
@@ -113,7 +111,7 @@ mod tests {
     fn a_service_is_not_kept_waiting_2b() {
         judged(&[(0, 3, 3), (100, 4, 3), (101, 4, 4), (3000, 5, 4), (3001, 5, 5)]).unwrap();
         judged(&[(0, 4, 3), (900, 5, 4), (1800, 6, 5)]).unwrap(); // Slow, but it makes progress.
-        judged(&[(0, 9000, 9000), (10, 9001, 9000), (2000, 9001, 9000)]).unwrap(); // Many at once.
+        judged(&[(0, 9000, 9000), (10, 9001, 9000), (2000, 9001, 9000)]).unwrap(); // A large batch gets extra time.
         assert!(judged(&[(0, 9000, 9000), (10, 9001, 9000), (3000, 9001, 9000)]).is_err());
         let one_more = [(0, 9000, 9000), (5, 9001, 9001), (10, 9002, 9001), (2000, 9002, 9001)];
         assert!(judged(&one_more).is_err(), "the last was one entry");
@@ -152,7 +150,7 @@ mod tests {
         shows(2002, 9002, 9001).unwrap();
         shows(4000, 9002, 9001).unwrap();
         assert!(shows(5000, 9002, 9001).is_err());
-        // Its wait from before the restart is over.
+        // A restart discards any wait that began before it.
         applying.begin_life(&ClusterModel::new(2), S1, Duration::ZERO);
         applying.judge(&known(), &view(S1, 1, &[1; 9]).commits(9002), Duration::from_millis(6000)).unwrap();
         applying.begin_life(&ClusterModel::new(2), S1, Duration::ZERO);

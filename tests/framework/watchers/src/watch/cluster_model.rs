@@ -27,30 +27,28 @@ use testbed::topology::GroupLayout;
 #[derive(Debug, Default)]
 pub struct ClusterModel {
     servers: Vec<Server>,
-    /// The nodes and the names of the servers.
     pub(super) group: GroupLayout,
     /// The extra time that timing checks, such as those of heartbeats and elections, allow for slow threads and disks.
     /// `None` turns the timing checks off.
     pub(super) slack: Option<Duration>,
-    /// The servers whose timing is not judged, because they were paused or their clocks drift.
+    /// The servers that are exempt from timing checks, because they were paused or their clocks drift.
     pub(super) excuses: super::timing_excuses::TimingExcuses,
     /// True if no server crashes in the test, so that nothing has to be saved on disk.
     pub(super) is_volatile: bool,
-    /// True if the run is that of a swarm test, or of a scenario file that names no other test.
+    /// True if the run is a swarm test, or a scenario file that has no `test` line.
     pub(super) plays_script: bool,
-    /// True once a RequestVote of this run has proved to be a pre-vote. From then on, the program is known to use
-    /// pre-votes, so doubtful requests may be taken for them too.
+    /// True once a RequestVote in this run has turned out to be a pre-vote. The program is then known to use pre-votes,
+    /// so ambiguous requests may be treated as pre-votes too.
     pub(super) has_pre_votes: bool,
-    /// A summary of each RPC's request and the time when it was sent, indexed by the call's number from 1 on.
+    /// A summary of each RPC's request and the time when it was sent, indexed by call number (starting at 1).
     calls: Vec<Option<(RequestSummary, Duration)>>,
-    /// Every log entry that a leader has appended in its own term, by term and index, taken from the leaders' published
-    /// views.
+    /// Every log entry that a leader's view has shown it to append in its own term, by term and index.
     pub(super) written: BTreeMap<EntryId, Shown>,
     /// For each log index from 1 on, which server first committed it, and when. The event being checked is not included
     /// yet.
     pub(super) commits: Vec<Commit>,
-    /// The highest commit index that a leader has sent before publishing its entry. A sole voter can append and commit in
-    /// one critical section. The commit is checked at that leader's next view.
+    /// The highest commit index that a leader has sent before publishing the entry at that index. A sole voter can
+    /// append and commit in one critical section. The commit is checked at that leader's next view.
     pub(super) deferred_commit: Index,
     /// For each term, the first server that has sent a message as its leader.
     leaders: BTreeMap<Term, ServerId>,
@@ -58,7 +56,7 @@ pub struct ClusterModel {
     /// For each pair of servers, the time when one last sent the other an RPC that is not in the paper.
     pub(super) other_calls: PairMap<Duration>,
     /// The call numbers of the InstallSnapshot RPCs whose receiver replied without having the snapshot on disk, because
-    /// it declined it or installs it later. Such a reply does not count as an acknowledgement.
+    /// it declined the snapshot or will install it later. These replies do not count as acknowledgements.
     unstored: BTreeSet<u64>,
     /// True once any server has published a view.
     pub(super) has_views: bool,
@@ -89,14 +87,12 @@ impl ClusterModel {
         }
     }
 
-    /// Makes the timing checks, such as those of heartbeats and elections, allow at least `slack` extra time for slow
-    /// threads and disks.
+    /// Makes the timing checks allow at least `slack` extra time for slow threads and disks.
     pub fn allow(&mut self, slack: Duration) {
         self.slack = self.slack.map(|before| before.max(slack));
     }
 
-    /// Returns the extra time that timing checks, such as those of heartbeats and elections, allow for slow threads and
-    /// disks.
+    /// Returns the extra time that the timing checks allow for slow threads and disks.
     pub fn slack(&self) -> Duration {
         self.slack.unwrap_or_default()
     }
@@ -106,8 +102,8 @@ impl ClusterModel {
         self.slack.is_some() && self.is_intact()
     }
 
-    /// Returns true if the checks that apply only to a script's run are turned on. They do the work of the limits that
-    /// the other tests set for their own situations, such as the time in which a follower has to catch up.
+    /// Returns true if the checks that apply only to scripts are turned on. These checks replace the limits that
+    /// ordinary tests enforce themselves, such as the time that a follower may take to catch up.
     pub(super) fn judges_script(&self) -> bool {
         self.plays_script && self.judges_time()
     }
@@ -138,7 +134,7 @@ impl ClusterModel {
         self.in_force(of).configuration.members().map(|(id, _)| ServerId(id)).filter(move |peer| *peer != of)
     }
 
-    /// True if the server's configuration has no other member.
+    /// Returns true if the server's configuration contains no other member.
     pub(super) fn is_alone(&self, server: ServerId) -> bool {
         let (old, _) = self.in_force(server).configuration.old_and_new();
         old.len() <= 1 && self.peers(server).next().is_none()
@@ -168,7 +164,7 @@ impl ClusterModel {
         self.calls.get(usize::try_from(call).ok()?).copied().flatten()
     }
 
-    /// True if that server has asked for votes in that term.
+    /// Returns true if `server` has sent a RequestVote for the term `in_term`.
     pub fn has_asked_for_votes(&self, server: ServerId, in_term: Term) -> bool {
         self.calls.iter().rev().flatten().any(|(asked, _)| match asked {
             RequestSummary::Vote { term, candidate, .. } => (*term, *candidate) == (in_term, server),
@@ -205,14 +201,15 @@ impl ClusterModel {
         }
     }
 
-    /// Returns true for a RequestVote whose sender was never a candidate in the request's term. Such a request is no vote
-    /// for its sender. If the sender leads with the votes that it gets, other checks report that.
+    /// Returns true for a RequestVote whose sender was never a candidate in the request's term. Unlike a normal
+    /// RequestVote, it does not imply that the sender voted for itself. Other checks report the sender if it uses the
+    /// resulting votes to become the leader.
     pub(super) fn is_request_of_follower(&self, event: &MessageEvent<'_>) -> bool {
         matches!(event.payload, RaftMessage::RequestVote(args) if self.server(event.from).has_missed(RoleName::Candidate, args.term))
     }
 
-    /// Returns true if a Raft without views sends a vote request during a critical section, which may yet save the
-    /// candidacy. Such a request promises neither a term nor a vote. With views, `deferred_events.rs` handles this case.
+    /// Returns true if a server without views sends a RequestVote while its lock is held. It may still save its term
+    /// and vote before unlocking, so the request promises neither. With views, `deferred_events.rs` handles this case.
     pub(super) fn may_save_candidacy_later(&self, event: &MessageEvent<'_>) -> bool {
         let is_request = event.leaves && matches!(event.payload, RaftMessage::RequestVote(_));
         is_request
@@ -234,19 +231,18 @@ impl ClusterModel {
         }
     }
 
-    /// Returns true if `candidate` has lost the election of `term`, because another server has won it. A forgotten vote
-    /// for `candidate` in that term is then harmless: the winner's majority has no such vote, so it cannot cause a
-    /// second leader.
+    /// Returns true if another server has won the election for `term`. Forgetting a vote for `candidate` in that term
+    /// is then harmless: the vote is not part of the winner's majority, so recasting it cannot elect a second leader.
     pub(super) fn has_lost(&self, term: Term, candidate: ServerId) -> bool {
         self.leader_of(term).is_some_and(|leader| leader != candidate)
     }
 
-    /// Notes that `sender` sends a message now, and returns true if its last view may be out of date. On OS threads that
-    /// is always possible, because their locks are not tracked.
+    /// Called when `sender` sends a message. Records and returns whether its last view may be stale (out of date),
+    /// because one of its locks is held. Locks are not tracked on OS threads, so there the view always counts as stale.
     pub(super) fn update_staleness(&mut self, sender: ServerId) -> bool {
         let is_locked = self.has_views && labsim::watch::is_lock_held_on(self.group.node(sender)).unwrap_or(true);
         let server = &mut self.servers[sender.0 as usize];
-        // A server that crashed in a critical section has a current view only after its restart.
+        // If a server crashed in a critical section, its view stays stale until it publishes one after its restart.
         server.is_stale = is_locked || server.is_stale && (server.is_down || server.last_view.is_none());
         server.is_stale
     }
@@ -308,7 +304,7 @@ impl ClusterModel {
     pub fn commit(&mut self, by: ServerId, commit_index: Index, moment: Duration) {
         let Server { log, last_view, .. } = &self.servers[by.0 as usize];
         let in_term = last_view.map_or(0, |last_view| last_view.term);
-        // After a violation, a commit index may be any number.
+        // After a violation, the commit index may be arbitrarily large, so limit it to the end of the log.
         let commit_index = if self.is_intact() { commit_index } else { commit_index.min(log.last().index) };
         for index in self.highest_commit() + 1..=commit_index {
             self.commits.push(Commit { entry: log.at(index), by, in_term, at: moment });
@@ -384,8 +380,8 @@ impl ClusterModel {
         model.last_view = Some(LastView::of(view, moment));
         let highest = model.roles.entry(view.term).or_insert(view.role);
         *highest = view.role.max(*highest);
-        // Data that was synced since its last view may have been created in this critical section;
-        // and its first view after a start comes from its disk.
+        // Update the estimate of the disk. A sync since the previous view may already have saved this view's changes,
+        // and the first view after a start was read from the disk.
         if self.is_volatile || model.is_synced || before.is_none() {
             model.settle();
         }
@@ -452,7 +448,7 @@ impl ClusterModel {
         known.update_open();
     }
 
-    /// Updates the model for a reply. When it arrives, notes which entries it confirms to its receiver.
+    /// Updates the model for a reply. When the reply arrives, records which entries it acknowledges.
     fn hear_reply(&mut self, event: &MessageEvent<'_>) {
         let Some(asked) = self.asked(event.call) else { return };
         if event.leaves {
@@ -488,13 +484,13 @@ impl ClusterModel {
         }
     }
 
-    /// Returns the last entry that a reply confirms its sender to have, if it confirms any.
+    /// Returns the last entry that a reply acknowledges, if any.
     pub(super) fn confirmed_by(&self, event: &MessageEvent<'_>) -> Option<EntryId> {
         self.asked(event.call)?.confirmed_by(&event.payload).filter(|_| !self.unstored.contains(&event.call))
     }
 
-    /// Returns `asked`, but for a RequestVote that names an older last entry than the candidate really has, it puts in
-    /// the real one. Voters are thus checked against the candidate's real log, and the candidate itself gets a warning.
+    /// Returns `asked`, except that if a RequestVote understates the candidate's last entry, the real last entry is
+    /// substituted. Voters are thus checked against the candidate's real log, and only the candidate gets a warning.
     fn corrected(&self, sender: ServerId, asked: RequestSummary) -> RequestSummary {
         let (RequestSummary::Vote { term, candidate, last }, server) = (asked, self.server(sender)) else {
             return asked;
@@ -527,7 +523,7 @@ impl ClusterModel {
             && !open.terms.is_empty()
         {
             if refused.len() == REFUSED_KEPT {
-                // With pipelining there are many, and the log has the entries of most.
+                // Pipelining causes many rejections. Prefer to evict a request whose entries are in the log by now.
                 let is_stored = |open: &PendingRequest| open.brought().last().is_some_and(|last| log.contains(last));
                 refused.remove(refused.iter().position(is_stored).unwrap_or(0));
             }

@@ -16,7 +16,6 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, Server, ViewDiff};
 use testbed::check::{Code, Finding};
 
-/// Reports a server that lacks a committed entry and could still be elected.
 #[derive(Debug, Default)]
 pub(super) struct Electable;
 
@@ -34,7 +33,7 @@ impl Watcher for Electable {
 
 /// Checks that the entries that server `by` newly commits would survive a crash of all servers and the next election.
 fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Duration) -> Result<(), Finding> {
-    // A server that has published nothing, or whose view is stale, may have any entry.
+    // Skip the check if any server has a stale view or has published nothing, because its log is then unknown.
     if model.servers().any(|(_, server)| server.is_stale || server.views == 0 && server.disk.view == 0) {
         return Ok(());
     }
@@ -46,7 +45,7 @@ fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Durati
         let is_durable = |own: &ActiveConfiguration| own.by_majority(|server| is_among(&have, server));
         if !is_durable(model.in_force_before(by)) && !is_durable(model.in_force(by)) {
             let colon = if have.is_empty() { "" } else { ": " };
-            // After a membership change, a majority is no longer one of all the servers.
+            // After a membership change, `model.majority()` is misleading, because it counts non-members too.
             let majority =
                 if model.has_changes() { String::new() } else { format!(" (a majority is {})", model.majority()) };
             let detail = format!("{colon}{}{majority}", names(&have));
@@ -58,7 +57,7 @@ fn judge(model: &ClusterModel, by: ServerId, commit_index: Index, moment: Durati
         for (candidate, server) in lack {
             let last = server.last_on_disk();
             let voters: Vec<_> = model.servers().filter(|(_, voter)| voter.last_on_disk() <= last).collect();
-            // The configuration on its disk is known only if that has its whole log.
+            // After a membership change, the candidate's saved configuration is known only if its log is all saved.
             let is_known = !model.has_changes() || last == server.log.last();
             if is_known && model.in_force(candidate).by_majority(|voter| is_among(&voters, voter)) {
                 let (EntryId { term, index }, voters) = (last, names(&voters));

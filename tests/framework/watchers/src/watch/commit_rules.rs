@@ -19,8 +19,7 @@ use super::{ClusterModel, Commit, LastView, MessageEvent, RequestSummary, ViewDi
 use crate::model::item_after;
 use testbed::check::{Code, Finding, Rule};
 
-/// A check that reports a forbidden commit, or a commit of an entry that differs from the one already committed at its
-/// index.
+/// Reports a forbidden commit, or a commit that conflicts with the entry already committed at its index.
 #[derive(Debug, Default)]
 pub struct Committed;
 
@@ -43,7 +42,7 @@ impl Watcher for Committed {
                 }
             });
         }
-        // After a restart the first view starts with the snapshot, which was committed earlier.
+        // A server's first view after a start includes its snapshot, whose entries were committed earlier.
         let from = diff.before.map_or(base.index, |before| before.commit_index);
         let log = &model.server(me).log;
         for index in from + 1..=commit_index.min(model.highest_commit()) {
@@ -57,7 +56,7 @@ impl Watcher for Committed {
 
     #[inline]
     fn hear(&mut self, model: &ClusterModel, event: &MessageEvent<'_>) -> Result<(), Finding> {
-        let Some(commit_index) = model.announces(event) else { return Ok(()) }; // Nearly always.
+        let Some(commit_index) = model.announces(event) else { return Ok(()) };
         judge_right(event.at, model, event.from, commit_index).map_err(|finding| {
             finding
                 .detail(format!("; it sent this commit index to {} before reporting the index in its view", event.to))
@@ -84,8 +83,8 @@ fn differs(
     finding.actual(own.term).expected(committed.term).detail(why).evidence([first.at, moment])
 }
 
-/// Explains why a follower has committed a wrong entry, from the AppendEntries that it is answering. Returns the most
-/// specific finding code, with the explanation.
+/// Explains why a follower committed a wrong entry, based on the AppendEntries requests that it is handling. Returns
+/// the most specific finding code, and the explanation.
 fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
     let server = model.server(view.server);
     for open in server.open.iter().rev().filter(|open| open.asked.term() == view.term) {
@@ -108,7 +107,8 @@ fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
 /// and a majority has stored an entry of its current term at or after `index`.
 fn judge_right(moment: Duration, model: &ClusterModel, me: ServerId, index: Index) -> Result<(), Finding> {
     let (before, now) = (model.in_force_before(me), model.in_force(me));
-    // In one critical section it may commit a configuration, append the next, and count again.
+    // In one critical section, a leader may commit a configuration, append the next one, and commit more entries under
+    // the new one. So try the previous configuration first, and then the current one.
     judge_by(before, moment, model, me, index).or_else(|broken| {
         let may_count_again =
             before.index <= model.highest_commit() || judge_by(before, moment, model, me, before.index).is_ok();
@@ -128,16 +128,16 @@ fn judge_by(
     let server = model.server(me);
     let Some(LastView { role, term, .. }) = server.last_view else { return Ok(()) };
     if !model.has_heard() && model.count() > 1 {
-        return Ok(()); // Its messages are of its own types, and cannot be read.
+        return Ok(()); // The program uses its own message types, so its acknowledgements cannot be read.
     }
-    // A leader steps down as it commits its own removal.
+    // A leader that commits its own removal may already appear as a follower in the same view.
     let has_left = server.was(RoleName::Leader, term) && !members.is_voter(me);
     let finding = |code| Finding::of(code, me, moment).term(term).index(index).evidence([moment]);
     if role != RoleName::Leader && !has_left {
         return Err(finding(Code::FollowerCommitsFirst));
     }
     let stored = |peer| server.confirmed(term, peer).max(known_otherwise(model, me, peer, index));
-    // With its own copy, a majority has the log up to here.
+    // The highest index that a majority has stored, assuming for now that the leader has stored its whole log.
     let majority = members.by_majority(|member| if member == me { Index::MAX } else { stored(member) });
     if majority < index {
         if let Some((rule, how)) = model.miscount(me, members, |member| member == me || stored(member) >= index) {
@@ -155,7 +155,8 @@ fn judge_by(
         let half = if is_half { "; exactly half of the servers is not a majority" } else { "" };
         let detail = format!("; acknowledged in this term: {}{half}", list.join(", "));
         let mut finding = finding(code).actual(copies as u64).expected(needed as u64).detail(detail);
-        // A correct next index may be ahead too, so it is no suspect if a low threshold explains the commit.
+        // If counting exactly half as a majority explains the commit, do not blame the next index, which may be ahead
+        // in a correct leader too.
         let is_ambiguous = is_half && code == Code::CommitByNextIndex;
         finding.guess = guess.filter(|_| !is_ambiguous).map(str::to_owned);
         return Err(finding);
@@ -257,7 +258,7 @@ mod tests {
         assert_eq!(rule(&mut others_have_it, &leads.commits(3)), None, "its own copy is not needed");
     }
 
-    /// Every majority overlaps one half of the servers, so the explanation must not claim that the entry is at risk.
+    /// Half of the servers still overlaps every majority, so the explanation must not claim that the entry is at risk.
     #[test]
     fn a_commit_by_exactly_half_is_explained_as_such_2b() {
         for (servers, is_half) in [(4, true), (5, false)] {

@@ -27,8 +27,7 @@ pub(crate) struct ActiveConfiguration {
 pub(super) struct Members {
     first: ActiveConfiguration,
     by_digest: BTreeMap<u64, Arc<Configuration>>,
-    /// For each server, the membership configuration that it used before its latest state change, and the one that it
-    /// uses now.
+    /// For each server, its configuration before and after its latest state change.
     of: ServerMap<[ActiveConfiguration; 2]>,
 }
 
@@ -56,9 +55,7 @@ impl ActiveConfiguration {
         self.configuration.is_voter(server.0)
     }
 
-    /// Returns the highest `value`, such as a match index, that a majority of the voters has reached. A joint
-    /// configuration needs a majority of each voter set. For a `bool`, the result is whether all those majorities say
-    /// true.
+    /// Calls `quorum::by_majority` with this configuration.
     pub(super) fn by_majority<T: Ord + Default>(&self, value: impl Fn(ServerId) -> T) -> T {
         quorum::by_majority(&self.configuration, value)
     }
@@ -115,13 +112,12 @@ impl ClusterModel {
         (1..=last).rev().filter_map(at).chain([self.members.first.clone()])
     }
 
-    /// The latest configuration in a server's log.
+    /// Returns the configuration that a server must use, which is the latest one in its log.
     pub(super) fn in_force(&self, server: ServerId) -> &ActiveConfiguration {
         self.members.of.get(server).map_or(&self.members.first, |[_, now]| now)
     }
 
-    /// Returns the membership configuration that a server used before its latest state change, that is, when it last
-    /// took its lock.
+    /// Returns the configuration that a server used before its latest state change.
     pub(super) fn in_force_before(&self, server: ServerId) -> &ActiveConfiguration {
         self.members.of.get(server).map_or(&self.members.first, |[before, _]| before)
     }

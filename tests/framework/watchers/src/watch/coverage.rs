@@ -25,14 +25,12 @@ pub enum Goal {
     Conflict,
     /// A running service received a snapshot to install.
     SnapshotInstalled,
-    /// The coverage goal that some server publishes its state to the tests (a view) at all. Most other goals can be
-    /// detected only from that state.
+    /// A server published a view. Most other goals can be detected only from views.
     View,
 }
 
 impl Goal {
-    /// Returns a short description of this coverage goal, such as `two candidates in one term`, for the message that no
-    /// run has reached it.
+    /// Returns a short description of this goal for a report, such as `two candidates in one term`.
     pub fn describe(self) -> &'static str {
         match self {
             Self::Election => "an election",
@@ -57,11 +55,10 @@ pub struct Coverage {
 }
 
 impl Coverage {
-    /// Updates the set of situations that the run has reached, such as an election or a split vote, from a server's
-    /// newly published state.
+    /// Records the goals that a server's newly published view shows to be reached.
     pub fn note(&mut self, view: &View) {
         let end = self.ends.insert(view.server, view.last).unwrap_or_default();
-        // Entries that a crash removes are lost, and not replaced.
+        // A later term at the same or a lower index means that entries were replaced, and not just lost in a crash.
         if view.last.term > end.term && view.last.index <= end.index {
             self.seen.insert(Goal::Conflict);
         }
@@ -70,7 +67,7 @@ impl Coverage {
             self.seen.insert(Goal::View);
         }
         if before == Some(view.role) && view.role != RoleName::Candidate {
-            return; // Nearly always: nothing happened.
+            return; // The common case: the role is unchanged.
         }
         match view.role {
             RoleName::Candidate => {

@@ -19,7 +19,7 @@ use super::{MessageEvent, RaftMessage};
 use crate::student::Contents;
 use testbed::check::Finding;
 
-/// An event that waits for the next view of its server.
+/// An event whose checks are deferred until its server publishes the next view.
 #[derive(Debug)]
 pub(super) enum DeferredEvent {
     Sent(SentMessage),

@@ -64,8 +64,8 @@ fn fatal_finding(
     }
 }
 
-/// Marks a branch as rare. Otherwise, the optimizer assumes that few events reach the later watchers, and does not
-/// inline them. `black_box` keeps it from removing the call, and the hint with it.
+/// Returns `Some(finding)`, and marks the calling branch as cold. Without this hint, the optimizer assumes that few
+/// events reach the later watchers, and does not inline them. `black_box` stops it from optimizing this call away.
 #[cold]
 #[inline(never)]
 fn rarely(finding: Box<Finding>) -> Option<Box<Finding>> {
@@ -92,18 +92,18 @@ pub struct Watchers {
     /// The log that collects warnings. If it is `None`, each warning ends the run.
     log: Option<FindingLog>,
     pre_votes: PreVotes,
-    /// For each server, the events that wait for its next view.
+    /// For each server, the events whose checks are deferred until its next view.
     deferred: Vec<Vec<DeferredEvent>>,
-    /// For each server, the views of its start that the watchers have not seen yet.
+    /// For each server, the views that it published during startup and that have not been checked yet.
     startups: Vec<StartupViews>,
     /// The watchers that do not receive views. They exist only in a run that continues after violations.
     witness: Option<Box<OutsideWitness>>,
     /// For each server, a warning about its apply thread that is not reported yet, because it has no source location.
     /// The location becomes known when the server next changes its applied index.
     unplaced: BTreeMap<ServerId, Finding>,
-    /// For each server, the number of full-size AppendEntries batches that have brought it new entries.
+    /// For each server, the number of full-size AppendEntries batches that delivered new entries to it.
     full_batches: Vec<u32>,
-    /// For each server without views, the leader's term and the last index of the latest of those batches.
+    /// For each server without views, the term and the last index of the latest batch counted in `full_batches`.
     latest_batches: Vec<(Term, Index)>,
     change_listeners: ChangeListeners,
 }
@@ -112,7 +112,7 @@ pub struct Watchers {
 #[derive(Default)]
 struct ChangeListeners {
     callbacks: Vec<Arc<dyn Fn(usize, StateChange) + Send + Sync>>,
-    /// The changes in the last view, which the callbacks get once the watchers are unlocked.
+    /// The changes in the last view. They are passed to the callbacks after the lock on `Watchers` is released.
     untold: Vec<StateChange>,
 }
 
@@ -123,12 +123,12 @@ impl std::fmt::Debug for ChangeListeners {
 }
 
 impl Watchers {
-    /// By how many entries the longest AppendEntries exceeded `Settings::batch_entries`.
+    /// Returns the number of entries by which the longest AppendEntries exceeded `Settings::batch_entries`.
     pub fn excess_entries(&self) -> u64 {
         self.model.entries_max().saturating_sub(self.batch_entries)
     }
 
-    /// How many commands were committed, and the most snapshots that one server's service has made.
+    /// Returns the number of committed commands, and the largest number of snapshots taken by any one server's service.
     pub fn commands_and_snapshots(&self) -> (u64, u64) {
         let snapshots = self.model.servers().map(|(_, server)| server.snapshots_made).max();
         (self.model.highest_commit(), snapshots.unwrap_or(0))
@@ -179,7 +179,7 @@ impl Watchers {
         }
     }
 
-    /// Returns true if the members of the cluster have changed in this run.
+    /// Returns true if a membership change has been submitted or replicated in this run.
     pub fn has_changes(&self) -> bool {
         self.model.has_changes()
     }
@@ -189,13 +189,13 @@ impl Watchers {
         self.model.server(server).last_view.map(|_| Configuration::clone(&self.model.in_force(server).configuration))
     }
 
-    /// Returns, for each server, the number of full-size AppendEntries batches that have brought it new entries.
+    /// Returns, for each server, the number of full-size AppendEntries batches that delivered new entries to it.
     pub fn full_batches(&self) -> &[u32] {
         &self.full_batches
     }
 
     /// Returns the last index of the snapshot that a server started with, and its current applied index. Returns `None`
-    /// if it has published no view, or if a violation has put the views in doubt.
+    /// if it has published no view, or if a violation has made the views unreliable.
     pub fn first_base_and_applied(&self, server: ServerId) -> Option<(Index, Index)> {
         let server = self.model.server(server);
         Some((server.first_base, server.last_view?.last_applied)).filter(|_| self.model.is_intact())
@@ -222,8 +222,8 @@ impl Watchers {
     }
 
     /// Reports a warning about a server's apply thread, and blames the source line that last changed `last_applied`. If
-    /// no line has done so yet, the warning is kept until one does. That happens at the first command if the Raft
-    /// advances `last_applied` only after delivering it.
+    /// no line has changed it yet, the warning is postponed until one does. This can happen for the first command, if
+    /// Raft advances `last_applied` only after delivering the command.
     pub fn warn_of_applier(&mut self, server: ServerId, warning: Finding) -> Result<(), Finding> {
         let model = self.model.server(server);
         if model.last_view.is_some() && model.sections.applied.is_none() && labsim::is_simulated() {
@@ -248,18 +248,18 @@ impl Watchers {
         self
     }
 
-    /// Makes the timing checks allow at least `slack` extra time for slow threads and disks. This holds for the rest of
-    /// the run, because the delayed events come later.
+    /// Makes the timing checks allow at least `slack` extra time for slow threads and disks. The slack is never reduced
+    /// again, because a delay injected now can affect much later events.
     pub fn allow(&mut self, slack: Duration) {
         self.model.allow(slack);
     }
 
-    /// Stops judging the timing of a paused server. `until` is the end of the pause, or `Duration::MAX` while it lasts.
+    /// Exempts a paused server from timing checks. `until` is the end of the pause, or `Duration::MAX` while it lasts.
     pub fn skip_timing(&mut self, server: ServerId, until: Duration) {
         self.model.excuses.resumed.insert(server, until);
     }
 
-    /// Stops judging the timing of a server whose clock drifts, for the rest of the run.
+    /// Exempts a server whose clock drifts from timing checks, for the rest of the run.
     pub fn distrust_clock(&mut self, server: ServerId) {
         self.model.excuses.drifted.insert(server);
     }
@@ -269,8 +269,8 @@ impl Watchers {
         self.model.excuses.exceptions.push(code);
     }
 
-    /// Calls `callback` when a server publishes another role, commit index or configuration. It runs at the end of that
-    /// critical section, and must not wait or lock.
+    /// Calls `callback` whenever a server publishes a new role, commit index or configuration. The callback runs at the
+    /// end of the server's critical section, so it must not block or acquire a lock.
     pub fn on_change(&mut self, callback: impl Fn(usize, StateChange) + Send + Sync + 'static) {
         self.change_listeners.callbacks.push(Arc::new(callback));
     }
@@ -302,19 +302,19 @@ impl Watchers {
         }
     }
 
-    /// Holds back the views of a server whose constructor is about to run, until it has restored its state. `has_past`
-    /// is true if its disk has something to restore.
+    /// Starts buffering the views of a server whose constructor is about to run, until it has restored its state.
+    /// `has_past` is true if its disk contains saved state.
     pub fn begin_construction(&mut self, server: ServerId, has_past: bool) {
         self.startups[server.0 as usize] = StartupViews::begin(has_past);
     }
 
-    /// Judges what a server has published while its constructor ran, unless it has not restored its state yet.
+    /// Called when a server's constructor returns. If the server has restored its state, checks its buffered views.
     pub fn end_construction(&mut self, server: ServerId) -> Result<(), Finding> {
         self.startups[server.0 as usize].end_construction();
         if self.startups[server.0 as usize].is_restored() { self.end_startup(server) } else { Ok(()) }
     }
 
-    /// Judges the views of a server's start, if any are held back. The server has restored its state, or has acted on it.
+    /// Checks any views buffered during a server's startup. Call this once it has restored its state or begun to act.
     #[inline]
     pub fn end_startup(&mut self, server: ServerId) -> Result<(), Finding> {
         if self.startups[server.0 as usize].is_holding() { self.judge_held_view(server) } else { Ok(()) }
@@ -325,8 +325,8 @@ impl Watchers {
         self.startups[server.0 as usize].release().map_or(Ok(()), |view| self.judge_view(labsim::elapsed(), &view))
     }
 
-    /// Judges a view as the program has published it, whatever its values are. `owner` is the server whose node has created
-    /// the view's lock.
+    /// Checks a view as the program published it, first reporting and repairing any impossible values. `owner` is the
+    /// server whose node created the lock that published the view.
     #[inline]
     pub(super) fn judge_published(
         &mut self,
@@ -348,7 +348,7 @@ impl Watchers {
 
     /// Updates the model with a view (state) that a server has published, and runs the watchers on it.
     pub(crate) fn judge_view(&mut self, moment: Duration, view: &View) -> Result<(), Finding> {
-        // A call made by the test keeps running after the server crashes, but its syncs have no effect.
+        // A test's call into a server keeps running after the server crashes, so ignore the views that it publishes.
         if self.model.server(view.server).is_down {
             return Ok(());
         }
@@ -424,8 +424,7 @@ impl Watchers {
         self.diagnose(since, among, received).into()
     }
 
-    /// Explains why the servers `among` have made no progress from the time `since` on. `received` has the last index
-    /// that each service has got.
+    /// Like `why_no_progress`, but returns a structured `Diagnosis` that also identifies the servers involved.
     pub fn diagnose(&self, since: Duration, among: &[ServerId], received: &[Index]) -> Diagnosis {
         if !self.model.is_intact() {
             return Diagnosis::default();
@@ -552,7 +551,7 @@ fn record_and_check(observed: &ObservedMessage<'_>, contents: Option<&Contents>)
     testbed::check_calling_thread(observed);
 }
 
-/// Creates the watchers that get no views, if the current run continues after its violations.
+/// Creates the message-only watchers (`OutsideWitness`), if the current run continues after violations.
 fn witness_of(servers: usize, first_members: usize) -> Option<Box<OutsideWitness>> {
     let is_needed = FindingLog::installed().is_some_and(|log| log.goes_on_until_harm());
     is_needed.then(|| Box::new(OutsideWitness::new(servers, first_members)))

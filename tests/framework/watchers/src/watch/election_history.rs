@@ -34,7 +34,7 @@ struct Candidacy {
     /// How long the server had not heard from a leader when it started this election. `None` if it had heard from
     /// none since it started.
     silence: Option<Duration>,
-    /// The votes that have reached the candidate, and the rejections that were sent.
+    /// The voters, grouped by answer. A granted vote is recorded when it arrives, and a rejection when it is sent.
     ballots: BTreeMap<Ballot, BTreeSet<ServerId>>,
 }
 
@@ -138,17 +138,16 @@ impl Candidacies {
     }
 }
 
-/// Finds a server's election for `term`. Its terms rise, so the search ends at its first election of an earlier term.
+/// Finds a server's election for `term`. The search runs backward and stops at an earlier term, since terms only rise.
 fn find(all: &mut [Candidacy], server: ServerId, term: Term) -> Option<&mut Candidacy> {
     all.iter_mut().rfind(|one| one.server == server && one.term <= term).filter(|one| one.term == term)
 }
 
-/// Returns the smallest and the largest of `values`.
 fn bounds<T: Ord>(values: impl Iterator<Item = T> + Clone) -> Option<(T, T)> {
     values.clone().min().zip(values.max())
 }
 
-/// Describes how long the candidates of these elections had not heard from a leader, unless none had heard from any.
+/// Describes how long these candidates had gone without hearing from a leader. Returns `None` if none ever heard one.
 fn describe_silences(all: &[&Candidacy]) -> Option<String> {
     let silences = all.iter().filter_map(|one| Some(one.silence?.as_millis()));
     let measured = silences.clone().count();

@@ -21,7 +21,7 @@ pub struct ElectionSafety {
 struct Winner {
     server: ServerId,
     since: Duration,
-    /// True if the server has sent a leader's message in the term, and false if only its view says that it leads.
+    /// True if the server has sent a request as the term's leader, and false if only its view says that it leads.
     has_sent: bool,
 }
 

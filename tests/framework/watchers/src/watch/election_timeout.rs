@@ -34,12 +34,12 @@ use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, ViewDiff, a
 use crate::student::student;
 use testbed::check::{Code, Finding};
 
-/// How much earlier than its timeout allows an election may start without a warning. A message that seems to have reset
-/// the timer may still have been waiting in a thread.
+/// The tolerance for an election that starts too early. A message that appears to have reset the timer may not have
+/// been handled yet.
 const EARLY: Duration = Duration::from_millis(5);
 /// The tolerance for an election that starts too late, because a thread may wait to be scheduled, or for a lock.
 const LATE: Duration = Duration::from_millis(60);
-/// The most events that a guess lists as possible resets of the timer. A longer list would not narrow the search.
+/// The maximum number of events that a report lists as possible timer resets. A longer list would not help.
 const SUSPECTS_MAX: usize = 3;
 
 /// A check that reports an election that starts before the server's election timeout has passed, or long after it.
@@ -61,32 +61,29 @@ struct ServerState {
     reasons: VecDeque<Reason>,
     /// The last term in which the server has started an election.
     last_election: Term,
-    /// The term in which the server is a candidate, according to its last published state, and the time when it became
-    /// one.
+    /// If the server's last view shows a candidacy, its term and the time when it began.
     shows: Option<(Term, Duration)>,
-    /// True if the server publishes its state as views.
     is_shown: bool,
     /// The deadline of the server's election timer, from its last published view.
     deadline: Option<Instant>,
     /// The time at which the server's election timer was set to fire, as published just before it became a candidate.
     /// It helps to explain an election that starts too early or too late.
     due: Option<Instant>,
-    /// The time of the server's last reset of its election timer, and the source location where it took the lock for
-    /// that. The reset on becoming a candidate does not count.
+    /// The time and the critical section of the last timer reset, not counting the reset on becoming a candidate.
     moved: Option<Reset>,
-    /// The term of the server's last published candidacy, and what `moved` was when that candidacy began. A later reset
-    /// may come before the first request for votes leaves, but it has not delayed that election.
+    /// The term of the server's last published candidacy, and the value of `moved` when that candidacy began. A reset
+    /// between then and the first RequestVote cannot have delayed the election, so it must not be blamed.
     moved_before_candidacy: Option<(Term, Option<Reset>)>,
     /// The time at which the server last took part in an RPC that is not in the paper, such as a pre-vote. Such an RPC
     /// may reset its election timer, so it excuses a later election.
     other_call: Duration,
     /// True if the server has received a TimeoutNow since its last election, so that the next may start at any time.
     is_told_to_campaign: bool,
-    /// The time at which the server last moved to a higher term as a follower, and the source location where it took
-    /// the lock for that. A late election may be blamed on a timer reset there.
+    /// The time and the critical section in which the server last adopted a higher term as a follower. A late election
+    /// may be blamed on a timer reset there.
     adopted: Option<(Duration, Section)>,
-    /// When the server last rejected a request from the leader of an earlier term, and where it took the lock for that.
-    /// A late election may be blamed on a timer reset there too.
+    /// The time and the critical section in which the server last rejected a request from the leader of an earlier
+    /// term. A late election may be blamed on a timer reset there.
     rejected_leader: Option<(Duration, Section)>,
     /// The events since the server's last election at which it must not reset its timer, oldest first.
     non_reasons: Vec<(Duration, &'static str)>,
@@ -104,10 +101,10 @@ struct ServerState {
 struct Reason {
     since: Duration,
     until: Duration,
-    /// The time of the event itself, from which a report counts.
+    /// The time of the event itself. A report measures the server's wait from this time.
     at: Duration,
     what: &'static str,
-    /// The source location at which the server took its lock to handle the event that should reset its election timer.
+    /// The critical section in which the server handled the event.
     section: Section,
 }
 
@@ -117,7 +114,7 @@ impl Watcher for ElectionTimeout {
         (state.shows, state.deadline, state.due, state.moved) = (None, None, None, None);
         state.moved_before_candidacy = None;
         if !state.is_shown {
-            // The crash may have undone a candidacy, and no view will tell.
+            // The crash may have lost an unsaved candidacy, which cannot be detected without views, so allow any term.
             state.last_election = 0;
         }
         state.reasons.clear();
@@ -147,10 +144,10 @@ impl Watcher for ElectionTimeout {
             state.non_reasons.push((moment, "adopted a higher term"));
         }
         if diff.before.is_none() {
-            // A crash undoes the candidacies that were not saved, and their terms come again.
+            // A crash loses any unsaved candidacy, so the server may campaign in the same term again.
             state.last_election = state.last_election.min(view.term);
         }
-        // The vote on its disk was perhaps sent before the restart.
+        // The restored vote may have been sent before the restart, so treat granting it again as a repeat.
         if let (None, Some(candidate)) = (diff.before, view.voted_for) {
             state.voted = Some((view.term, candidate));
         }
@@ -167,7 +164,7 @@ impl Watcher for ElectionTimeout {
             if RequestSummary::read(&event.payload).is_some() {
                 self.arrived.insert(event.call, (event.at, event.term()));
             } else if !state.reasons.is_empty() {
-                // A leader has no reasons to wait, so its many replies are not stored.
+                // `reasons` is empty for a leader, so this avoids storing the many replies that a leader receives.
                 state.non_reasons.push((event.at, "received a reply"));
             }
             return Ok(());
@@ -176,7 +173,7 @@ impl Watcher for ElectionTimeout {
             RaftMessage::RequestVote(_) if model.is_request_of_follower(event) => return Ok(()),
             RaftMessage::RequestVote(args) => return state.begins_election(model, event.from, args.term, event.at),
             RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) => {
-                state.reasons.clear(); // It leads: it does not wait for a leader.
+                state.reasons.clear(); // A leader has no election timer.
                 return Ok(());
             }
             RaftMessage::Vote(reply) if !reply.granted => {
@@ -187,19 +184,20 @@ impl Watcher for ElectionTimeout {
             RaftMessage::Vote(_) => ("it granted a vote", model.vote(event)),
             RaftMessage::Appended(_) | RaftMessage::Installed(_) => ("it heard from its leader", None),
         };
-        // Only a reply ends a call: the sending of a deferred request may be checked after its arrival.
+        // Only replies remove a call from `arrived`: a deferred request's sending may be checked after its arrival.
         let arrived = self.arrived.remove(&event.call);
         let is_repeated = vote.is_some() && vote == state.voted;
         state.voted = vote.or(state.voted);
-        // A reply in a higher term goes to a leader that has been deposed. A vote was given in the term of its request.
+        // A reply with a higher term than its request rejects a deposed leader, which is no reason to wait. A granted
+        // vote always is a reason to wait, even if its reply carries a later term.
         let Some((since, _)) = arrived.filter(|(_, term)| vote.is_some() || *term >= event.term()) else {
             state.rejected_leader = Some((event.at, last_section()));
-            // The second reply to a duplicated request has no arrival, and may go to the current leader.
+            // The second reply to a duplicated request has no entry in `arrived`, and may not be a rejection at all.
             state.non_reasons.extend(arrived.map(|_| (event.at, "rejected a leader from an earlier term")));
             return Ok(());
         };
         match state.reasons.back_mut() {
-            // Its timer may still count from the moment when it gave that vote.
+            // A server that repeats a vote may or may not reset its timer, so allow both.
             Some(last) if is_repeated => last.until = event.at,
             _ => state.note(model, Reason { since, until: event.at, at: since, what, section: last_section() }),
         }
@@ -208,11 +206,10 @@ impl Watcher for ElectionTimeout {
 }
 
 impl ServerState {
-    /// Notes the deadline of the election timer in a view.
     #[inline]
     fn shows_deadline(&mut self, moment: Duration, view: &View) {
         if self.deadline == view.election_deadline {
-            return; // Nearly always.
+            return;
         }
         let due = std::mem::replace(&mut self.deadline, view.election_deadline);
         let is_new = view.term > self.last_election && self.shows.is_none_or(|(term, _)| term != view.term);
@@ -230,10 +227,10 @@ impl ServerState {
         if leads {
             self.reasons.clear();
         }
-        // A candidate has voted for itself, and may show that role only when the vote is on disk. A candidate without
-        // its own vote is slow to follow a new term.
+        // Identify a candidate by its vote for itself, not by its role. A server may publish the role only after saving
+        // that vote, and a candidate without that vote has adopted a new term but not yet stepped down.
         let is_candidate = !leads && view.voted_for == Some(view.server);
-        // A follower that has learned its term from a message may have kept its vote of the term before.
+        // If a follower learned its term from a message, its vote for itself may be left over from the previous term.
         let is_doubtful = view.role == RoleName::Follower && view.term <= self.received;
         if is_candidate && is_doubtful && self.shows.is_none_or(|(term, _)| term != view.term) {
             self.shows = None;
@@ -245,8 +242,9 @@ impl ServerState {
         self.shows = kept.or(is_candidate.then_some((view.term, moment)));
         let hidden = before.filter(|(term, _)| kept.is_none() && !leads && *term > self.last_election);
         if let Some((term, since)) = hidden {
-            self.last_election = term; // Its requests may leave yet: it saves first.
-            // It may have followed a leader of that term since.
+            // The candidacy ended before its requests were sent, though they may still be sent later.
+            self.last_election = term;
+            // The candidacy reset the timer. Record that, unless a later reason to wait is already recorded.
             if self.reasons.back().is_none_or(|last| last.since <= since) {
                 self.note(
                     model,
@@ -284,8 +282,8 @@ impl ServerState {
         }
     }
 
-    /// Looks for an event after `since` at which a server that shows no timer may have restarted it without a reason, so
-    /// that its election began at `moment`.
+    /// For a server that does not publish its timer, finds an event after `since` at which a wrong timer reset would
+    /// explain why its election began only at `moment`.
     fn suspected_reset(&self, since: Duration, moment: Duration) -> Option<Reset> {
         let suspects = [self.adopted, self.rejected_leader].into_iter().flatten();
         suspects.filter(|(when, _)| since < *when && *when <= latest_reset(moment)).max_by_key(|(when, _)| *when)
@@ -300,7 +298,7 @@ impl ServerState {
         moment: Duration,
     ) -> Result<(), Finding> {
         if term <= self.last_election {
-            return Ok(()); // The same candidacy, to another server.
+            return Ok(()); // Another request of the same election.
         }
         let (timeout, slack) = (student().election_timeout(), model.slack());
         self.last_election = term;
@@ -324,7 +322,7 @@ impl ServerState {
         let (longest, shortest) = (moment.saturating_sub(last.since), moment.saturating_sub(until));
         let is_late = shortest > timeout.end + LATE + slack;
         let (code, reported, limit) = if !may_be_early && longest + EARLY + slack < timeout.start {
-            // The verdict ignores the newest events, in the server's favor. The report has to name the real last one.
+            // The check ignores the newest events in the server's favor, but the report must name the latest one.
             (Code::ElectionTooEarly, latest.unwrap_or(last), timeout.start)
         } else if is_late {
             (Code::ElectionTooLate, last, timeout.end)
@@ -334,7 +332,7 @@ impl ServerState {
         let Reason { what, section, .. } = reported;
         let waited = moment.saturating_sub(reported.at);
         let was_set = moved.is_some_and(|(moved, _)| moved + EARLY >= reported.since);
-        // The record of that moment shows why it set its deadline.
+        // Find a needless reset that delayed the election. The report cites it, so that its cause can be seen.
         let again = moved.filter(|(moved, _)| is_late && *moved > until + EARLY);
         let mut guess = None;
         let (seen, place) = match (again, due) {
@@ -352,7 +350,7 @@ impl ServerState {
                 let (suspect, place) = self.suspected_reset(until + EARLY, moment).unzip();
                 let earliest = moment.saturating_sub(timeout.end + LATE + slack);
                 guess = suspect.and_then(|suspect| guess_reset(&non_reasons, suspect, earliest..=latest_reset(moment)));
-                // Without the guess, a mark would single out one of the events for no reason.
+                // Point to the suspected critical section only if there is a guess that explains why.
                 (String::new(), place.flatten().filter(|_| guess.is_some()))
             }
             (None, None) => (String::new(), section),
@@ -366,13 +364,14 @@ impl ServerState {
     }
 }
 
-/// Returns the latest time at which a timer can have been reset, if it has expired by `moment`.
+/// Returns the latest time at which a timer that expired by `moment` can have been reset.
 fn latest_reset(moment: Duration) -> Duration {
     (moment + EARLY).saturating_sub(student().election_timeout().start)
 }
 
-/// Lists all `events` in the `period` in which a reset of the timer would explain a late election, since nothing tells
-/// them apart. Returns `None` if they are too many, or do not include the event at `suspect`, which the report marks.
+/// Builds a guess that lists the `events` in `period`, since a timer reset at any of them would explain a late
+/// election. Returns `None` if there are too many, or if none is at the time `suspect`, whose location the report
+/// marks.
 fn guess_reset(events: &[(Duration, &str)], suspect: Duration, period: RangeInclusive<Duration>) -> Option<String> {
     let fitting = Vec::from_iter(events.iter().filter(|(when, _)| period.contains(when)));
     if fitting.len() > SUSPECTS_MAX || fitting.iter().all(|(when, _)| *when != suspect) {

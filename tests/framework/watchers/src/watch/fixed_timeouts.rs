@@ -67,7 +67,8 @@ impl FixedTimeouts {
         Err(finding.place(model.server(event.from).sections.role).evidence([since, event.at]))
     }
 
-    /// Estimates the probability of all repetitions, if each timeout were drawn from the values that were measured.
+    /// Estimates the probability that every server would repeat its timeout this often by chance, if each timeout were
+    /// drawn at random from all the measured values.
     fn chance(&self) -> f64 {
         let all = || self.timeouts.iter().map(|(_, measured)| *measured);
         let total: u32 = all().map(|(_, count)| count).sum();

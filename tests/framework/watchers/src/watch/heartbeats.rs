@@ -21,7 +21,6 @@ use testbed::check::{Code, Finding};
 /// The tolerance for a late heartbeat, because the sending thread may wait to be scheduled.
 const LATE: Duration = Duration::from_millis(50);
 
-/// The watcher that reports a leader that sends a peer nothing for an election timeout.
 #[derive(Debug, Default)]
 pub(super) struct Heartbeats {
     leaders: ServerMap<Leads>,

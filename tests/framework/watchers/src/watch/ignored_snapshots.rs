@@ -15,10 +15,9 @@ use testbed::check::{Code, Finding};
 /// How long a server may take to drop the entries after `snapshot` has returned, since another thread may do the work.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// The watcher that reports a server whose log keeps the entries of its service's snapshot.
 #[derive(Debug, Default)]
 pub(super) struct IgnoredSnapshots {
-    /// For each server, the oldest snapshot whose entries it still has: the last index, and when `snapshot` returned.
+    /// For each server, the last index of the oldest snapshot not yet compacted, and when `snapshot` returned.
     pending: ServerMap<(Index, Duration)>,
 }
 

@@ -12,24 +12,24 @@ use raft_interface::ServerId;
 
 use super::{ClusterModel, MessageEvent};
 
-/// The time for which every program is taken to wait for a reply: half of the course's heartbeat interval.
+/// The minimum time that every program is assumed to wait for a reply: half of the course's heartbeat interval.
 const PATIENCE_MIN: Duration = Duration::from_millis(50);
 
-/// What is known of whether a server has seen a reply.
+/// Whether a server's Raft code has definitely seen a reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Receipt {
     Seen,
-    /// The reply has come late to this thread of this server, and the thread has not taken the server's lock since.
+    /// The reply arrived late on this server and thread, and the thread has not acquired the server's lock since.
     Doubtful(ServerId, ThreadId),
 }
 
 impl Receipt {
-    /// Judges a reply that arrives now, on the calling thread.
+    /// Classifies a reply that is arriving now, on the calling thread.
     pub(super) fn of(model: &ClusterModel, reply: &MessageEvent<'_>) -> Self {
         if is_late(model, reply) { Self::Doubtful(reply.to, thread::current().id()) } else { Self::Seen }
     }
 
-    /// Notes that the calling thread has held the lock of `server`.
+    /// Marks the reply as seen if the current thread, which has just held the lock of `server`, received it.
     #[cold]
     pub(super) fn note_view(&mut self, server: ServerId) {
         if matches!(*self, Self::Doubtful(own, thread) if own == server && thread == thread::current().id()) {
@@ -38,7 +38,7 @@ impl Receipt {
     }
 }
 
-/// True if the caller may have given up the call before `reply` has arrived.
+/// Returns true if `reply` arrived so late that the caller may have abandoned the call.
 pub(super) fn is_late(model: &ClusterModel, reply: &MessageEvent<'_>) -> bool {
     model.asked_at(reply.call).is_some_and(|asked| reply.at > asked + PATIENCE_MIN)
 }

@@ -8,7 +8,6 @@ use super::watcher::Watcher;
 use super::{ClusterModel, ViewDiff, at};
 use testbed::check::{Code, Finding};
 
-/// Reports a new leader that lacks a committed entry.
 #[derive(Debug, Default)]
 pub(super) struct LeaderCompleteness;
 
@@ -19,7 +18,7 @@ impl Watcher for LeaderCompleteness {
         if role != RoleName::Leader || diff.before.is_some_and(|before| before.leads(term)) {
             return Ok(());
         }
-        // Nearly always the last commit: the leader of a term commits after those of earlier terms.
+        // Find the last entry that was committed in an earlier term. This is nearly always the last commit of all.
         let Some(slot) = model.commits.iter().rposition(|commit| commit.in_term < term) else { return Ok(()) };
         let (index, commit, log) = (slot as Index + 1, model.commits[slot], &model.server(me).log);
         let Some(committed) = commit.entry.map(|entry| entry.term) else { return Ok(()) };
@@ -48,7 +47,7 @@ mod tests {
             (3, &[1, 2, 3], None),
             (3, &[1], Some("Figure3.LeaderCompleteness")),
             (3, &[1, 1, 1], Some("Figure3.LeaderCompleteness")),
-            (2, &[1], None), // Committed in the same term: the property is about later ones.
+            (2, &[1], None), // The property applies only to entries committed in earlier terms.
         ] {
             let mut cluster = Cluster::new(3);
             cluster.save(&view(S0, 2, &[1, 2]).leads());

@@ -14,7 +14,7 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage, at, show};
 use testbed::check::{Code, Finding};
 
-/// A bound that no log index of a run reaches, so that a greater index in a message is an error.
+/// An upper bound on the log indexes in any run. A greater index in a message is reported as an error.
 const INDEX_MAX: Index = 10_000_000;
 
 /// The watcher that checks Log Matching, by remembering the first entry that was sent for each index and term.
@@ -60,7 +60,7 @@ impl Watcher for LogMatching {
         for entry in &args.entries[(before.index - args.prev.index) as usize..] {
             let id = EntryId { term: entry.term, index: before.index + 1 };
             let new = || Sent {
-                // A copy: the code that started the command uses the original to see which servers still hold it.
+                // Copy the bytes: tests count the commands still in memory, and a clone would keep this one alive.
                 command: Bytes::copy_from_slice(&entry.command),
                 term_before: before.term,
                 by: event.from,

@@ -16,7 +16,6 @@ use super::{ClusterModel, PendingRequest, RequestSummary, ViewDiff};
 use crate::model::item_after;
 use testbed::check::{Code, Finding};
 
-/// Reports a server that removes, keeps or adds entries against the rules of Figures 2 and 13.
 #[derive(Debug, Default)]
 pub(super) struct LogRules;
 
@@ -43,7 +42,7 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
     } else if !model.has_heard() || sent(model, me).any(|open| allows(open, term, first, removed)) {
         return Ok(());
     } else if base.index > diff.base_before.index {
-        // If the snapshot ends just before the removed entries, was its last entry in the log?
+        // Entries directly after a new snapshot may be removed only if the log lacked the snapshot's last entry.
         let was_here = |open: &PendingRequest| {
             matches!(open.asked, RequestSummary::Install { last, .. } if last == base)
                 && open.had_last.is_some_and(|had| had < model.server(me).views)
@@ -64,8 +63,8 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
         .evidence([moment]))
 }
 
-/// Says why the last AppendEntries among the requests `open` does not let a server in `term` remove the entries `removed`,
-/// which begin at `first`.
+/// Explains why the last AppendEntries in `open` does not allow a server in `term` to remove the entries `removed`,
+/// which begin at index `first`.
 fn why_not_removable(open: &[PendingRequest], term: Term, first: Index, removed: &[Shown]) -> String {
     let request = open.iter().rev().find_map(|open| match open.asked {
         RequestSummary::Append { term, prev, .. } => Some((open, term, prev)),
@@ -87,7 +86,7 @@ fn why_not_removable(open: &[PendingRequest], term: Term, first: Index, removed:
 
 /// Reports a new log entry that no leader has sent, and that the server had no right to create.
 fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
-    // If messages cannot be read, one of them may have brought the entry; but none can bring one of term 0.
+    // If the program's messages cannot be read, any entry may have come from a leader, except an entry of term 0.
     let can_judge = model.has_heard() || view.changed.iter().any(|entry| entry.term == 0);
     let Some(before) = diff.before.filter(|_| !view.changed.is_empty() && can_judge) else { return Ok(()) };
     let View { server: me, role, term, .. } = *view;
@@ -102,7 +101,7 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
     let Some((index, entry)) = (view.changed_from..).zip(&view.changed).find(|entry| !is_explained(entry)) else {
         return Ok(());
     };
-    // Only an AppendEntries has terms.
+    // `terms` is non-empty only for an AppendEntries that carries entries.
     let of_leader = |open: &&PendingRequest| open.asked.term() == term && !open.terms.is_empty();
     let (code, why) = match (role, model.server(me).open.iter().rfind(of_leader)) {
         (RoleName::Leader, _) => {
@@ -127,8 +126,8 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
         .evidence([moment]))
 }
 
-/// Returns the requests that may justify a change to the log of server `me`: those that it has not answered yet, and
-/// the AppendEntries that it has rejected lately, whose entries it may have kept.
+/// Returns the requests that may justify a change to the log of server `me`: its pending requests, and the
+/// AppendEntries requests that it recently rejected, whose entries it may have buffered.
 fn sent(model: &ClusterModel, me: ServerId) -> impl Iterator<Item = &PendingRequest> {
     let server = model.server(me);
     server.open.iter().chain(&server.refused)
@@ -142,7 +141,7 @@ fn stale_snapshot(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Du
         let brings =
             |open: &&PendingRequest| matches!(open.asked, RequestSummary::Install { last, .. } if last == base);
         let newest = server.open.iter().filter(brings).max_by_key(|open| open.asked.term());
-        // It was in a later term already when the newest of them came.
+        // Report only if even the newest request for this snapshot had an outdated term when it arrived.
         if let Some(old) = newest.filter(|open| open.asked.term() < open.term_before) {
             let finding = Finding::of(Code::StaleSnapshotInstalled, me, moment).term(view.term).index(base.index);
             return Err(finding.actual(old.asked.term()).expected(old.term_before).evidence([old.since, moment]));
@@ -178,7 +177,7 @@ fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -
     let View { server: me, base, .. } = *view;
     let (first, last) = (base.index + 1, diff.kept_to.min(view.last.index));
     let Some(was) = conflict_at_base(diff, view).filter(|_| first <= last) else { return Ok(()) };
-    // A leader may have sent exactly these entries, in the same critical section.
+    // The entries may have been removed and then appended again from an AppendEntries, in one critical section.
     let brings = |open: &PendingRequest| match open.asked {
         RequestSummary::Append { prev, last: brought, .. } => prev.index < first && last <= brought.index,
         _ => false,
@@ -190,15 +189,14 @@ fn keeps(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -
     Err(finding.subject(format!("{first} to {last}")).evidence([moment]))
 }
 
-/// Returns true if the pending request `open` justifies truncating the log at `first`, by conflicting with a removed
-/// entry.
+/// Returns true if the request `open` conflicts with a removed entry, and so justifies truncating the log at `first`.
 fn allows(open: &PendingRequest, term: Term, first: Index, removed: &[Shown]) -> bool {
     let at = |index| item_after(removed, first - 1, index);
     match open.asked {
         RequestSummary::Append { term: asked, prev, .. } if asked == term => {
-            // Entries before `first` are still there: a conflict with one of them does not count.
+            // Only conflicts with removed entries count, because the entries before `first` are still in the log.
             let conflicts = |id: EntryId| at(id.index).is_some_and(|entry| entry.term != id.term);
-            // The removed entries begin at the conflict.
+            // The truncation must start at the conflict, not before it.
             std::iter::once(prev).chain(open.brought()).filter(|id| id.index <= first).any(conflicts)
         }
         RequestSummary::Install { term: asked, last } if asked == term => {
@@ -215,8 +213,8 @@ mod tests {
     use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, install, no, rule_id, view};
     use raft_interface::EntryId;
 
-    /// Runs the check of log truncation on one example, and returns the id of the broken rule, if any. S1 starts with
-    /// entries of terms 1, 1, 2, 2, receives the request `said` from S0, and then publishes the state `after`.
+    /// Runs the log truncation check, and returns the id of the broken rule, if any. S1 starts with entries of terms 1,
+    /// 1, 2, 2, receives the request `payload` from S0, and then publishes the state `after`.
     fn judged(payload: RaftMessage<'_>, after: &View) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         cluster.publish(&view(S1, 2, &[1, 1, 2, 2]));
@@ -258,7 +256,7 @@ mod tests {
             let finding = removes(&cluster.model, &diff, &after, cluster.moment).err();
             assert_eq!(finding.and_then(rule_id), rule);
         }
-        // Nor may its first log as leader be shorter than its log as a candidate.
+        // A candidate must not truncate its log as it becomes the leader, either.
         let mut cluster = Cluster::new(2);
         cluster.publish(&View { role: RoleName::Candidate, ..view(S0, 2, &[1, 1]) });
         let after = view(S0, 2, &[1]).leads();
@@ -303,8 +301,6 @@ mod tests {
         assert_eq!(takes(&[2], false), Some("InstallSnapshot.1"));
     }
 
-    /// Shows that entries after a conflicting snapshot are reported unless they are removed, or a leader has sent them
-    /// again.
     #[test]
     fn entries_after_a_conflicting_snapshot_are_removed_2d() {
         type Sent = Option<(EntryId, &'static [u64])>;
@@ -313,11 +309,11 @@ mod tests {
             (None, id(1, 2), &as_before, None),
             (None, id(2, 3), &as_before, None),
             (None, id(3, 3), &as_before, another),
-            (None, id(3, 3), &[1, 1, 3], None),                   // Nothing is left.
-            (None, id(3, 3), &[1, 1, 3, 5], None),                // Something else is there.
-            (Some((id(3, 3), &[4])), id(3, 3), &as_before, None), // A leader has sent these entries.
+            (None, id(3, 3), &[1, 1, 3], None),    // No entries follow the snapshot.
+            (None, id(3, 3), &[1, 1, 3, 5], None), // A new entry follows the snapshot.
+            (Some((id(3, 3), &[4])), id(3, 3), &as_before, None), // The leader resent the kept entry.
             (Some((id(2, 2), &[3, 4])), id(3, 3), &as_before, None),
-            (Some((id(3, 3), &[])), id(3, 3), &as_before, another), // It has sent nothing.
+            (Some((id(3, 3), &[])), id(3, 3), &as_before, another), // The leader sent only a heartbeat.
             (Some((id(4, 4), &[])), id(3, 3), &as_before, another),
         ];
         let judged = |sent: Sent, installs, base, log| {
@@ -335,7 +331,7 @@ mod tests {
         for (sent, base, log, rule) in rows {
             assert_eq!(judged(sent, base, base, log), rule, "{sent:?}, then {log:?} after {base:?}");
         }
-        // No server has sent it that entry.
+        // In the remaining cases, no leader sent the snapshot, so the server must have taken it itself.
         assert_eq!(judged(None, id(4, 4), id(0, 3), &as_before), Some("SnapshotMatches"), "its term is forgotten");
         assert_eq!(judged(None, id(4, 4), id(0, 4), &as_before), Some("SnapshotMatches"), "and nothing is left");
         assert_eq!(judged(None, id(4, 4), id(2, 3), &as_before), None, "its own");
@@ -347,9 +343,10 @@ mod tests {
         let follows = |term, log: &[u64]| view(S1, term, log);
         let rows = [
             (Some((id(1, 2), [3])), follows(2, &[1, 1]), follows(3, &[1, 1, 3]), None),
-            (Some((id(1, 2), [3])), follows(2, &[1, 1]), follows(4, &[1, 1, 3]), None), // A later term has come.
+            (Some((id(1, 2), [3])), follows(2, &[1, 1]), follows(4, &[1, 1, 3]), None), // The term rose again.
             (Some((id(1, 2), [2])), follows(2, &[1, 1]), follows(3, &[1, 1, 3]), Some("AppendEntries.4")),
-            (Some((id(1, 1), [2])), follows(2, &[1, 1]), follows(3, &[1, 1, 2]), Some("AppendEntries.4")), // At another index.
+            // The entry is stored at the wrong index.
+            (Some((id(1, 1), [2])), follows(2, &[1, 1]), follows(3, &[1, 1, 2]), Some("AppendEntries.4")),
             (Some((id(1, 1), [1])), follows(2, &[1, 1]), follows(3, &[1, 1]), None),
             (None, follows(3, &[1, 1]), follows(3, &[1, 1, 3]), Some("Leaders.2")),
             (None, follows(3, &[1, 1]).leads(), follows(3, &[1, 1, 3]).leads(), None),
@@ -362,12 +359,12 @@ mod tests {
             let (prev, terms) = sent.map_or((id(0, 0), Vec::new()), |(prev, terms)| (prev, terms.to_vec()));
             cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(3, S0, prev, &terms)));
             let diff = cluster.publish(&after);
-            // As servers publish it: without the entries that have not changed.
+            // Real servers publish only the entries that have changed.
             let after = View { changed_from: 3, changed: after.changed[2..].to_vec(), ..after };
             let finding = adds(&cluster.model, &diff, &after, cluster.moment).err();
             assert_eq!(finding.and_then(rule_id), rule, "{sent:?}, then {after:?} after {before:?}");
         }
-        // Entries that came too early, and were rejected, may have been kept.
+        // A follower may buffer the entries of a rejected request and append them later, but only in the same term.
         for (term, rule) in [(3, None), (4, Some("AppendEntries.4"))] {
             let mut cluster = Cluster::new(2);
             cluster.publish(&follows(3, &[1, 1]));

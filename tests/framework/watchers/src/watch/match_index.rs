@@ -18,7 +18,6 @@ use super::watcher::Watcher;
 use super::{ClusterModel, ViewDiff};
 use testbed::check::{Code, Finding};
 
-/// Reports a leader whose match index for a follower is higher than the follower has confirmed, or falls.
 #[derive(Debug, Default)]
 pub(super) struct MatchIndex;
 
@@ -31,7 +30,7 @@ impl Watcher for MatchIndex {
         }
         let server = model.server(me);
         let leads_on = diff.before.is_some_and(|before| before.leads(term));
-        // A match index that is too high comes first, whichever peer it is for.
+        // Postpone warnings until all peers are checked, so that a violation for any peer takes precedence.
         let mut warning = None;
         for PeerProgress { server: peer, matched, .. } in view.progress.iter().copied() {
             if peer == me || (peer.0 as usize) >= model.count() {

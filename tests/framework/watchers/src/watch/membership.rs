@@ -25,7 +25,7 @@ const FAREWELL: Duration = Duration::from_millis(250);
 pub(super) struct Membership {
     /// For each leader, the id of the last configuration entry that was checked.
     judged: ServerMap<EntryId>,
-    /// The leaders that know their removal to be committed, and since when.
+    /// For each leader that knows that its own removal is committed, the time at which it found out.
     removed: ServerMap<Duration>,
 }
 
@@ -104,7 +104,8 @@ impl Membership {
 fn out_of_turn(before: &ActiveConfiguration, step: &Configuration, is_committed: bool) -> Option<String> {
     let ActiveConfiguration { index, configuration: last } = before;
     match step {
-        _ if *step == **last => None, // A new leader may repeat one, to have an entry of its term.
+        // A new leader may repeat the latest configuration, to get an entry of its own term.
+        _ if *step == **last => None,
         Configuration::CatchingUp { old, .. } if last.voters().eq([old]) => None,
         _ if last.next().as_ref() != Some(step) => {
             Some(format!("that cannot follow {last}, the latest configuration in its log"))

@@ -68,7 +68,7 @@ impl<'a> MessageEvent<'a> {
         Some(Self { at, call: observed.call, from, to, leaves: observed.is_leaving(), payload, own: observed.value })
     }
 
-    /// The term in the message, which is its sender's when it was made.
+    /// Returns the term in the message, which was the sender's term when it built the message.
     pub fn term(&self) -> Term {
         match self.payload {
             RaftMessage::RequestVote(args) => args.term,
@@ -80,8 +80,7 @@ impl<'a> MessageEvent<'a> {
         }
     }
 
-    /// Returns true for a reply to AppendEntries or InstallSnapshot. A vote does not count, even if its receiver leads
-    /// by then.
+    /// Returns true for a reply to AppendEntries or InstallSnapshot, which are the requests that only leaders send.
     pub fn answers_a_leader(&self) -> bool {
         matches!(self.payload, RaftMessage::Appended(_) | RaftMessage::Installed(_))
     }

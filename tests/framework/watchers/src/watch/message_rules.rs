@@ -208,8 +208,7 @@ mod tests {
         terms(&cluster.model, &answer).and_then(|()| logs(&cluster.model, &answer)).err().and_then(rule_id)
     }
 
-    /// Returns the rule that is broken, if any, when S0 publishes the states in `shown` and then sends the message
-    /// `said` to S1 in term 3.
+    /// Returns the rule that is broken, if any, when S0 publishes the states in `shown` and then sends `payload` to S1.
     fn sends(shown: &[View], payload: RaftMessage<'_>) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
         for view in shown {
@@ -288,7 +287,7 @@ mod tests {
         assert_eq!((asked(id(2, 2)), asked(id(2, 3)), asked(id(3, 1))), (None, None, None));
         assert_eq!(asked(id(2, 1)), Some("RequestVote.2"), "shorter");
         assert_eq!(asked(id(1, 9)), Some("RequestVote.2"), "longer, and older");
-        // Its log was shorter for a moment, and may have been compared then.
+        // The voter's log was briefly shorter, and it may have compared the logs at that time.
         let args = request_vote(3, S0, id(1, 1));
         assert_eq!(judged(RaftMessage::RequestVote(&args), &[&[1], &[1, 3]], RaftMessage::Vote(&vote(3))), None);
     }
@@ -327,7 +326,7 @@ mod tests {
             let answer = cluster.message_event(call, S1, S0, true, RaftMessage::Appended(&says_yes));
             assert_eq!(logs(&cluster.model, &answer).err().and_then(rule_id), rule);
         }
-        // Entries that a leader has in another term do not count.
+        // Commands are compared only with entries that a leader appended in its own term.
         let mut cluster = Cluster::new(2);
         let mut leads = view(S0, 3, &[1, 3]).leads();
         leads.changed[0].digest = 77;

@@ -4,8 +4,8 @@
 //! after a restart. The check allows a grace period, because a thread may be delayed between building a message and
 //! sending it. After a `wait-under-lock` warning, there is no deadline for adopting a received term.
 //!
-//! Such a message is usually just late, which is harmless. But no message outlives its sender's crash, so a lower term
-//! after a restart proves that the server has lost its term.
+//! A message with a lower term is usually just delayed, which is harmless. But a crash discards all unsent messages, so
+//! a lower term after a restart proves that the server has lost its term.
 //!
 //! A leader, or a server that has recently heard from a leader, may ignore a candidate (§6, "disruptive servers"). The
 //! candidate's term then does not count as received. The paper allows this for the minimum election timeout, but this
@@ -47,8 +47,8 @@ pub struct Terms {
 struct ServerTerms {
     sent: Rising,
     received: Rising,
-    /// The highest term in the server's replies and its requests as a leader, and when it was first sent. A vote request
-    /// may leave before its term is saved.
+    /// The highest term that the server has sent in a reply or a leader's request, and when it first did. RequestVotes
+    /// are excluded, because they may be sent before their term is saved.
     promised: (Term, Duration),
     /// The value of `promised` when the server last started.
     promised_before_start: (Term, Duration),
@@ -83,18 +83,18 @@ impl ServerTerms {
     #[inline]
     fn heed(&mut self, model: &ClusterModel, moment: Duration) {
         if self.candidates.is_empty() {
-            return; // Nearly always.
+            return;
         }
         for (term, since) in self.candidates.extract_if(.., |(_, since)| moment > *since + late(model)) {
             self.received.note(model, term, since);
         }
     }
 
-    /// Checks a leaving message of a server without views against the terms of its earlier incarnations. `asked` is the
-    /// term of the request, if the message is a reply.
+    /// For a server without views, checks that an outgoing message's term is not below one that it sent before its last
+    /// restart. If the message is a reply, `asked` is the term of the request.
     fn keeps_promise(&mut self, event: &MessageEvent<'_>, asked: Option<Term>) -> Result<(), Finding> {
         let term = event.term();
-        // A reply may leave its term unset, or copy it from the request.
+        // A reply's term proves nothing if it is 0 or equals the request's term, since it may be unset or copied.
         let is_own_term = term > 0 && asked != Some(term);
         let is_promise = match event.payload {
             RaftMessage::RequestVote(_) => false,
@@ -116,7 +116,7 @@ impl ServerTerms {
 impl Rising {
     fn note(&mut self, model: &ClusterModel, term: Term, moment: Duration) {
         if term > self.highest.0 {
-            // The term may rise several times within the time that is allowed.
+            // The term may rise several times within one grace period, so update `before` only after that period.
             if self.highest.1 + late(model) <= moment {
                 self.before = self.highest;
             }
@@ -173,7 +173,7 @@ impl Watcher for Terms {
         let me = if event.leaves { event.from } else { event.to };
         let shows = model.server(me).last_view;
         let terms = self.servers.or_default(me);
-        // A leader that is the only member sends nothing.
+        // A leader that is the only member sends no messages, so recognize it by its view.
         let leads_alone = || shows.is_some_and(|view| view.role == RoleName::Leader) && model.is_alone(me);
         if event.is_a_leaders() || leads_alone() {
             terms.has_leader(model, moment);
@@ -186,7 +186,7 @@ impl Watcher for Terms {
                     .leader
                     .is_some_and(|since| moment.saturating_sub(since) < student().election_timeout().end + late(model))
             };
-            // It is still the candidate that has sent this request.
+            // True if the server is still a candidate in the term of the request that this reply answers.
             let has_asked =
                 |last_view: LastView| last_view.role == RoleName::Candidate && asked == Some(last_view.term);
             match event.payload {
@@ -211,7 +211,7 @@ impl Watcher for Terms {
             terms.keeps_promise(event, asked.filter(|_| is_reply))?;
         }
         if !is_reply && own.is_some_and(|own| own > term) {
-            return Ok(()); // It was made when that was its term.
+            return Ok(()); // An old request, built before the server moved to a later term.
         }
         // Nearly always, the server has already sent this term, and has seen no higher one. None of the checks below
         // can fail then. If you add one that can, put it above this shortcut.
@@ -225,7 +225,7 @@ impl Watcher for Terms {
         let (sent, received) = (terms.sent.settled(moment, late), terms.received.settled(moment, late));
         // A message that leaves just after a pause may have been built before that pause.
         let sent = if model.excuses.was_paused(me, moment.saturating_sub(late)) { Default::default() } else { sent };
-        // The thread with the higher term may still be waiting for the lock.
+        // After a `wait-under-lock` warning, the thread that received the higher term may still be blocked.
         let received = if term < received.0 && has_waited_under_lock() { Default::default() } else { received };
         if !model.may_save_candidacy_later(event) {
             terms.sent.note(model, term, moment);
@@ -241,7 +241,7 @@ impl Watcher for Terms {
         let accepts = matches!(event.payload, RaftMessage::Vote(reply) if reply.granted)
             || matches!(event.payload, RaftMessage::Appended(reply) if reply.success);
         if let Some(asked) = asked.filter(|_| is_reply) {
-            // Of a server that publishes views, `message_rules.rs` knows that more exactly.
+            // For a server that publishes views, `message_rules.rs` checks this more precisely.
             if accepts && asked < sent.0 && own.is_none() {
                 return Err(finding(Code::AcceptsInPastTerm, sent).actual(asked));
             }
@@ -265,7 +265,7 @@ impl Watcher for Terms {
         }
         if term < received.0 {
             let finding = finding(Code::HigherTermNotAdopted, received);
-            // The thread that sends now is not the one that has ignored the reply.
+            // If the higher term came in a reply, blame the code that handled the reply, not the current sender.
             let Some((_, peer, request)) = terms.reply.filter(|(brought, ..)| *brought == received.0) else {
                 return Err(finding);
             };
@@ -416,7 +416,7 @@ mod tests {
         let late = reply(2);
         let late =
             MessageEvent { at: Duration::from_secs(1), ..message_event(0, 1, true, RaftMessage::Appended(&late)) };
-        watcher.hear(&ClusterModel::new(2), &late).unwrap(); // It crashed before it could write that down.
+        watcher.hear(&ClusterModel::new(2), &late).unwrap(); // The crash may have lost the received term.
     }
 
     /// A server that has moved on to term 5 may resend its RequestVote of term 3, but may not reply in term 3.
@@ -484,7 +484,7 @@ mod tests {
             let broken = hear(1500, 1, true, RaftMessage::Appended(&answer)).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule, "{S0} after {millis} ms");
         }
-        // It leads itself, as its messages show.
+        // S0 is the leader itself, which only its messages reveal.
         for (says_millis, rule) in [(0, None), (900, Some("AllServers.2"))] {
             let mut watcher = Terms::default();
             let mut hear = |millis, from, leaves, payload| {
@@ -502,7 +502,7 @@ mod tests {
             let broken = hear(1500, 0, true, RaftMessage::AppendEntries(&leads)).err();
             assert_eq!(broken.and_then(|broken| broken.rule), rule, "{says_millis} ms after its message");
         }
-        // It received the request, and is elected before it has read it.
+        // S0 receives the request, but becomes the leader before handling it.
         let mut watcher = Terms::default();
         watcher.hear(&ClusterModel::new(2), &message_event(1, 0, false, RaftMessage::RequestVote(&asks))).unwrap();
         see(&mut watcher, Duration::from_millis(50), &View { role: RoleName::Leader, ..view_of(0) }).unwrap();
@@ -511,7 +511,7 @@ mod tests {
             ..message_event(0, 1, true, RaftMessage::AppendEntries(&heartbeat))
         };
         watcher.hear(&ClusterModel::new(2), &late).unwrap();
-        // It has just been elected, and sent nothing yet.
+        // S0 has just been elected, and has not sent anything yet.
         for (role, rule) in [(RoleName::Leader, None), (RoleName::Follower, Some("AllServers.2"))] {
             let mut watcher = Terms::default();
             see(&mut watcher, Duration::ZERO, &View { role, ..view_of(0) }).unwrap();

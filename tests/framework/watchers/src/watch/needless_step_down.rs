@@ -26,7 +26,6 @@ const QUIET: Duration = Duration::from_millis(125);
 /// rejection counts immediately, because it may be the reason why the leader steps down.
 const UNNOTICED: Duration = Duration::from_millis(10);
 
-/// The watcher that reports a leader that steps down without a reason.
 #[derive(Debug, Default)]
 pub(super) struct RoleTransitions {
     servers: ServerMap<Heard>,
@@ -44,9 +43,9 @@ struct Heard {
 /// The arrival times of one peer's replies.
 #[derive(Debug, Default)]
 struct Answers {
-    /// The latest reply that the leader has surely handled.
+    /// The arrival time of the latest reply that the leader has definitely handled.
     noticed: Option<Duration>,
-    /// The later replies, oldest first. Many arrive at once when held messages are released.
+    /// The arrival times of later replies, oldest first. Many can arrive together when held messages are released.
     recent: VecDeque<Duration>,
 }
 
@@ -57,7 +56,7 @@ impl Answers {
         self.recent.push_back(at);
     }
 
-    /// Returns the arrival of the latest reply that the leader has surely handled at `moment`.
+    /// Returns the arrival time of the latest reply that the leader has definitely handled by `moment`.
     fn noticed_by(&self, moment: Duration) -> Option<Duration> {
         self.recent.iter().copied().take_while(|at| *at + UNNOTICED <= moment).last().or(self.noticed)
     }
@@ -95,7 +94,7 @@ impl Watcher for RoleTransitions {
             _ => return Ok(()),
         };
         let last = heard.had_majority(model, me, moment);
-        // If it has discovered a higher term, it may show that in two steps.
+        // A leader that has received a higher term may publish its new role before it publishes that term.
         if heard.term > led || moment >= last + QUIET {
             return Ok(());
         }
@@ -121,7 +120,7 @@ impl Watcher for RoleTransitions {
         }
         let heard = self.servers.or_default(event.to);
         heard.term = heard.term.max(event.term());
-        // A reply to a request of an earlier term is no evidence about its followers.
+        // A reply to a request from an earlier term does not show that the peer follows this leader now.
         let term = model.server(event.to).last_view.map(|last_view| last_view.term);
         let is_of_its_term = || model.asked(event.call).is_none_or(|asked| Some(asked.term()) == term);
         if event.answers_a_leader() && is_of_its_term() {
@@ -176,19 +175,19 @@ mod tests {
     fn a_leader_without_answers_from_a_majority_may_step_down_2b() {
         assert_eq!(judged(Some((500, 3)), 400, &view(S0, 3, &[])), None);
         assert_eq!(judged(None, 400, &view(S0, 3, &[])), None);
-        // Votes that come late are no replies to a leader.
+        // A late vote does not count as contact with a follower.
         let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
         cluster.moment += Duration::from_secs(1);
         let vote = RequestVoteReply { term: 3, granted: true };
         watcher.hear(&cluster.model, &cluster.message_event(1, S1, S0, false, RaftMessage::Vote(&vote))).unwrap();
-        // Nor are answers to requests of an earlier term.
+        // Neither does a reply to a request from an earlier term.
         let call = cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(1, S0, id(0, 0), &[])));
         watcher
             .hear(&cluster.model, &cluster.message_event(call, S1, S0, false, RaftMessage::Appended(&no(1))))
             .unwrap();
         cluster.show(&mut watcher, &view(S0, 3, &[])).unwrap();
-        // A reply that has just come may wait for the lock.
+        // A reply that has only just arrived does not count, because its thread may still be waiting for the lock.
         let (mut cluster, mut watcher) = (Cluster::new(3), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
         let follows = view(S0, 3, &[]);
@@ -203,7 +202,7 @@ mod tests {
                 watcher.observe(&cluster.model, &diff, &follows, cluster.moment + Duration::from_millis(after));
             assert_eq!(broken.err().and_then(|broken| broken.rule), rule, "{after} ms after an answer");
         }
-        // Of five servers, one that replies is not enough.
+        // With five servers, replies from one follower do not make a majority.
         let (mut cluster, mut watcher) = (Cluster::new(5), RoleTransitions::default());
         cluster.show(&mut watcher, &view(S0, 3, &[]).leads()).unwrap();
         cluster.moment += Duration::from_secs(1);

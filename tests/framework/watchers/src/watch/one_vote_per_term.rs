@@ -74,8 +74,7 @@ impl Watcher for OneVotePerTerm {
 }
 
 impl OneVotePerTerm {
-    /// Reports a server that withdraws its vote within a term: its previous state, `before`, had a vote, and the new
-    /// one has none.
+    /// Reports a server that withdraws its vote within a term: `before` has a vote, and `view` has none.
     fn takes_back(
         &self,
         model: &ClusterModel,
@@ -120,7 +119,7 @@ impl OneVotePerTerm {
             *first = new();
             return Ok(());
         }
-        // A message for the loser may leave after its sender has noted the winner as its vote.
+        // A delayed message may carry the server's earlier vote for the loser after its view shows the winner.
         if model.has_lost(term, candidate) && is_sent && !first.was_sent {
             return Ok(());
         }
@@ -135,7 +134,7 @@ impl OneVotePerTerm {
 }
 
 impl Vote {
-    /// Returns the warning that `voter` does not keep this spare vote.
+    /// Returns the warning for a `voter` that has changed or cleared this spare vote.
     fn changed(&self, voter: ServerId, term: Term, now: Duration) -> Finding {
         let finding = Finding::of(Code::SpareVoteChanged, voter, now).term(term).expected(self.candidate.0.into());
         finding.since(self.since).evidence([self.since, now])
@@ -147,8 +146,8 @@ impl Vote {
 ///
 /// # Errors
 ///
-/// If it is the vote that the server showed `before`, in another term. A vote for itself in the very next term may be
-/// new: a server that votes first, and becomes a candidate in its next critical section, shows the same.
+/// Returns a finding if `view` has the same vote as `before`, but in a later term. A vote for itself in the very next
+/// term is allowed, because a server may vote first and become a candidate in its next critical section.
 fn left_over(moment: Duration, model: &ClusterModel, before: Option<LastView>, view: &View) -> Result<(), Finding> {
     let View { server: voter, term, voted_for, .. } = *view;
     let is_kept = |before: &LastView| before.term < term && before.voted_for == voted_for;
@@ -197,8 +196,6 @@ mod tests {
         assert_eq!(broken.message, "S3 voted for S1 and then for S2 in term 4, at 0.100s and 0.200s");
     }
 
-    /// Shows that a restarted server may vote differently in the same term, but only if no message carried its first
-    /// vote.
     #[test]
     fn a_vote_that_no_message_carried_may_be_forgotten_2c() {
         for (is_sent, rule) in [(false, None), (true, Some("OneVotePerTerm"))] {
@@ -212,7 +209,7 @@ mod tests {
                     )
                     .unwrap();
             }
-            watcher.begin_life(&ClusterModel::new(3), ServerId(0), Duration::ZERO); // Another server's.
+            watcher.begin_life(&ClusterModel::new(3), ServerId(0), Duration::ZERO); // A different server restarts.
             assert!(see(&mut watcher, Duration::ZERO, &view(1, 4, Some(3))).is_err());
             watcher.begin_life(&ClusterModel::new(3), ServerId(1), Duration::ZERO);
             let broken = see(&mut watcher, Duration::ZERO, &view(1, 4, Some(3))).err();

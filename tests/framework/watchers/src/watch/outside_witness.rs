@@ -14,7 +14,7 @@ use super::without_views::Deliveries;
 use super::{ClusterModel, ElectionSafety, LogMatching, MessageEvent, OneVotePerTerm, Quorum, Terms};
 use testbed::check::{Class, Finding};
 
-/// The watchers that need only messages, with a model that knows only messages.
+/// The watchers that need only messages, with a separate cluster model that never receives views.
 #[derive(Debug)]
 pub(super) struct OutsideWitness {
     model: ClusterModel,
@@ -56,10 +56,11 @@ impl OutsideWitness {
         self.deliveries.other_call(&self.model, server, moment);
     }
 
-    /// Returns the safety violations that a message shows. Harm comes last, since it ends the run.
+    /// Returns the safety violations that a message reveals. Those that count as harm come last, since they end the
+    /// run.
     ///
-    /// `may_be_no_vote` is true if the views suggest that the message belongs to a pre-vote. That can only excuse a server:
-    /// the message still counts towards a majority, but promises neither a vote nor a term.
+    /// `may_be_no_vote` is true if the views suggest that the message belongs to a pre-vote. The flag can only prevent
+    /// findings: the message still counts towards a majority, but its vote and term are not checked.
     pub(super) fn hear(&mut self, event: &MessageEvent<'_>, may_be_no_vote: bool) -> Vec<Finding> {
         self.model.hear(event);
         let of_promises: [&mut dyn Watcher; 2] = [&mut self.votes, &mut self.terms];

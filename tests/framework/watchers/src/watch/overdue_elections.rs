@@ -44,7 +44,7 @@ impl Timers {
                 last_view.role != RoleName::Leader && !server.is_down && model.in_force(me).is_voter(me)
             };
             let Some(last_view) = server.last_view.filter(waits) else { continue };
-            // It is handling a request of a leader, or of a candidate that may get its vote.
+            // A pending request from a leader or a candidate may be about to reset the timer.
             let is_asked = server.open.iter().any(|open| open.since > since && open.asked.term() >= last_view.term);
             if !is_asked && moment >= since + limit {
                 let finding = overdue(model, me, last_view, since, why, moment);
@@ -112,8 +112,7 @@ impl Watcher for Timers {
         self.waits(model, server, moment, "it started");
     }
 
-    /// Treats a server's part in an RPC that is not in the paper as a reset of its election timer. The RPC may be a
-    /// pre-vote, which rightly postpones the election.
+    /// Counts any RPC that is not in the paper as a timer reset, since it may be a pre-vote that delays the election.
     fn other_call(&mut self, model: &ClusterModel, server: ServerId, moment: Duration) {
         self.waits(model, server, moment, "it took part in a custom RPC");
     }
@@ -129,7 +128,7 @@ impl Watcher for Timers {
         let before = diff.before.map(|before| (before.role, before.term));
         let why = match role {
             RoleName::Candidate if before != Some((role, term)) => Some("it became a candidate"),
-            // It becomes a candidate when its vote is on disk, if no other term comes first.
+            // A server may vote for itself first, and publish the candidate role only once that vote is saved.
             RoleName::Follower if view.voted_for == Some(me) && before.is_some_and(|(_, before)| before < term) => {
                 Some("it voted for itself")
             }

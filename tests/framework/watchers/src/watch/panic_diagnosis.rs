@@ -8,9 +8,9 @@ use testbed::check::{Code, Finding};
 /// Fragments of the standard library's panic messages about an index, a range or an arithmetic overflow.
 const ABOUT_AN_INDEX: [&str; 4] = ["with overflow", "out of bounds", "out of range", "slice index starts at"];
 
-/// Explains an out-of-range panic of `server` whose likely cause is a commit or applied index below its snapshot's last
-/// index. Returns `None` if its last known state (`shown`) or the panic `message` does not fit that. The paper's Figure
-/// 2 starts these indexes at 0, which is legal until the server reads its log with them.
+/// Explains an out-of-range panic in `server` that was probably caused by a commit or applied index below its
+/// snapshot's last index. Returns `None` if its last known state (`shown`) or the panic `message` suggests otherwise.
+/// Figure 2 initializes these indexes to 0, which is legal until the server uses them to access its log.
 pub(super) fn below_its_snapshot(shown: &Server, server: ServerId, message: &str) -> Option<Finding> {
     let last_view = shown.last_view?;
     let base = shown.log.base.index;

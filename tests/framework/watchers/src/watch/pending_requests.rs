@@ -17,8 +17,7 @@ use crate::model::item_after;
 pub struct PendingRequest {
     /// The number of the request's RPC. A duplicated request stays pending until both copies are answered.
     pub call: u64,
-    /// How many copies of this request the server has received and not answered yet. It is above 1 if the network has
-    /// duplicated the request.
+    /// The number of unanswered copies of this request. It is above 1 if the network has duplicated the request.
     pub count: u32,
     /// The time at which the first copy of the request arrived.
     pub since: Duration,
@@ -38,8 +37,8 @@ pub struct PendingRequest {
     /// was missing from its log or inside its snapshot, its log was more up to date than the candidate's, it was not a
     /// follower in the request's term, or it had voted for another candidate in that term.
     pub could_refuse: bool,
-    /// The sequence number of the first published state in which the server had stored what this request carries: all
-    /// of its entries, or its snapshot's last entry. `None` if it has not yet.
+    /// The sequence number of the first view in which the server's log contained all of this request's entries, or its
+    /// snapshot's last entry. `None` if there has been no such view yet.
     pub had_last: Option<u64>,
 }
 
@@ -80,8 +79,7 @@ impl RequestSummary {
         }
     }
 
-    /// Returns the last log entry that the reply `answer` to this request acknowledges, or `None` if it acknowledges
-    /// none.
+    /// Returns the last log entry that `answer`, the reply to this request, acknowledges, if any.
     pub fn confirmed_by(&self, answer: &RaftMessage<'_>) -> Option<EntryId> {
         match (answer, self) {
             (RaftMessage::Appended(reply), Self::Append { last, .. }) if reply.success => Some(*last),

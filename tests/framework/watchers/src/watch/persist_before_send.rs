@@ -35,26 +35,26 @@ use super::{
 };
 use testbed::check::{Code, Finding};
 
-/// The watcher that checks that each server has saved what its messages vouch for, and still has it after a restart.
+/// The watcher that checks that each server has saved what its messages promise, and still has it after a restart.
 #[derive(Debug, Default)]
 pub struct Persisted {
     notes: ServerMap<Notes>,
 }
 
-/// The term, vote and last entry that one server has vouched for in its messages, and must not forget.
+/// The term, vote and last entry that one server has promised in its messages, and must not forget.
 #[derive(Clone, Debug, Default)]
 struct Notes {
     /// The highest term in which the server has sent a message, and the time when it first did.
     term: (Term, Duration),
-    /// The server's vote in the highest term, and when it was first sent.
+    /// The candidate that the server voted for in `term`, and when it first sent that vote.
     vote: Option<(ServerId, Duration)>,
     /// The last entry that the server has acknowledged and no leader has since removed, and the time of that reply.
     entry: Option<(EntryId, Duration)>,
-    /// True if the server crashed while a leader's request may have been changing its disk, by a truncation or a
-    /// snapshot. Entries that it had acknowledged may then rightly be missing after the restart.
+    /// True if the server crashed while a leader's request may have been truncating its log or installing a snapshot on
+    /// its disk. Acknowledged entries may then legitimately be missing after the restart.
     was_asked: bool,
-    /// An entry that the server acknowledged during a critical section, while neither its disk nor its last view had it.
-    /// The finding is reported if that section has appended the entry. Otherwise `message_rules.rs` names the cause.
+    /// An entry that the server acknowledged in a critical section while it was neither on disk nor in the last view.
+    /// If the next view contains the entry, the finding is reported. Otherwise `message_rules.rs` reports the cause.
     unsaved: Option<(EntryId, Finding)>,
 }
 
@@ -114,7 +114,7 @@ impl Watcher for Persisted {
         let model = model.server(server);
         let notes = self.notes.or_default(server);
         notes.unsaved = None;
-        // If the server published nothing before this restart, what was known before still holds.
+        // If the server published no view since its previous restart, keep the flag from that restart.
         let was_asked = notes.was_asked && model.last_view.is_none();
         notes.was_asked = was_asked || model.is_synced && is_asked_to_store(model);
     }
@@ -139,7 +139,7 @@ impl Watcher for Persisted {
             }
         }
         let Some((id, since)) = notes.entry else { return Ok(()) };
-        // Up to that entry the log must be exactly the same.
+        // Up to the acknowledged entry, the restored log must equal the log from before the crash.
         let differs =
             |(index, entry): &(Index, Shown)| *index <= id.index && knows.at(*index).is_some_and(|now| now != *entry);
         if let Some((index, entry)) = server.log.entries().find(differs) {
@@ -160,7 +160,7 @@ impl Watcher for Persisted {
         _moment: Duration,
     ) -> Result<(), Finding> {
         if let Some((first, _)) = diff.removed {
-            // A snapshot may have replaced the whole log, and is not promised yet.
+            // A conflicting snapshot replaces the whole log, which cancels all earlier acknowledgements.
             let first = if diff.was_at_base == Some(view.base.term) { first } else { 1 };
             self.removed(view.server, first, &model.server(view.server).log);
         }
@@ -243,7 +243,8 @@ pub(super) fn is_asked_to_store(server: &Server) -> bool {
 /// common with `former`, the server's log before the crash.
 fn shared(disk: &OnDisk, former: &Log, id: EntryId) -> Option<EntryId> {
     if id.index <= former.base.index {
-        return Some(id); // It is in a snapshot: no leader cuts that.
+        // The entry is covered by a snapshot, so no leader can remove it.
+        return Some(id);
     }
     let has = |(index, entry): &(Index, Shown)| {
         *index <= id.index && (*index <= disk.base.index || disk.at(*index) == Some(*entry))
@@ -262,11 +263,12 @@ pub(super) fn is_excused(model: &ClusterModel, event: &MessageEvent<'_>, promise
         other.asked.term() > open.asked.term() && !matches!(other.asked, RequestSummary::Vote { .. })
     };
     match promise {
-        // The current critical section may have removed the entry.
+        // The unfinished critical section may have removed the entry at a later leader's request.
         Promise::Entry(_) if server.is_stale && server.open.iter().any(is_of_later_leader) => true,
-        // If it was never true, another rule judges that.
+        // If the log never contained the entry, `message_rules.rs` reports that instead.
         Promise::Entry(id) => open.had_last.is_none_or(|view| view <= server.disk.view && !server.log.contains(id)),
-        Promise::Snapshot(_) => open.was_committed, // It is ignored.
+        // A server may ignore a snapshot whose entries it has already committed.
+        Promise::Snapshot(_) => open.was_committed,
         Promise::Term(_) | Promise::Vote(..) => false,
     }
 }
@@ -282,7 +284,7 @@ pub(super) fn would_know(event: &MessageEvent<'_>, promise: Promise, knows: &str
     finding.subject(knows).detail(format!(" ({why})")).evidence([event.at])
 }
 
-/// Returns the warning for a vote request that has left before its candidacy was saved.
+/// Returns the warning for a RequestVote that was sent before the candidate saved its term and vote.
 pub(super) fn saved_late(request: &MessageEvent<'_>) -> Finding {
     let finding = Finding::of(Code::CandidacySavedLate, request.from, request.at);
     finding.peer(request.to).term(request.term()).evidence([request.at])
@@ -302,7 +304,7 @@ fn forgotten(
         Promise::Vote(term, candidate) => finding(Code::VoteForgotten).term(term).peer(candidate),
         Promise::Entry(id) | Promise::Snapshot(id) => finding(Code::EntryForgotten).due_entry(id),
     };
-    // The critical section that publishes the first view has only read what the last sync has left.
+    // Blame the last sync, because the critical section that publishes the first view only reads the saved data.
     let place = labsim::disk::last_sync_of(model.group.node(server));
     finding.subject(knows).since(since).evidence([since, moment]).place(place)
 }
@@ -332,7 +334,7 @@ mod tests {
         cluster.save(&view(S1, 1, &[1, 1]));
         let call = cluster.ask(S0, S1, asked);
         if is_saved {
-            cluster.sync(S1); // In the critical section that the view ends.
+            cluster.sync(S1);
         }
         cluster.publish(after);
         rule(persisted.hear(&cluster.model, &cluster.message_event(call, S1, S0, true, answered)))
@@ -340,8 +342,6 @@ mod tests {
 
     const BROKEN: Option<&str> = Some("PersistedBeforePromised");
 
-    /// Shows that a message may leave once its state is synced, even before that critical section ends and publishes a
-    /// view.
     #[test]
     fn a_promise_may_leave_in_the_critical_section_that_synced_it_2c() {
         let ask = request_vote(2, S1, id(1, 2));
@@ -353,7 +353,7 @@ mod tests {
             }
             let asks = cluster.message_event(1, S1, S0, true, RaftMessage::RequestVote(&ask));
             assert_eq!(rule(persisted.hear(&cluster.model, &asks)), rule_then, "saved: {is_saved}");
-            // When the section is over, the saved state is known.
+            // Once the critical section ends, its view reveals that the sync did not save the new term.
             cluster.publish(&view(S1, 1, &[1, 1]).commits(1));
             assert_eq!(rule(persisted.hear(&cluster.model, &asks)), BROKEN);
         }
@@ -371,11 +371,11 @@ mod tests {
         }
         use Event::{Shows, Syncs, Writes};
         let rows: [(&[Event], bool); 7] = [
-            (&[Shows(1, 0), Writes, Syncs, Shows(2, 0)], true), // In the section that ends then.
+            (&[Shows(1, 0), Writes, Syncs, Shows(2, 0)], true), // Saved in the section that appends.
             (&[Shows(1, 0), Writes, Syncs, Shows(2, 0), Shows(2, 1), Writes, Syncs], true),
             (&[Shows(1, 0), Shows(2, 0), Syncs], false),
             (&[Writes, Syncs, Shows(1, 0), Shows(1, 1), Shows(2, 1), Syncs], false),
-            // Another thread writes, and its critical section comes later.
+            // One thread writes the entry before a later critical section publishes it.
             (&[Shows(1, 0), Writes, Syncs, Shows(1, 1), Shows(2, 1), Syncs], true),
             (&[Writes, Shows(1, 0), Shows(2, 0), Syncs], true),
             (&[Shows(1, 0), Shows(2, 0), Writes, Syncs], true),

@@ -22,7 +22,7 @@ use testbed::check::{Code, Finding};
 /// Tracks which RequestVote calls are pre-votes, and which cannot be classified yet.
 #[derive(Debug, Default)]
 pub(super) struct PreVotes {
-    /// The term that each pre-vote asks about.
+    /// The requested term of each pre-vote, by call number.
     calls: BTreeMap<u64, Term>,
     doubtful: BTreeSet<u64>,
 }
@@ -42,12 +42,13 @@ pub(super) enum MessageKind {
 impl PreVotes {
     #[inline]
     pub(super) fn classify(&mut self, model: &mut ClusterModel, event: &MessageEvent<'_>) -> MessageKind {
-        // A reply may have shown that the call is a pre-vote. Its deferred request still gets its warning.
+        // Reclassify an outgoing request even if its reply has revealed a pre-vote, so that a deferred request still
+        // gets its warning.
         let is_new_request = event.leaves && matches!(event.payload, RaftMessage::RequestVote(_));
         if let Some(asked) = self.calls.get(&event.call).filter(|_| !is_new_request) {
-            // A vote that its voter shows is real: the candidate has only been late in publishing its view.
+            // If the voter's view shows the vote, it is real: the candidate was only late in publishing its new term.
             let is_shown = |view: LastView| (view.term, view.voted_for) == (*asked, Some(event.to));
-            // A reply with an earlier term was written before that vote, even if it leaves afterwards.
+            // A reply with an earlier term was built before that real vote, even if it is sent afterwards.
             let is_vote = matches!(event.payload, RaftMessage::Vote(reply) if reply.granted && reply.term == *asked);
             let is_real = is_vote && model.server(event.from).last_view.is_some_and(is_shown);
             return if is_real { MessageKind::Real } else { MessageKind::PreVote(None) };
@@ -64,7 +65,7 @@ impl PreVotes {
                 self.doubtful.insert(event.call);
                 true
             }
-            // A server that publishes a copy of its state may have saved its candidacy, and not shown it yet.
+            // The server has synced since its last view, so it may have saved its candidacy without publishing it yet.
             RaftMessage::RequestVote(args) if own < args.term && sender.is_synced => false,
             RaftMessage::RequestVote(args) if own < args.term => {
                 self.calls.insert(event.call, args.term);

@@ -28,7 +28,6 @@ pub struct Liveness {
     pub(super) carriers: PairMap<VecDeque<Carrier>>,
     /// For each leader and each peer that lacks some of its log, how far the peer has caught up.
     pub(super) catch_ups: PairMap<CatchUp>,
-    /// Each server's last, commit and applied index, with the time since which each is unchanged.
     pub(super) indexes: ServerMap<Indexes>,
 }
 
@@ -56,8 +55,7 @@ pub(super) struct Indexes {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct CatchUp {
     pub(super) term: Term,
-    /// True if the lagging follower has rejected these consecutive AppendEntries, as it does while the leader backs up,
-    /// and false if it has accepted them.
+    /// True if the follower rejected these requests, and false if it accepted them.
     pub(super) rejected: bool,
     pub(super) times: u32,
     /// The `prev` entry of the first rejected request, or the lowest `prev` of the accepted requests.
@@ -69,8 +67,7 @@ pub(super) struct CatchUp {
     /// The time at which the leader received the reply to the first of these consecutive AppendEntries.
     pub(super) since: Duration,
     pub(super) until: Duration,
-    /// The longest time that the leader has let pass between a reply of this lagging follower and its next request to
-    /// it.
+    /// The longest time between a reply from this follower and the leader's next request to it.
     pub(super) pause: Duration,
     /// True if the leader has sent this follower a request since the last reply, which arrived at `until`.
     pub(super) has_next_request: bool,
@@ -146,7 +143,7 @@ impl Liveness {
         };
         let rejected = !reply.success;
         if rejected && reply.term > term {
-            return; // Its receiver is asked to step down.
+            return; // This rejection only tells the leader to step down.
         }
         if !rejected && last.index >= model.server(event.to).log.last().index {
             self.catch_ups.remove(both);

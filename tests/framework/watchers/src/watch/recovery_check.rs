@@ -1,9 +1,9 @@
 //! Checks what a server has really saved, by starting a second server from a copy of its disk.
 //!
-//! Only the program under test can interpret the bytes on its disk. This check therefore starts an isolated server from
-//! a copy of the disk in a separate simulation, and runs it until a view shows what it has restored
-//! (`startup_views.rs`). Any state that is missing at that point would also be lost in a crash. This detects a field
-//! that is never saved or never restored, without crashing the original server.
+//! Only the program under test can interpret the bytes on its disk. This check therefore performs a *trial restart*: it
+//! starts an isolated server from a copy of the disk in a separate simulation, and runs it until a view shows what it
+//! has restored (`startup_views.rs`). Any state that is missing at that point would also be lost in a crash. This
+//! detects a field that is never saved or never restored, without crashing the original server.
 //!
 //! Starting a server costs about as much as twenty RPCs, and more if its log is long. An ordinary run therefore checks
 //! only one sync and a few randomly chosen messages that rely on saved state. When a failed run is repeated, every such
@@ -34,31 +34,26 @@ use super::{ClusterModel, Log, MessageEvent, OnDisk, Promise, RaftMessage, Serve
 use crate::student::{Start, student};
 use testbed::check::{Code, Finding};
 
-/// The interval at which a server's messages are checked by restarting a copy of it from its disk: one message in this
-/// many. It applies to the vote requests, granted votes and acknowledgements of the one server that an ordinary run
-/// samples.
+/// In an ordinary run, one in this many of the sampled server's vote requests, granted votes and acknowledgements is
+/// checked by a trial restart.
 const ONE_IN: u64 = 256;
-/// The limit on the work that a run in thorough mode spends on starting servers from copies of their disks, to check
-/// what they saved. Beyond it, only a sample of the messages and syncs is checked. A start from an almost empty disk
-/// costs 1.
+/// The budget for trial restarts in thorough mode. Once it is spent, messages and syncs are only sampled. A restart
+/// from an almost empty disk costs 1.
 const THOROUGH_COST: u64 = 1000;
-/// The disk size in bytes that counts as one more unit of work when a server is started from a copy of its disk.
-/// `THOROUGH_COST` limits the total of that work in a run.
+/// A trial restart costs one extra unit of `THOROUGH_COST` for every this many bytes on the disk.
 const BYTES_A_START: u64 = 1000;
-/// The sampling interval for checking saved state once a run in thorough mode has used up its work limit,
-/// `THOROUGH_COST`. From then on, only one in this many messages and syncs is checked by starting a server from a copy
-/// of its disk.
+/// Once thorough mode has spent `THOROUGH_COST`, only one in this many messages and syncs gets a trial restart.
 const ONE_LATER: u64 = 32;
-/// Limits which disk sync an ordinary run checks by restarting from a copy of the disk: a random one of the first
-/// `2^SYNCS_LOG2_MAX`, and more likely an early one. One of the first few syncs that truncate a file is checked instead
-/// if it comes earlier, because log and snapshot must fit together then.
+/// An ordinary run checks one disk sync, chosen at random from the first `2^SYNCS_LOG2_MAX` with a bias towards early
+/// ones. It checks one of the first `TRIMS_MAX` syncs that truncate a file instead if that comes sooner, because the
+/// log and the snapshot must be consistent at that point.
 const SYNCS_LOG2_MAX: u64 = 10;
 const TRIMS_MAX: u64 = 8;
 /// The limit on simulated time and on CPU time for a server started from a disk copy to publish its first view.
 const PATIENCE: Duration = Duration::from_secs(2);
 /// The limit on simulator operations for a server started from a disk copy to publish its first view.
 const OPERATIONS_MAX: u64 = 200_000;
-/// The simulated time that a server gets to restore its state in a thread, if it is still blank when `new` has returned.
+/// The simulated time that a server gets to restore its state on another thread, if it is still blank after `new`.
 pub(super) const RESTORE_TIME: Duration = Duration::from_millis(20);
 
 /// The message with which `forbid_changes` ends a trial restart.
@@ -69,13 +64,11 @@ const OVERWRITTEN: &str = "a restart overwrites the saved state";
 pub struct RecoveryCheck {
     servers: usize,
     settings: Settings,
-    /// True if a server is started from a copy of its disk at every message and sync, until that work reaches
-    /// `THOROUGH_COST`. If false, only a small sample is checked.
+    /// True if every message and sync gets a trial restart until `THOROUGH_COST` is spent, instead of a sample.
     is_thorough: bool,
     /// The total cost of the trial restarts so far, where a start from an almost empty disk costs 1.
     cost: u64,
-    /// The one server, chosen by the seed, whose messages are spot-checked by starting a server from a copy of its
-    /// disk. Thorough mode checks all servers instead.
+    /// The server whose messages are sampled in an ordinary run, chosen by the seed. Thorough mode checks all servers.
     chosen: Option<ServerId>,
     /// One bit for each kind of message (vote request, granted vote, the two acknowledgements) that the spot-checked
     /// server has sent. The first message of each kind is always checked against its disk.
@@ -90,8 +83,8 @@ pub struct RecoveryCheck {
     /// again until the disk changes.
     asked: ServerMap<Vec<Promise>>,
     restored: RestoredFields,
-    /// For each server without views, the highest term in its messages. If the server has learned of that term from
-    /// another server, this also has the version of its disk at that time.
+    /// For each server without views, the highest term in its messages. If it learned that term from another server and
+    /// has not synced since, the second field is the version of its disk at that time.
     latest_terms: ServerMap<(Term, Option<u64>)>,
 }
 
@@ -158,7 +151,7 @@ impl Watcher for RecoveryCheck {
             let can_check = knows.is_shown || matches!(promise, Promise::Term(_));
             if can_check && let Some(lacks) = lacks(&knows.disk, &Log::default(), promise) {
                 if model.may_save_candidacy_later(event) {
-                    // The next request has to be checked too, since it may leave after the unlock.
+                    // Make sure that the next request is checked too, since it may be sent after the unlock.
                     self.asked.or_default(server).clear();
                     return Err(saved_late(event));
                 }
@@ -222,8 +215,7 @@ impl RecoveryCheck {
         event.term() == *term && learned_at.is_some()
     }
 
-    /// Returns true if this disk sync is one of those that are checked by starting a server from a copy of the disk.
-    /// `live` is what is known about the running server.
+    /// Returns true if this sync should be checked by a trial restart. `live` is the model of the running server.
     fn is_sync_drawn(&mut self, live: &Server) -> bool {
         if self.is_thorough {
             return self.is_affordable();
@@ -234,7 +226,7 @@ impl RecoveryCheck {
             *trims = trims.saturating_sub(u64::from(live.has_trimmed));
             return false;
         }
-        // If it can't be compared now, the next sync is checked.
+        // If the disk cannot be compared with the log now, check the next sync instead.
         let can_compare = can_compare(live);
         if can_compare {
             self.sync_due = None;
@@ -242,8 +234,7 @@ impl RecoveryCheck {
         can_compare
     }
 
-    /// Returns true if this outgoing message is one of those that are checked by starting a server from a copy of the
-    /// sender's disk.
+    /// Returns true if this outgoing message should be checked by a trial restart of its sender.
     fn is_drawn(&mut self, event: &MessageEvent<'_>) -> bool {
         if self.is_thorough {
             return self.is_affordable();
@@ -264,8 +255,7 @@ impl RecoveryCheck {
         is_first || self.count.is_multiple_of(ONE_IN)
     }
 
-    /// Returns whether a run in thorough mode may start another server from a copy of a disk. It always may until that
-    /// work reaches `THOROUGH_COST`, and then once in `ONE_LATER` times.
+    /// Returns true if thorough mode may run another trial restart (see `THOROUGH_COST` and `ONE_LATER`).
     fn is_affordable(&mut self) -> bool {
         self.count += 1;
         self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)
@@ -313,7 +303,7 @@ impl RecoveryCheck {
         let knows = start(self.servers, model.members.first_count(), server, self.settings, image, false).map_err(
             |failure| {
                 let finding = Finding::of(Code::RestartFails, server, moment).detail(format!(": {failure}"));
-                // The line of a panic says more than the critical section whose sync was sampled.
+                // Report the location of a panic in the student's code, rather than the critical section that synced.
                 let place = failure.place.filter(|place| failure.kind == FailureKind::Panic && is_own(place));
                 let mut finding = finding.evidence([moment]);
                 finding.place = place;
@@ -338,7 +328,7 @@ fn is_own(place: &str) -> bool {
     Path::new(place).is_relative() && !course_config::layout::is_given(place)
 }
 
-/// Makes the current simulation panic at the first sync that changes what `node` has saved, which reveals the callers.
+/// Makes the current simulation panic at the first sync that changes `node`'s saved data, to get a stack trace.
 fn forbid_changes(node: Node) {
     let saved = disk::image_of(node.id());
     disk::observe(move |_| {
@@ -352,8 +342,8 @@ pub(super) fn trial_config() -> Config {
     Config { cpu_limit: PATIENCE, step_limit: OPERATIONS_MAX, ..Config::seed(0) }.time_limit(PATIENCE)
 }
 
-/// Starts server `me` from the disk copy `image` in a separate simulation, and returns the state that it recovers.
-/// If `is_read_only`, a change of the disk fails the start. That run is recorded, so that its failure has a stack.
+/// Starts server `me` from the disk copy `image` in a separate simulation, and returns the state that it recovers. If
+/// `is_read_only` is true, changing the saved data is a failure, and the run is recorded to capture a stack trace.
 fn start(
     servers: usize,
     first_members: usize,
@@ -366,7 +356,7 @@ fn start(
     let shown = Arc::new(Mutex::new(StartupViews::begin(has_past)));
     let views = Arc::clone(&shown);
     let outcome = simulate(trial_config().record(is_read_only), move || {
-        labsim::watch::tolerate(|_| true); // The run itself gives these warnings.
+        labsim::watch::tolerate(|_| true); // The original run already reports these hazards.
         let nodes: Vec<Node> = (0..servers).map(|server| Node::new(format!("S{server}"))).collect();
         let (network, node) = (Network::new(), nodes[me.0 as usize]);
         let disk = node.disk();

@@ -18,7 +18,6 @@ use super::watcher::Watcher;
 use super::{ClusterModel, PendingRequest, Server, ViewDiff, at, of_term};
 use testbed::check::{Code, Finding};
 
-/// The watcher that reports a server whose log after a restart is no log that it had before.
 #[derive(Debug, Default)]
 pub(super) struct RestoredLog {
     servers: ServerMap<Past>,
@@ -29,16 +28,16 @@ pub(super) struct RestoredLog {
 struct Past {
     /// The entries that the server has removed from its log.
     removed: BTreeMap<EntryId, Removed>,
-    /// The entries of the requests that the server was handling when it crashed.
+    /// The entries of the requests that the server was handling, or had recently rejected, around its restart.
     offered: Vec<EntryId>,
-    /// The lowest term in which the server may have appended entries as a leader without showing them. It is `None`
+    /// The lowest term in which the server may have appended entries as a leader without publishing them. It is `None`
     /// until the server restarts.
     leads_from: Option<Term>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct Removed {
-    /// The term of the entry before it, if that is known.
+    /// The term of the preceding entry, if known.
     after: Option<Term>,
     at: Duration,
 }
@@ -81,7 +80,7 @@ impl Watcher for RestoredLog {
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         let Some((first, entries)) = &diff.removed else { return Ok(()) };
         let log = &model.server(view.server).log;
-        // A new snapshot may have replaced the entry before them.
+        // The preceding entry is unknown if a new snapshot has replaced it.
         let mut after = log.at(first.saturating_sub(1)).map(|entry| entry.term);
         let removed = &mut self.servers.or_default(view.server).removed;
         for (index, entry) in (*first..).zip(entries) {
@@ -93,8 +92,8 @@ impl Watcher for RestoredLog {
 }
 
 impl Past {
-    /// Says why `server` cannot have had `entry` at `index`, after an entry of the term `after`. Returns `None` if it
-    /// may have had it. `server` still has the log from before the crash.
+    /// Explains why `server` can never have had `entry` at `index`, following an entry of term `after`. Returns `None`
+    /// if it may have. `server` still has the log from before the crash.
     fn misfit(
         &self,
         model: &ClusterModel,
@@ -127,7 +126,7 @@ impl Past {
     }
 }
 
-/// Returns the entries that a server may be storing: those of its open requests, and those that it has put aside.
+/// Returns the entries that a server may be storing: those in its pending and its recently rejected requests.
 fn offered_to(server: &Server) -> impl Iterator<Item = EntryId> {
     server.open.iter().chain(&server.refused).flat_map(PendingRequest::brought)
 }
@@ -138,8 +137,8 @@ mod tests {
     use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, view};
     use crate::watch::{RaftMessage, Watcher};
 
-    /// Lets S1 show the states `before`, receive the entries `open` after its entry 2, and restart with `after`. Returns
-    /// the message of the finding.
+    /// Returns the finding's message, if any, after S1 publishes the states `before`, receives entries with the terms
+    /// `open` after index 2, and restarts in the state `after`.
     fn restarts(before: &[View], open: &[Term], after: &View) -> Option<String> {
         let mut cluster = Cluster::new(2);
         let mut watcher = RestoredLog::default();
@@ -147,7 +146,7 @@ mod tests {
             cluster.show(&mut watcher, view).unwrap();
         }
         cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(4, S0, id(1, 2), open)));
-        // The first restart ends before its first view.
+        // Restart twice, without publishing a view in between.
         for _ in 0..2 {
             watcher.begin_life(&cluster.model, S1, cluster.moment);
             cluster.model.begin_life(S1);

@@ -42,7 +42,7 @@ impl OnDisk {
     /// Returns true if the disk may have an entry with this index and term. `log` is the server's in-memory log.
     pub fn contains(&self, log: &Log, id: EntryId) -> bool {
         if id.index <= self.base.index {
-            return true; // In the snapshot: it was committed.
+            return true; // The snapshot covers the entry.
         }
         if id.index <= self.agrees_to {
             return log.contains(id);
@@ -54,7 +54,7 @@ impl OnDisk {
     pub fn last(&self, log: &Log) -> EntryId {
         match self.tail.last() {
             Some(entry) => EntryId { term: entry.term, index: self.agrees_to + self.tail.len() as Index },
-            // A snapshot that is not synced yet hides how the log ended.
+            // The saved log's last entry has been compacted into an unsynced snapshot, so use the snapshot's end.
             None if self.agrees_to < log.base.index => log.base,
             None => EntryId { term: log.term_at(self.agrees_to).unwrap_or_default(), index: self.agrees_to },
         }

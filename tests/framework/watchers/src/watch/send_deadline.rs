@@ -20,27 +20,24 @@ use testbed::check::{Code, Finding};
 
 /// How long a leader may take to send a first heartbeat or a new entry: half of the course's heartbeat interval.
 const PROMPT: Duration = Duration::from_millis(50);
-/// How many threads in a row may have to start before a request leaves, such as one for the round, one for the peer and
-/// one that gives the call a timeout. The simulator may delay each of them.
+/// The number of threads that may have to start one after another before a request is sent: for example, one for the
+/// round, one for the peer, and one to enforce a timeout. The simulator may delay each of them.
 const THREADS_IN_A_ROW: u32 = 4;
 /// After this time, a call without a reply counts as lost.
 const CALL: Duration = Duration::from_secs(8);
 
-/// The watcher that reports a leader that is late in sending its first heartbeats or new entries.
 #[derive(Debug, Default)]
 pub struct SendDeadline {
     /// The election wins and new entries that leaders still have to send to their peers. At most one is tracked for
     /// each leader at a time.
     due: Vec<News>,
-    /// The earliest time at which a leader can be late with a heartbeat or an entry. Until then, the watcher skips its
-    /// check.
+    /// The earliest time at which any leader can be late. Until then, the watcher skips its check.
     next_check: Duration,
-    /// For each leader, its term and the last index of its log, from which the watcher sees when it appends an entry.
+    /// For each leader, its term and its last log index, which are used to detect newly appended entries.
     ends: ServerMap<(Term, Index)>,
-    /// A record of the requests that each leader has sent to each of its peers.
     sent: PairMap<Sent>,
-    /// True once a leader has sent a peer a request while an earlier request had no reply. An open call then does not
-    /// explain why this program is silent.
+    /// True once a leader has sent a peer a request while an earlier one was unanswered. The program evidently does not
+    /// wait for replies, so the report does not blame a pending call for a late heartbeat.
     has_overlapped: bool,
 }
 
@@ -50,14 +47,12 @@ struct News {
     leader: ServerId,
     term: Term,
     since: Duration,
-    /// When the leader last appended an entry that it still has to send. Its deadline for sending counts from this
-    /// time.
+    /// When the leader last appended an entry. The deadline for sending is measured from this time.
     grown: Duration,
     /// The index of the first entry that the leader has to send, or `None` if it is newly elected and has to send its
     /// first heartbeats.
     entry: Option<Index>,
-    /// The source line of the critical section in which the leader was elected or appended the entry, for the failure
-    /// report.
+    /// The critical section in which the leader was elected or appended the entry, for the failure report.
     section: Section,
 }
 
@@ -65,7 +60,6 @@ struct News {
 #[derive(Clone, Debug, Default)]
 struct Sent {
     term: Term,
-    /// When the leader sent its last request to the peer.
     at: Duration,
     /// The highest log index up to which the leader has sent this peer its log in the term `term`.
     last: Index,
@@ -73,15 +67,13 @@ struct Sent {
     open: VecDeque<(u64, Duration)>,
     /// True if the last request left while an earlier request had no reply yet.
     overlaps: bool,
-    /// When the peer's last reply arrived.
     heard: Duration,
-    /// True if the peer's last reply was to an AppendEntries, and came so soon that the leader must have seen it.
+    /// True if the peer's last reply was to an AppendEntries, and arrived early enough to be definitely seen.
     may_be_rejection: bool,
     /// The AppendEntries requests that may be lost: they have no reply, and their entries were not sent again. Each
     /// item has the call id, the index of the first entry, and the send time.
     unanswered: Vec<(u64, Index, Duration)>,
-    /// The source line of the leader's last critical section before its latest request to the peer, for the failure
-    /// report.
+    /// The leader's last critical section before its latest request to the peer, for the failure report.
     section: Section,
 }
 
@@ -108,7 +100,7 @@ impl Watcher for SendDeadline {
         moment: Duration,
     ) -> Result<(), Finding> {
         if model.in_force(view.server).index != model.in_force_before(view.server).index {
-            self.due.retain(|news| news.leader != view.server); // It was news for other peers.
+            self.due.retain(|news| news.leader != view.server); // The configuration changed, so the peers may differ.
         }
         let late = self.check_due(model, moment);
         self.note_view(view, model.server(view.server).is_down, moment);
@@ -136,8 +128,8 @@ impl SendDeadline {
         while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
             let news = self.due.remove(at);
             let has_sent = |peer: &ServerId| {
-                // A custom RPC may be carrying a snapshot chunk. A member that the leader does not track is reported
-                // later.
+                // Excuse a peer that may be receiving a snapshot chunk through a custom RPC. Also skip a new member
+                // that the leader does not track yet, which `heartbeats.rs` reports later.
                 let is_busy = model.other_calls.get((news.leader, *peer)).is_some_and(|since| *since + CALL > moment);
                 let is_unknown = || model.server(news.leader).progress.iter().all(|of| of.server != *peer);
                 if is_busy && news.entry.is_some() || model.has_changes() && is_unknown() {
@@ -228,7 +220,7 @@ impl SendDeadline {
             Finding::of(code, leader, moment).peer(peer).term(term).since(since).evidence([since]).by_omission()
         };
         let Some(entry) = entry else {
-            // An open call explains the silence only if the leader has sent its heartbeat to another peer.
+            // Suspect that the leader is waiting for a pending call only if it has sent a heartbeat to another peer.
             let has_begun = self.sent.iter().any(|((from, _), sent)| from == leader && sent.term == term);
             let open =
                 sent.open.back().filter(|_| has_begun && !self.has_overlapped).map_or(String::new(), |(_, when)| {
@@ -402,7 +394,7 @@ mod tests {
         assert_eq!(broken.rule, Some("Economy"));
         assert!(broken.message.starts_with("S2 rejected an AppendEntries from S0 at 0.10"), "{}", broken.message);
         assert_eq!(rejects(vec![(130, Sends(S2, 0))]), None);
-        // It received a snapshot after the rejection, and has installed it.
+        // S2 receives and installs a snapshot after the rejection, so the report must not blame a late retry.
         let snapshot = [(1, Sends(S1, 0)), (1, Sends(S2, 0)), (2, Answered(S1)), (2, Rejected(S2)), (3, Sends(S2, 0))];
         let entry = [(99, Has(1)), (100, Sends(S1, 1)), (100, Installed(S2))];
         let events: Vec<_> = snapshot.into_iter().chain(entry).collect();
@@ -421,8 +413,8 @@ mod tests {
         assert_eq!(judged(&answered, 1000).and_then(|broken| broken.rule), Some("Economy"));
     }
 
-    /// Lets S0 call S2 in term 2 without a reply, win term 3, and send S1 a heartbeat immediately and S2 after
-    /// `millis`.
+    /// Returns the finding, if any, when S0 has an unanswered call to S2 from term 2, wins term 3, and sends its first
+    /// heartbeat to S1 immediately but to S2 only after `millis` ms.
     fn first_heartbeat_after(millis: u64, slack_ms: u64) -> Option<Violation> {
         let mut cluster = Cluster::new(3);
         cluster.model.allow(Duration::from_millis(slack_ms));

@@ -52,7 +52,6 @@ impl<V, K: Key> ServerMap<V, K> {
         self.0.get_mut(key.index())?.as_mut().map(|(_, value)| value)
     }
 
-    /// Returns the value of `key`, after inserting the default value if there is none.
     #[inline]
     pub(super) fn or_default(&mut self, key: K) -> &mut V
     where
@@ -61,13 +60,11 @@ impl<V, K: Key> ServerMap<V, K> {
         self.or_insert_with(key, V::default)
     }
 
-    /// Returns the value of `key`, after inserting the result of `make` if there is none.
     #[inline]
     pub(super) fn or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
         &mut self.slot(key).get_or_insert_with(|| (key, make())).1
     }
 
-    /// Sets the value of `key`, and returns its former value.
     #[inline]
     pub(super) fn insert(&mut self, key: K, value: V) -> Option<V> {
         self.slot(key).replace((key, value)).map(|(_, former)| former)
@@ -78,7 +75,6 @@ impl<V, K: Key> ServerMap<V, K> {
         self.0.get_mut(key.index())?.take().map(|(_, value)| value)
     }
 
-    /// Removes the keys for which `is_removed` is true.
     pub(super) fn remove_if(&mut self, is_removed: impl Fn(K) -> bool) {
         self.0.iter_mut().for_each(|slot| _ = slot.take_if(|(key, _)| is_removed(*key)));
     }

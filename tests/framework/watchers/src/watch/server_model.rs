@@ -51,8 +51,7 @@ pub struct Server {
     /// The latest AppendEntries requests that the server has rejected in its term. They are remembered because a
     /// follower may buffer such entries, and append them once they fit its log.
     pub refused: VecDeque<PendingRequest>,
-    /// The last reply to an AppendEntries that came from each peer: the term of the request, and
-    /// whether it was a success.
+    /// For each peer's last AppendEntries reply, the term of the request and whether it succeeded.
     pub answers: BTreeMap<ServerId, (Term, bool)>,
     /// For each term and peer, the highest log index that the peer has acknowledged in its replies to this server's
     /// requests of that term.
@@ -70,9 +69,8 @@ pub struct Server {
     pub(super) sections: Sections,
 }
 
-/// Flags that record the order of a server's disk writes, its disk syncs, and the changes of state that it has shown to
-/// the watchers. The order matters, because one thread may write first and show the change afterwards, while another
-/// thread syncs in between.
+/// Flags that record the order of a server's disk writes, disk syncs and published state changes. The order matters
+/// because one thread may write a change before publishing it, while another thread syncs in between.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Written {
     pub(super) since_sync: bool,
@@ -80,8 +78,7 @@ pub(super) struct Written {
     pub(super) trims: bool,
     /// True if the disk was written after the server last published a change of its persistent state.
     pub(super) since_change: bool,
-    /// True if the server wrote to its disk shortly before it published the latest change of its persistent state, that
-    /// is, after it had published the change before.
+    /// True if the disk was written between the last two published changes of the server's persistent state.
     pub(super) before_change: bool,
 }
 
@@ -110,7 +107,7 @@ pub struct ViewDiff {
     /// The term of the entry at which the new snapshot ends, according to the server's log before this change. It is
     /// `None` if that log did not have the index.
     pub was_at_base: Option<Term>,
-    /// The last index up to which this change of state has left the server's log as it was.
+    /// The last index of the log prefix that this change left untouched.
     pub kept_to: Index,
     /// The server's next and match index for each peer, in the previously published state.
     pub progress_before: Vec<PeerProgress>,
@@ -158,10 +155,10 @@ impl Server {
         self.roles.get(&term).is_some_and(|highest| *highest >= role)
     }
 
-    /// Returns true if the server never had `role` in `term`, and its last view shows that it cannot get the role any more.
+    /// Returns true if the server never had `role` in `term`, and its last view shows that it no longer can.
     ///
-    /// A thread that was started in a critical section may send before the section is over and its view is published. But
-    /// the server cannot get the role in that section if it follows in that term already, or is in a later term.
+    /// A thread spawned in a critical section may send a message before that section's view is published. The section
+    /// cannot be giving the server `role` if the server is already a follower in `term`, or is in a later term.
     pub(super) fn has_missed(&self, role: RoleName, term: Term) -> bool {
         let is_past = |view: LastView| view.term > term || view.term == term && view.role == RoleName::Follower;
         self.last_view.is_some_and(is_past) && !self.was(role, term)
@@ -179,8 +176,8 @@ impl Server {
         others.map(|((asked, _), index)| (*asked, *index)).max_by_key(|(_, index)| *index)
     }
 
-    /// Updates each request that the server has not answered yet with the replies (accept, reject) that its current
-    /// state would justify. The actual reply is later checked against these.
+    /// Records, for each pending request, whether the server's current state would justify accepting or rejecting it.
+    /// The actual reply is later checked against these flags.
     pub(super) fn update_open(&mut self) {
         let (log, views) = (&self.log, self.views);
         for open in &mut self.open {

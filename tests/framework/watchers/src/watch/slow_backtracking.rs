@@ -14,17 +14,16 @@ use super::watcher::Watcher;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary};
 use testbed::check::{Code, Finding};
 
-/// A leader is reported when a follower has rejected this many adjacent entries in a row.
+/// A leader is reported after this many consecutive rejections, each of which made it back up by only one entry.
 const REJECTIONS_MAX: u64 = 50;
 
-/// The watcher that reports a leader that searches a follower's log entry by entry.
 #[derive(Debug, Default)]
 pub(super) struct Backtracking {
-    /// The latest search of each leader in the log of each follower.
+    /// For each leader and follower, the leader's latest search for the last entry that their logs share.
     searches: PairMap<Search>,
 }
 
-/// A series of rejected requests, each of which begins one entry before the last.
+/// A series of rejected requests, each of which begins one entry before the previous request.
 #[derive(Clone, Copy, Debug, Default)]
 struct Search {
     /// The term in which the leader sends the requests.

@@ -16,23 +16,22 @@ pub fn has_past(disk: &Image) -> bool {
     disk.files().any(|(_, bytes)| !bytes.is_empty())
 }
 
-/// The views that one server has published since it began to start, and that the watchers have not seen.
+/// The views that one server has published during startup, which are buffered until its state is restored.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StartupViews {
     is_constructing: bool,
     /// True if the server's disk has something to restore.
     has_past: bool,
-    /// The latest view, with the whole log that the views so far have shown.
+    /// The latest view, with the complete log accumulated from all buffered views.
     merged: Option<View>,
 }
 
 impl StartupViews {
-    /// Begins to hold views back, since the server's constructor is about to run.
+    /// Starts buffering views. Call this just before the server's constructor runs.
     pub(super) fn begin(has_past: bool) -> Self {
         Self { is_constructing: true, has_past, merged: None }
     }
 
-    /// Notes that the constructor has returned.
     pub(super) fn end_construction(&mut self) {
         self.is_constructing = false;
     }
@@ -43,8 +42,8 @@ impl StartupViews {
         self.is_constructing || self.merged.is_some() || self.has_past
     }
 
-    /// Merges `view` into the views that are held back. Returns false for the view of a candidate or a leader: that
-    /// server has acted on its state, so its start is over.
+    /// Merges `view` into the buffered views. For a candidate or a leader, returns false instead, because that server
+    /// has already acted on its state and so has finished starting up.
     pub(super) fn hold(&mut self, view: &View) -> bool {
         if view.role != RoleName::Follower {
             return false;
@@ -62,7 +61,7 @@ impl StartupViews {
         true
     }
 
-    /// Does the same as [`hold`](Self::hold), but keeps a view in any role if it is the first.
+    /// Like [`hold`](Self::hold), but also keeps a candidate's or leader's view if no view is buffered yet.
     pub(super) fn hold_first(&mut self, view: &View) -> bool {
         let is_held = self.hold(view);
         self.merged.get_or_insert_with(|| view.clone());

@@ -12,19 +12,15 @@ use super::LastView;
 /// The source line at which a critical section took a server's lock, if it is known. A failure report points to it.
 pub(super) type Section = Option<&'static Location<'static>>;
 
-/// The source lines to which a failure report can point. For each part of a server's state, it has the line of the
-/// critical section that last changed it.
+/// For each part of a server's state, the critical section that last changed it. Failure reports point to these.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Sections {
-    /// The source line of the critical section that last changed the server's role or term.
+    /// The critical section that last changed the role or the term.
     pub(super) role: Section,
-    /// The source line of the critical section that last changed the entries of the server's log.
     pub(super) log: Section,
-    /// The source line of the critical section that last changed the server's commit index.
     pub(super) commit: Section,
-    /// The source line of the critical section that last changed the server's applied index.
     pub(super) applied: Section,
-    /// The source line of the critical section that last set the server's election deadline.
+    /// The critical section that last set the election deadline.
     pub(super) timer: Section,
     pub(super) timer_set_at: Duration,
     /// The source line of the critical section in which the server last handled a reply with a term above its own. A
@@ -49,8 +45,7 @@ impl Sections {
         }
     }
 
-    /// Records that the server has set its election deadline just now, with the source line of the critical section
-    /// that did so.
+    /// Records the current time and critical section as those that last set the election deadline.
     pub(super) fn note_timer(&mut self) {
         (self.timer, self.timer_set_at) = (last_section(), labsim::elapsed());
     }
@@ -68,7 +63,7 @@ impl Sections {
         if before.is_none_or(|before| before.commit_index != view.commit_index) {
             self.commit = here;
         }
-        // Any thread may publish the first view, so that view shows the applier only if it has applied something new.
+        // Any thread may publish the first view, so attribute it to the applier only if it applied past the snapshot.
         if before.map_or(view.last_applied > view.base.index, |before| before.last_applied != view.last_applied) {
             self.applied = here;
         }

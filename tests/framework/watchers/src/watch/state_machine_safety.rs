@@ -51,7 +51,7 @@ impl Applies {
         self.offered.insert(index);
     }
 
-    /// The guess about an index that `start` has never returned.
+    /// The likely cause to report when a service skips an index that `start` never returned.
     pub const NO_OP_GUESS: &str = "a new leader appends a no-op entry, which these labs do not allow";
 
     /// Returns a clause to append to a failure message if `start` has never returned `index`, and otherwise an empty
@@ -87,9 +87,9 @@ impl Applies {
         self.agree(moment, server, index, command)
     }
 
-    /// Treats a restarted server's service as having loaded its snapshot up to `index`, although Raft did not deliver
-    /// it. The services of the Go labs load it by themselves in this way. Returns false if the service has already
-    /// received something, or if no service took such a snapshot.
+    /// Treats a restarted server's service as having loaded its snapshot up to `index` without Raft delivering it, as
+    /// the services in the Go labs do. Returns false if the service has already received something, or if no service
+    /// took a snapshot at `index`.
     pub fn restore(&mut self, server: ServerId, index: Index) -> bool {
         let can_restore = self.last(server) == 0 && self.snapshots.contains(&index);
         if can_restore {
@@ -106,8 +106,7 @@ impl Applies {
 
     fn agree(&mut self, moment: Duration, server: ServerId, index: Index, command: &Bytes) -> Result<(), Finding> {
         let Some((first, by, since)) = item_after(&self.agreed, 0, index) else {
-            // A copy: the code that started the command uses the original to see which servers
-            // still hold it.
+            // Copy the bytes. Tests count the commands that are still in memory, and a clone would keep this one alive.
             self.agreed.push((Bytes::copy_from_slice(command), server, moment));
             labrpc::encode_into(command, &mut self.encoded);
             self.encoded_ends.push(self.encoded.len());
@@ -141,7 +140,7 @@ impl Applies {
     }
 
     fn check_snapshot(&self, moment: Duration, server: ServerId, index: Index, data: &[u8]) -> Result<(), Finding> {
-        // Comparing the bytes is much cheaper than decoding them. In a recorded run, however, decoding is an event.
+        // Comparing bytes is much cheaper than decoding. A recorded run still decodes, because that emits an event.
         if !labsim::record::is_on() && index <= self.highest() && data == self.snapshot_at(index) {
             return Ok(());
         }
@@ -184,7 +183,7 @@ impl Applies {
         snapshot
     }
 
-    /// How many servers have applied `index`, and which command.
+    /// Returns the number of servers that have applied `index`, and the command at that index.
     pub fn at(&self, index: Index) -> (usize, Option<&Bytes>) {
         let count = self.last.iter().filter(|last| **last >= index).count();
         match item_after(&self.agreed, 0, index) {
@@ -222,7 +221,6 @@ pub fn show(command: &Bytes) -> String {
     }
     match std::str::from_utf8(command) {
         Ok(text) if text.len() <= CHARS_MAX && !text.is_empty() => format!("`{text}`"),
-        // The first few bytes, and the length: a command may have thousands.
         _ => format!("{} bytes {:02x?}", command.len(), &command[..command.len().min(BYTES_MAX)]),
     }
 }
@@ -277,7 +275,7 @@ mod tests {
         assert_eq!(applies.at(1), (1, Some(&command("x"))));
         applies.command(Duration::ZERO, B, 1, &command("x")).unwrap();
         assert_eq!((applies.at(1).0, applies.at(2).0, applies.at(3)), (2, 1, (0, None)));
-        // After a restart it receives everything again.
+        // After a restart, the service receives all commands again.
         applies.begin_life(A);
         assert_eq!(applies.at(2), (0, None));
         applies.command(Duration::ZERO, A, 1, &command("x")).unwrap();
@@ -300,8 +298,6 @@ mod tests {
         }
     }
 
-    /// Shows that when a service skips an index at which no client offered a command, the report blames a leader's own
-    /// entry.
     #[test]
     fn a_gap_at_an_entry_that_a_leader_added_is_explained_2b() {
         let message = |offered: &[Index]| {

@@ -22,7 +22,6 @@ use testbed::check::{Code, Finding};
 /// How long a server may take to step down after a reply with a higher term has arrived.
 const PROMPT: Duration = Duration::from_millis(50);
 
-/// The watcher that reports a server that does not step down after it has received a higher term.
 #[derive(Debug, Default)]
 pub struct StepDown {
     /// The replies with a higher term whose receivers still have to be checked for stepping down, in order of arrival.
@@ -60,7 +59,7 @@ impl Watcher for StepDown {
     #[inline]
     fn repeats(&mut self, model: &ClusterModel, view: &View, moment: Duration) -> Result<(), Finding> {
         if self.due.is_empty() {
-            return Ok(()); // Nearly always.
+            return Ok(());
         }
         self.due.iter_mut().for_each(|answer| answer.receipt.note_view(view.server));
         self.check_due(model, moment)
@@ -117,7 +116,7 @@ impl StepDown {
         while let Some(answer) = self.due.front().copied().filter(|answer| answer.at + PROMPT + model.slack() <= moment)
         {
             self.due.pop_front();
-            // A paused or stalled thread may not have come to its next critical section yet.
+            // Skip a reply that may not have been seen, or whose thread may have been paused before taking the lock.
             if answer.receipt != Receipt::Seen || model.excuses.was_paused(answer.server, answer.at) {
                 continue;
             }

@@ -13,7 +13,7 @@ use super::watcher::Watcher;
 use super::{ClusterModel, RequestSummary, ViewDiff};
 use testbed::check::{Class, Code, Finding, Rule};
 
-/// Reports a server whose term or one of whose indexes falls, or that applies more than is committed.
+/// Reports a server whose term or indexes decrease, or whose applied index exceeds its commit index.
 #[derive(Debug, Default)]
 pub(super) struct Monotone;
 
@@ -23,14 +23,14 @@ impl Watcher for Monotone {
         let Some(before) = diff.before else { return Ok(()) };
         let View { server: me, commit_index, last_applied, base, .. } = *view;
         let server = model.server(me);
-        // The violations of safety come first.
+        // Safety violations are listed before the warning, because only the first decrease is reported.
         let pairs = [
             (Code::TermFalls, "current term", before.term, view.term),
             (Code::AppliedIndexFalls, "last applied index", before.last_applied, last_applied),
             (Code::SnapshotIndexFalls, "snapshot's last index", diff.base_before.index, base.index),
             (Code::CommitIndexFalls, "commit index", before.commit_index, commit_index),
         ];
-        // The entries in its snapshot were committed, even if its commit index starts lower.
+        // Entries in the snapshot count as committed, even if the commit index restarts at a lower value.
         let committed = server.highest_commit.max(commit_index);
         let is_past_commit = last_applied > committed.max(base.index);
         if !is_past_commit && pairs.iter().all(|(_, _, was, is)| is >= was) {
@@ -46,7 +46,7 @@ impl Watcher for Monotone {
             let Some(index) = old.max().filter(|_| code != Code::TermFalls) else {
                 return finding(code).evidence([before.at, moment]);
             };
-            // A snapshot that the service has not reached yet takes nothing back but the commit index.
+            // An old snapshot at or after the applied index rolls back only the commit index, not the service's state.
             let is_harmless = code == Code::CommitIndexFalls && index >= before.last_applied;
             let finding =
                 finding(if is_harmless { code } else { Code::OldSnapshotInstalled }).rule(Rule::InstallSnapshot5);

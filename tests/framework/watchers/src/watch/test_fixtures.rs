@@ -14,12 +14,10 @@ pub(super) const S0: ServerId = ServerId(0);
 pub(super) const S1: ServerId = ServerId(1);
 pub(super) const S2: ServerId = ServerId(2);
 
-/// Returns the id of the rule that a finding reports as broken.
 pub(super) fn rule_id(finding: Finding) -> Option<&'static str> {
     finding.rule.map(Rule::id)
 }
 
-/// Builds an `EntryId` from a term and an index.
 pub(super) fn id(term: Term, index: Index) -> EntryId {
     EntryId { term, index }
 }
@@ -133,7 +131,6 @@ impl Cluster {
         self.model.take(self.moment, &with_changes_only(self.model.server(view.server), view))
     }
 
-    /// Records that `server` has written to its disk and synced it.
     pub(super) fn sync(&mut self, server: ServerId) {
         self.model.written(server, false);
         self.model.synced(server);
@@ -179,7 +176,7 @@ impl Cluster {
         MessageEvent { at: self.moment, call, from, to, leaves, payload, own: &() }
     }
 
-    /// Plays a successful AppendEntries of `term`, by which `peer` confirms to `leader` that it has the entry `last`.
+    /// Simulates a successful AppendEntries in `term`, in which `peer` acknowledges the entry `last` to `leader`.
     pub(super) fn confirm(&mut self, leader: ServerId, peer: ServerId, term: Term, last: EntryId) {
         let call = self.ask(leader, peer, RaftMessage::AppendEntries(&append(term, leader, last, &[])));
         self.answer(call, peer, leader, RaftMessage::Appended(&yes(term)));

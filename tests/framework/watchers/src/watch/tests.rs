@@ -67,8 +67,7 @@ impl Play {
         self.watchers.judge_message(&event(false))
     }
 
-    /// Shows the watchers a whole RPC: `from` sends `request`, the receiver changes to the state `then`, and it sends
-    /// `reply`.
+    /// Simulates a whole RPC: `from` sends `request`, and the receiver publishes `then` and sends `reply`.
     fn call(
         &mut self,
         from: ServerId,
@@ -654,7 +653,7 @@ fn a_snapshot_has_the_configuration_of_its_last_entry() {
     assert_eq!((reads(3).1, reads(2).1), (None, Some(Code::SnapshotHasOtherConfiguration)));
 }
 
-/// The views show a term that is too low, so they make a real election look like a pre-vote.
+/// The voter's view shows a term that is too low, which makes a real election look like a pre-vote.
 #[test]
 fn a_vote_that_the_views_take_for_a_pre_vote_still_counts_for_the_witness() {
     let (violations, end) = findings(Strictness::UntilHarm, |play| {

@@ -7,8 +7,8 @@ use raft_interface::ServerId;
 /// The name of the thread that hands committed entries to the service.
 pub const SERVICE: &str = "service";
 
-/// The names of the threads that a report never lists as stuck: the service's thread and the RPC handlers. The former
-/// waits for entries by design, and a handler that waits is only serving a request that came late.
+/// The names of the threads that a report never lists as stuck. The service's thread waits for entries by design, and a
+/// waiting RPC handler is only serving a late request.
 const NOT_RAFTS: [&str; 4] = [SERVICE, "RequestVote", "AppendEntries", "InstallSnapshot"];
 
 /// Returns the threads of a server's Raft that are blocked on something other than a timer.
@@ -16,7 +16,7 @@ pub fn of_raft(node: NodeId) -> impl Iterator<Item = WaitingThread> {
     of_program(node, false)
 }
 
-/// Like [`of_raft`], but includes a thread named like the test's service if the program `has_own_service`.
+/// Like [`of_raft`], but if `has_own_service` is true, a thread named `service` is the student's and is included.
 #[doc(hidden)]
 pub fn of_program(node: NodeId, has_own_service: bool) -> impl Iterator<Item = WaitingThread> {
     let is_own = move |name: &str| !NOT_RAFTS.contains(&name) || has_own_service && name == SERVICE;

@@ -14,8 +14,8 @@ use testbed::check::Rule;
 
 /// If this many leaders are elected during a wait that times out, the diagnosis blames unstable elections.
 const LEADERS_MANY: usize = 3;
-/// How long a leader must have led before a timeout is blamed on it, and not on the elections. It should also commit
-/// something within this time.
+/// How long a leader must have been in office before a timeout is blamed on it rather than on the elections. A leader
+/// with uncommitted entries is also expected to commit something within this time.
 const LASTING: Duration = Duration::from_secs(3);
 /// If a follower rejects this many AppendEntries, the diagnosis of a timeout blames log repair, not the earlier
 /// elections.
@@ -41,16 +41,16 @@ pub struct Reason {
 /// An explanation of why a cluster made no progress, with the servers involved. [`Reason`] is its public form.
 #[derive(Default, Debug)]
 pub struct Diagnosis {
-    /// The broken rule. `None` stands for `NoProgress`.
+    /// The broken rule, or `None` for `NoProgress`.
     pub rule: Option<Rule>,
-    /// What was seen, one fact for each line.
+    /// The observed facts, each of which becomes one line of the report.
     pub facts: Vec<String>,
     /// The times of the events that show the facts.
     pub moments: Vec<Duration>,
-    /// The server that the diagnosis is about: a stable leader, a server that does not apply, or the first of two
-    /// candidates that keep colliding.
+    /// The server that the diagnosis is about: a stable leader, a server that does not apply its committed entries, or
+    /// the first of two candidates that keep splitting the vote.
     pub server: Option<ServerId>,
-    /// The other server involved: a follower that is behind, or the second of two candidates that keep colliding.
+    /// The other server involved: a lagging follower, or the second of two candidates that keep splitting the vote.
     pub peer: Option<ServerId>,
     /// The term of the stable leader, if there is one.
     pub term: Option<Term>,
@@ -138,8 +138,8 @@ impl Liveness {
         self.led.get(&term).is_some_and(|(since, _)| now >= *since + LASTING) || self.catch_ups.iter().any(is_rejected)
     }
 
-    /// Returns the server in `among` that leads the highest term, and that term. It judges by the states that the
-    /// servers publish, or by their messages if none publishes any.
+    /// Returns the leader with the highest term in `among`, and that term. This is based on the servers' views, or on
+    /// their messages if no server publishes views.
     fn leads_now(&self, model: &ClusterModel, among: &[ServerId]) -> Option<(ServerId, Term)> {
         if model.servers().all(|(_, server)| server.last_view.is_none()) {
             let (term, (_, by)) = self.led.last_key_value()?;
@@ -184,7 +184,7 @@ impl Liveness {
     ) -> Diagnosis {
         let (leader, term) = leads;
         let server = model.server(leader);
-        // Messages do not show that a leader has stepped down.
+        // Without a view, it is unknown whether the leader has stepped down since its last message.
         let leads_or_led = if server.last_view.is_some() { "leads" } else { "was the last to act as a leader, in" };
         let facts = vec![format!("{leader} {leads_or_led} term {term}")];
         let mut found = Diagnosis { facts, server: Some(leader), term: Some(term), ..Diagnosis::default() };
@@ -292,7 +292,8 @@ impl Liveness {
             !model.server(peer).log.contains(EntryId { index: *index, term: entry.term })
         };
         let lacking = own.entries().filter(|(index, _)| *index > confirmed).find(lacks);
-        // Only the reply may have been lost. An entry in the leader's snapshot is sent in another way.
+        // If the peer has every entry, a reply was lost, so use the first unacknowledged entry. Ignore compacted
+        // entries, which need an InstallSnapshot.
         let index = Some(lacking.map_or(confirmed + 1, |(index, _)| index)).filter(|index| *index > own.base.index)?;
         let mut carriers = self.carriers.get((leader, peer))?.iter();
         let last = carriers.find(|carrier| carrier.term == term && carrier.indexes.contains(&index))?;
@@ -339,7 +340,7 @@ impl CatchUp {
             return format!("{peer} rejected an AppendEntries at {since} (prev was entry {last})");
         }
         let back = if first.index.saturating_sub(last.index) + 1 == Index::from(times) {
-            // By the logs that both servers have shown.
+            // Find the last entry that the two published logs share, to say how far the leader still has to back up.
             let is_common = |index: &Index| log.term_at(*index).is_some_and(|term| other.term_at(*index) == Some(term));
             let common = (0..last.index).rev().find(is_common);
             let left = common.map_or(String::new(), |common| format!(", with {} more to go", last.index - common));
@@ -350,7 +351,7 @@ impl CatchUp {
             let (first, last) = (of_term(first), of_term(last));
             format!("with prev going from entry {first} to entry {last}")
         };
-        // The leader no longer has any entry before that one.
+        // The rejected `prev` is the end of the leader's snapshot, so the leader cannot back up any further.
         let lacks_snapshot = last.index > 0 && last == log.base && !other.contains(last);
         let helps = if lacks_snapshot {
             format!("{peer} needs entries that exist only in {leader}'s snapshot, which requires an InstallSnapshot")

@@ -13,12 +13,11 @@ use raft_interface::ServerId;
 use crate::student::student;
 use testbed::check::{Class, Code, Finding};
 
-/// The servers whose timing the rule checks do not judge, or did not judge for a while.
+/// The servers that are exempt from timing checks, either temporarily or for the rest of the run.
 #[derive(Debug, Default)]
 pub(super) struct TimingExcuses {
     /// For each server that was paused, the time at which its last pause ended. `Duration::MAX` while it lasts.
     pub(super) resumed: BTreeMap<ServerId, Duration>,
-    /// The servers whose clocks have drifted.
     pub(super) drifted: BTreeSet<ServerId>,
     /// The warnings that are reported even for these servers.
     pub(super) exceptions: Vec<Code>,
@@ -30,8 +29,8 @@ impl TimingExcuses {
         self.resumed.get(&server).is_some_and(|resumed| *resumed >= since)
     }
 
-    /// Returns true if the finding is no safety violation, and is about a time in which its server could not be punctual.
-    /// That time lasts for one election timeout after a pause, since a timer that was set before may expire until then.
+    /// Returns true if a finding should be ignored because its server's clock drifted or the server was paused. A pause
+    /// excuses findings until one election timeout after it ends, since a timer set earlier may expire until then.
     pub(super) fn cover(&self, finding: &Finding) -> bool {
         let is_excusable = finding.class() != Class::Safety && !self.exceptions.contains(&finding.code);
         let Some(server) = finding.node.map(ServerId).filter(|_| is_excusable) else { return false };

@@ -37,8 +37,7 @@ pub(super) struct Rejections {
     servers: ServerMap<Rejects>,
 }
 
-/// Counts how many AppendEntries and votes in a row one server has rejected without a valid reason, since it last
-/// started.
+/// One server's consecutive unjustified rejections of entries and votes since it last started.
 #[derive(Debug, Default)]
 struct Rejects {
     appends: Streak,
@@ -207,9 +206,9 @@ mod tests {
         let shown = view(S1, 3, &[1, 2, 2]).with_snapshot(id(1, 1));
         for (prev, expected) in [
             (id(2, 3), Some(APPENDS_MAX)),
-            (id(1, 1), Some(APPENDS_MAX)), // The last one in its snapshot.
-            (id(0, 0), None),              // In the middle of its snapshot.
-            (id(3, 3), None),              // It has another one there.
+            (id(1, 1), Some(APPENDS_MAX)), // The snapshot's last entry.
+            (id(0, 0), None),              // Before the snapshot's last entry.
+            (id(3, 3), None),              // The log has a different term there.
             (id(3, 4), None),
         ] {
             assert_eq!(rejections_until_reported(prev, &shown), expected, "{prev:?}");

@@ -6,21 +6,21 @@
 
 use raft_interface::{EntryId, Index, ServerId, View};
 
-/// No run lasts long enough for such an index. It is a mark for "none", or a negative number that was cast.
+/// The largest plausible log index. A larger value is a sentinel for "none", or a negative number cast to unsigned.
 const INDEX_MAX: Index = i32::MAX as Index - 1;
-/// The same for terms, of which a wrong Raft can use up many more.
+/// The largest plausible term. It is higher than `INDEX_MAX`, because a buggy Raft can increase its term very quickly.
 const TERM_MAX: u64 = i64::MAX as u64 - 1;
 
-/// A view that had impossible values.
+/// The result of repairing a view that contained impossible values.
 pub(super) struct Repair {
-    /// The view with possible values, or `None` if nothing says which server has published it.
+    /// The corrected view, or `None` if the server that published it cannot be identified.
     pub(super) view: Option<View>,
-    /// The first field that was wrong, with its value and what it should be.
+    /// A message that describes the first invalid field and how to fix it.
     pub(super) error: String,
 }
 
-/// Returns the repair of a view, if it needs one. `owner` is the server whose node has created the view's lock, and
-/// `servers` is the size of the group.
+/// Repairs a view that contains impossible values, or returns `None` if it is valid. `owner` is the server whose node
+/// created the lock that published the view, and `servers` is the size of the group.
 #[inline]
 pub(super) fn repair(view: &View, owner: Option<ServerId>, servers: usize) -> Option<Repair> {
     let is_server = |id: ServerId| (id.0 as usize) < servers;

@@ -27,8 +27,7 @@ use testbed::check::{Code, Finding};
 /// is not blamed for ignoring a newer vote.
 const LATELY: Duration = Duration::from_millis(200);
 
-/// The watcher that counts the votes of each term, and reports a leader with too few or a candidate that ignores its
-/// majority.
+/// Counts each term's votes, and reports a leader without a majority or a candidate that ignores its majority.
 #[derive(Debug, Default)]
 pub struct Quorum {
     /// For each term and candidate, the servers that have sent it their vote, whether or not the vote has arrived.
@@ -36,7 +35,7 @@ pub struct Quorum {
     /// For each term and candidate, the voters whose votes arrived during the candidacy, and when each vote first
     /// arrived.
     received: BTreeMap<(Term, ServerId), BTreeMap<ServerId, Duration>>,
-    /// The late votes that are not in `received` yet, because their candidates may have given up those calls.
+    /// Late votes that are not in `received` yet, because the candidate may have abandoned those calls.
     doubtful: Vec<DoubtfulVote>,
     /// For each server, the stale votes in its latest election. They show whether it may have won by counting them.
     late: ServerMap<StaleVotes>,
@@ -47,7 +46,7 @@ pub struct Quorum {
 /// The votes for another term that have reached a candidate since it began an election.
 #[derive(Debug, Default)]
 struct StaleVotes {
-    /// The term of that election.
+    /// The term of the candidate's latest election.
     election: Term,
     /// For each voter, the term of its last stale vote, and when that vote arrived.
     arrivals: BTreeMap<ServerId, (Term, Duration)>,
@@ -73,8 +72,7 @@ impl Watcher for Quorum {
         Ok(())
     }
 
-    /// Checks that a server has a majority of votes as soon as its published state shows it as the leader. That may be
-    /// before it sends anything.
+    /// Checks a leader's votes as soon as its view shows the new role, which may be before it sends anything.
     #[inline]
     fn observe(&mut self, model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) -> Result<(), Finding> {
         self.note_view(view);
@@ -99,7 +97,7 @@ impl Watcher for Quorum {
         if !event.is_a_leaders() {
             return Ok(());
         }
-        // This rests on the views too, since they decide which requests are pre-votes, and who is a member.
+        // Even this message check depends on views, which determine the membership and which requests are pre-votes.
         self.judge(model, event.term(), event.from, event.at)
     }
 }
@@ -112,7 +110,7 @@ impl Quorum {
         }
     }
 
-    /// Counts the late votes whose threads have now taken their candidate's lock, and forgets those of past elections.
+    /// Moves a late vote to `received` once its thread has taken the candidate's lock. Drops those of past elections.
     fn note_view(&mut self, view: &View) {
         self.doubtful.retain_mut(|DoubtfulVote { election, voter, at, receipt }| {
             receipt.note_view(view.server);
@@ -140,7 +138,7 @@ impl Quorum {
         leader: ServerId,
         moment: Duration,
     ) -> Result<(), Finding> {
-        // It may have given its own vote, and not sent it to any server yet.
+        // Always count the leader's own vote, even if no message has carried it.
         let mut voters = self.votes.get(&(term, leader)).cloned().unwrap_or_default();
         voters.insert(leader);
         let votes = voters.len();
@@ -168,8 +166,8 @@ impl Quorum {
             finding = finding.detail(format!("; {voter}'s vote for term {asked} arrived at {}", at(*arrival)));
             finding.moments.push(*arrival);
         }
-        // A stale vote may have been dropped, or left unread in a channel. If a valid vote came after it, a threshold that
-        // is too low explains the win just as well.
+        // Blame stale votes only if the last vote to arrive was stale. Otherwise the candidate may have ignored them,
+        // and a vote threshold that is too low explains the win just as well.
         Err(finding.guess_if(late.is_last, "the candidate counts late votes from another term"))
     }
 
@@ -389,8 +387,8 @@ mod tests {
         assert!(is_reported(true) && !is_reported(false));
     }
 
-    /// Returns the finding when S0, one of five servers without views, leads term 3 after these votes have reached it,
-    /// 10 ms apart. Each has a voter and the term of the request. All replies carry term 2.
+    /// Returns the finding when S0, one of five servers, becomes the leader of term 3 after `votes` reach it 10 ms
+    /// apart. Each vote is given as the voter and the request's term. All replies carry term 2.
     fn win_after(votes: &[(ServerId, Term)]) -> Violation {
         let (mut cluster, mut watcher) = (Cluster::new(5), Quorum::default());
         (cluster.model, cluster.moment) = (ClusterModel::new(5), Duration::ZERO);

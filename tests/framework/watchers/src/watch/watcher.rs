@@ -25,14 +25,13 @@ use testbed::check::Finding;
 /// The run continues after a warning, so a watcher must update its state before returning one. If an event causes both
 /// a warning and a more severe finding, the watcher returns the more severe one.
 ///
-/// `model` has what the servers have shown so far, this event included, unless a method's comment
-/// differs.
+/// `model` already includes the current event, unless a method's documentation says otherwise.
 ///
 /// Implementations of `observe` and `hear` are marked `#[inline]`, because most of them return almost immediately for
 /// most events, so a call would cost more than the check.
 pub(crate) trait Watcher: Debug + Send {
-    /// Turns on this watcher's more thorough checks. They compare everything that a server tells other servers with
-    /// what it would find on its disk after a restart.
+    /// Turns on this watcher's more expensive checks, which compare everything that a server tells other servers with
+    /// the state that it would restore from its disk after a restart.
     fn thorough(&mut self) {}
 
     /// Called just before a server crashes.
@@ -46,8 +45,7 @@ pub(crate) trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// Called as time passes, so that the watcher can report a server that has missed a deadline before the time
-    /// `moment`.
+    /// Called as time passes, so that the watcher can report a server that has missed a deadline by `moment`.
     fn check_due(&mut self, _model: &ClusterModel, _moment: Duration) -> Result<(), Finding> {
         Ok(())
     }
@@ -70,8 +68,8 @@ pub(crate) trait Watcher: Debug + Send {
         Ok(())
     }
 
-    /// Returns true if [`hear`](Self::hear) compares a leaving message with its sender's view. It is then called only when
-    /// that view is current, which may be after the message has arrived.
+    /// Returns true if [`hear`](Self::hear) compares an outgoing message with its sender's view. If so, the call to
+    /// `hear` is deferred until that view is up to date, which may be after the message has arrived.
     fn reads_view(&self) -> bool {
         false
     }
@@ -97,7 +95,7 @@ pub(crate) trait Watcher: Debug + Send {
     fn given_snapshot(&mut self, _model: &ClusterModel, _server: ServerId, _index: Index, _moment: Duration) {}
 
     /// Called when a server delivers a command to its service. `id` has the index and the term that the server reports.
-    /// If the server has not published that commit yet, the call waits for its next view.
+    /// If the server has not published that commit yet, this call is deferred until its next view.
     fn applies(
         &mut self,
         _model: &ClusterModel,
@@ -134,9 +132,9 @@ macro_rules! all_watchers {
 }
 
 // The watchers are called in this order. They check a server's role, any state that it lost, its log, its messages, its
-// information about its peers, the resulting commits, and finally its deadlines. A watcher without a condition is also
-// called when a run continues after a violation, to show how close the run comes to harm. Harm itself is detected by
-// `outside_witness.rs`.
+// information about its peers, the resulting commits, and finally its deadlines. `where` names the `ClusterModel`
+// method that enables a watcher. Watchers without `where` also run after a violation, to show how close the run comes
+// to harm (externally visible damage). Harm itself is detected by `outside_witness.rs`.
 all_watchers! {
     senders: message_rules::Senders where is_intact,
     monotone: term_and_index_regression::Monotone where is_intact,

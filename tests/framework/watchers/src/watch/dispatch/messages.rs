@@ -22,7 +22,7 @@ impl Watchers {
         let was_stale = event.leaves && self.model.server(event.from).is_stale;
         let is_stale = event.leaves && self.model.update_staleness(event.from);
         if was_stale && !is_stale {
-            // The section has ended without a view. It may have held another lock, such as the service's.
+            // The critical section ended without a new view. It may have used another lock, such as the service's.
             self.judge_deferred(event.from)?;
         }
         let kind = self.pre_votes.classify(&mut self.model, event);
@@ -35,7 +35,8 @@ impl Watchers {
             MessageKind::Real => self.judge_real_message(event, false, None)?,
             MessageKind::Doubtful => {
                 self.model.hear(event);
-                // The candidate may win before the voter's next view. Counting a vote can only excuse a server.
+                // Count the vote now, because the candidate may win before the voter publishes its next view. An extra
+                // vote can only prevent a finding, never cause one.
                 if let Some(watchers) = &mut self.watchers {
                     watchers.quorum.count(&self.model, event);
                 }
@@ -52,7 +53,7 @@ impl Watchers {
 
     /// Checks a command that a server delivers to its service. `id` has the index and term that the server claims.
     pub fn judge_apply(&mut self, moment: Duration, server: ServerId, id: EntryId) -> Result<(), Finding> {
-        // A committed entry never changes, so any view that shows the commit is current enough.
+        // A committed entry never changes, so defer the check only if the last view does not show the commit yet.
         if self.model.server(server).last_view.is_some_and(|view| view.commit_index < id.index) {
             self.defer(server, DeferredEvent::Applied(id, moment));
         } else {
@@ -101,11 +102,11 @@ impl Watchers {
         Ok(())
     }
 
-    /// Warns about a vote request that left before the sync in the critical section that has just ended. The checks of
-    /// the disk have already reported a candidacy that is still unsaved.
+    /// Warns about a RequestVote that was sent before the sync in the critical section that has just ended. If the
+    /// section did not save the term and vote at all, the persistence checks have already reported a violation.
     fn warn_of_late_save(&self, event: &MessageEvent<'_>) -> Result<(), Finding> {
         let is_request = matches!(event.payload, RaftMessage::RequestVote(_));
-        // A pre-vote needs no sync, and may leave just as the real election begins.
+        // Skip programs that use pre-votes: a pre-vote needs no sync, and may be sent just as the real election begins.
         if !is_request || self.model.has_pre_votes || self.model.is_volatile || !self.model.is_intact() {
             return Ok(());
         }
@@ -118,8 +119,8 @@ impl Watchers {
         warning.map_or(Ok(()), |warning| self.warn(warning))
     }
 
-    /// Updates the model with a message that is not part of a pre-vote, and runs the watchers on it. If its sender's view
-    /// `is_stale`, the watchers that read views are skipped. `earlier` is the message's copy if it left earlier.
+    /// Updates the model with a message that is not part of a pre-vote, and runs the watchers on it. If `is_stale` is
+    /// true, the watchers that read the sender's view are skipped. `earlier` is the saved copy of a deferred message.
     fn judge_real_message(
         &mut self,
         event: &MessageEvent<'_>,
@@ -142,7 +143,7 @@ impl Watchers {
         if let Some(commit_index) = self.model.announces(event) {
             self.model.commit(event.from, commit_index, event.at);
         }
-        // The request stays open for a stale server, because it explains the changes in the next view.
+        // If the sender's view is stale, keep the request pending, because it explains the changes in the next view.
         if !is_stale {
             self.model.close(event);
         }

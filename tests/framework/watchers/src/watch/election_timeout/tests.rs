@@ -6,22 +6,18 @@ use crate::watch::test_fixtures::{message_event, view_of};
 use raft_interface::{AppendEntriesReply, EntryId, RequestVoteArgs, RequestVoteReply};
 use testbed::check::Violation;
 
-/// One action of server S0 in a scripted unit test of the election timeout check. The first field, if any, is its
-/// time in milliseconds.
+/// One action of server S0 in a test script. The first field, if any, is its time in milliseconds.
 #[derive(Clone, Copy)]
 enum Event {
     Starts(u64),
     Leads,
     /// S0 starts an election by sending a RequestVote. The fields are the time in milliseconds and the term.
     Begins(u64, Term),
-    /// S0 publishes its state. The fields are the time in milliseconds, its term, and whether it is a candidate
-    /// (true) or a follower.
+    /// S0 publishes a view. The fields are the time, its term, and whether it is a candidate or a follower.
     Shows(u64, Term, bool),
-    /// S0 publishes its state as a follower that has voted. The fields are the time in milliseconds, its term, and
-    /// the server that it voted for.
+    /// S0 publishes a view as a follower that has voted. The fields are the time, its term and its vote.
     Votes(u64, Term, u32),
-    /// S0 restarts. The fields are the time in milliseconds, and the term and the `voted_for` that it reads from
-    /// its disk.
+    /// S0 restarts. The fields are the time, and the term and the vote that it reads from its disk.
     Restarts(u64, Term, u32),
     /// S0 publishes its state as a candidate without its own vote, as if it had kept that role on learning of a new
     /// term. The fields are the time in milliseconds and the term.
@@ -32,16 +28,13 @@ enum Event {
     Waits(u64),
     /// S0 resets its election timer as a candidate. The fields are the time in milliseconds and its term.
     Moves(u64, Term),
-    /// S0 receives a RequestVote reply that rejects the vote. The fields are the time in milliseconds and the
-    /// reply's term.
+    /// S0 receives a RequestVote reply that denies the vote. The fields are the time and the reply's term.
     Answer(u64, Term),
     /// S0 receives an AppendEntries and replies. The fields are the time, the request's term and the reply's term.
     Heard(u64, Term, Term),
-    /// S0 receives a RequestVote from S2, and rejects it. The fields are the time in milliseconds and the request's
-    /// term.
+    /// S0 receives a RequestVote from S2, and rejects it. The fields are the time and the request's term.
     Other(u64, Term),
-    /// S0 receives a RequestVote from S1, and replies. The fields are the time in milliseconds, the request's term,
-    /// and whether S0 grants its vote.
+    /// S0 answers a RequestVote from S1. The fields are the time, the request's term, and whether S0 grants it.
     Asked(u64, Term, bool),
 }
 use Event::{Answer, Asked, Begins, Heard, Keeps, Leads, Moves, Other, Restarts, Shows, Starts, Votes, Waits};
@@ -138,22 +131,20 @@ fn a_server_may_become_a_candidate_after_an_election_timeout_2a() {
     judged(&[Starts(0), Begins(250, 1), Begins(750, 2)]).unwrap();
     judged(&[Starts(0), Heard(200, 1, 1), Begins(600, 2)]).unwrap();
     judged(&[Starts(0), Asked(200, 1, true), Begins(600, 2)]).unwrap();
-    judged(&[Starts(0), Begins(300, 1), Begins(301, 1)]).unwrap(); // It asks another server.
+    judged(&[Starts(0), Begins(300, 1), Begins(301, 1)]).unwrap(); // Two requests of the same election.
     judged(&[Starts(0), Begins(300, 1), Leads, Begins(900, 2)]).unwrap();
-    judged(&[Starts(0), Heard(298, 1, 1), Begins(300, 2)]).unwrap(); // It had decided.
+    judged(&[Starts(0), Heard(298, 1, 1), Begins(300, 2)]).unwrap(); // S0 had already timed out.
 }
 
-/// Shows that a server may or may not reset its election timer when it grants the same vote again to a duplicated
-/// RequestVote. Neither is reported.
 #[test]
 fn a_repeated_vote_may_restart_the_timer_or_not_2a() {
     for elected in [460, 960] {
         judged(&[Starts(0), Asked(200, 1, true), Asked(400, 1, true), Begins(elected, 2)]).unwrap();
-        // It rejected another candidate meanwhile.
+        // The same holds if the server rejects another candidate in between.
         let rejected = Other(300, 1);
         judged(&[Starts(0), Asked(200, 1, true), rejected, Asked(400, 1, true), Begins(elected, 2)]).unwrap();
     }
-    // The vote was given before the server restarted, and perhaps never left.
+    // Granting a vote that was restored from disk counts as a repeat, even if it was never sent.
     judged(&[Starts(0), Restarts(100, 1, 1), Asked(200, 1, true), Begins(360, 2)]).unwrap();
     judged(&[Starts(0), Restarts(100, 1, 2), Asked(200, 2, true), Begins(360, 3)]).expect_err("it is a new vote");
     let too_early = "too early, 200 ms after it granted a vote";
@@ -183,12 +174,12 @@ fn a_role_that_is_kept_in_a_new_term_is_no_new_candidacy_2a() {
 /// request.
 #[test]
 fn a_candidacy_without_messages_restarts_the_timer_2a() {
-    judged(&[Starts(0), Answer(300, 7), Begins(750, 8)]).unwrap(); // It publishes nothing.
+    judged(&[Starts(0), Answer(300, 7), Begins(750, 8)]).unwrap(); // A server without views.
     judged(&[Starts(0), Shows(300, 1, true), Shows(301, 7, false), Begins(750, 8)]).unwrap();
-    // It has voted for itself, and becomes a candidate when that is on disk.
+    // The server votes for itself, but would publish the candidate role only after saving that vote.
     judged(&[Starts(0), Votes(300, 1, 0), Shows(301, 7, false), Begins(750, 8)]).unwrap();
     judged(&[Starts(0), Votes(300, 1, 0), Heard(400, 1, 1), Shows(420, 7, false), Begins(850, 8)]).unwrap();
-    // Its requests leave when it is no longer a candidate.
+    // The server's requests are sent when it is no longer a candidate.
     judged(&[Starts(0), Shows(300, 1, true), Shows(301, 7, false), Begins(340, 1), Begins(750, 8)]).unwrap();
     for (steps, why) in [
         (&[Starts(0), Answer(100, 7), Begins(650, 8)][..], "too late, 650 ms after it started"),
@@ -220,8 +211,6 @@ fn a_reset_after_the_candidacy_is_not_blamed_for_its_delay_2a() {
     assert_eq!(broken.moments, [Duration::from_millis(300)]);
 }
 
-/// Shows that a candidate that resets its timer after sending its requests, and so campaigns again too late, is
-/// reported.
 #[test]
 fn a_candidate_that_moves_its_timer_is_reported_2a() {
     let steps = [Starts(0), Waits(0), Shows(300, 1, true), Begins(300, 1), Moves(500, 1), Begins(900, 2)];
@@ -235,10 +224,10 @@ fn an_election_too_early_or_too_late_is_reported_with_the_reason_2a() {
         (&[Starts(0), Begins(200, 1)], "too early, 200 ms after it started"),
         (&[Starts(0), Begins(600, 1)], "too late, 600 ms after it started"),
         (&[Starts(0), Begins(300, 1), Begins(400, 2)], "too early, 100 ms after it became a candidate"),
-        // The leader's request was rejected, but it still counts as heard.
+        // A request from the current leader resets the timer even if it is rejected.
         (&[Starts(0), Heard(200, 1, 1), Begins(300, 2)], "too early, 100 ms after it heard from its leader"),
         (&[Starts(0), Asked(200, 1, true), Begins(300, 2)], "too early, 100 ms after it granted a vote"),
-        // Neither a rejection nor a leader of an earlier term is a reason to wait longer.
+        // Neither denying a vote nor hearing from the leader of an earlier term is a reason to wait longer.
         (&[Starts(0), Shows(0, 0, false), Asked(400, 1, false), Begins(700, 2)], "too late, 700 ms after it started"),
         (&[Starts(0), Shows(0, 0, false), Heard(400, 1, 2), Begins(700, 3)], "too late, 700 ms after it started"),
     ];

@@ -168,8 +168,6 @@ fn the_progress_of_a_follower_that_catches_up_is_reported_2b() {
     assert_eq!(run.liveness.catch_ups.iter().count(), 0);
 }
 
-/// Shows that the diagnosis names a follower that needs a snapshot, because the leader has discarded the entries
-/// that it lacks.
 #[test]
 fn a_follower_that_needs_the_snapshot_is_named_2d() {
     for (base, helps) in [(8, "S2 needs entries that exist only in S0's snapshot"), (7, "the leader must retry")] {
@@ -291,7 +289,7 @@ fn a_request_may_have_an_earlier_time_than_the_reply_before_it() {
     let mut run = Run::new();
     run.shows(&view(S0, 1, &[1; 9]).leads());
     run.replicates(10, id(1, 8), &[1], false);
-    run.cluster.moment -= Duration::from_millis(51); // As on OS threads.
+    run.cluster.moment -= Duration::from_millis(51); // On OS threads, events can be out of order.
     run.replicates(11, id(1, 7), &[1], false);
     assert!(run.why().1.contains("waited up to 0 ms after each reply"), "{}", run.why().1);
 }

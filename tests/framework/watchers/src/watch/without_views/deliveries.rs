@@ -19,9 +19,9 @@ pub(in crate::watch) struct Deliveries {
     snapshots: ServerMap<Index>,
     /// The highest index that any leader may have committed.
     committable: Index,
-    /// The servers that have sent a readable AppendEntries. A Raft may use its own message types.
+    /// The servers that have sent an AppendEntries that the tests can read. It stays empty if Raft uses its own types.
     leaders: BTreeSet<ServerId>,
-    /// True once one of them has taken part in an RPC that is not in the paper, which may carry entries or a snapshot.
+    /// True once a server in `leaders` has taken part in a custom RPC, which may carry entries or a snapshot.
     has_other_transfers: bool,
 }
 
@@ -61,7 +61,7 @@ impl Watcher for Deliveries {
 impl Deliveries {
     /// Returns the highest index at which `server` may have an entry of `term` in its log.
     fn highest(&self, model: &ClusterModel, server: ServerId, term: Term) -> Index {
-        // A leader may be deposed before it sends anything, and still have entries of its term.
+        // Unless another server is known to have led `term`, this one may have appended entries without sending any.
         let may_have_led = model.leader_of(term).is_none_or(|leader| leader == server);
         if may_have_led { Index::MAX } else { self.entries.get(&(term, server)).copied().unwrap_or(0) }
     }

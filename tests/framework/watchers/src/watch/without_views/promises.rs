@@ -16,7 +16,7 @@ use crate::watch::watcher::Watcher;
 use crate::watch::{AboutEntry, ClusterModel, MessageEvent, RaftMessage, RequestSummary, of_term};
 use testbed::check::{Code, Finding};
 
-/// The number of times that a recorded run probes after each kind of event, before it falls back to sampling.
+/// How many disk probes a recorded run performs for each `Occasion`, before it falls back to sampling.
 const RECORDED_PROBES_MAX: u64 = 1000;
 
 /// The file in which `Disk::save` stores a snapshot.
@@ -31,7 +31,7 @@ pub(in crate::watch) struct Promises {
     leader_terms: ServerMap<Term>,
     /// For each server, the time of its last sync.
     syncs: ServerMap<Duration>,
-    /// For each server, the call and the data of the snapshot that it is handling, if its disk did not have that data.
+    /// For each server, the call number and data of the last snapshot that it received and had not stored yet.
     arriving_snapshots: ServerMap<(u64, Bytes)>,
     occurrences: BTreeMap<Occasion, u64>,
     requester: Option<Arc<dyn VoteRequester>>,
@@ -42,7 +42,7 @@ pub(in crate::watch) struct Promises {
 enum Occasion {
     Vote,
     Acknowledgement,
-    /// The first acknowledgement to a leader, which may have replaced entries.
+    /// The first acknowledgement to a new leader, whose request may have replaced entries.
     FirstAcknowledgement,
     /// A rejection of an AppendEntries whose `prev` the server has acknowledged.
     Contradiction,
@@ -54,7 +54,7 @@ enum Occasion {
 }
 
 impl Occasion {
-    /// Returns true if the `count`th occurrence in a run is probed. A probe costs about as much as twenty calls.
+    /// Returns true if the `count`th occurrence in a run is probed. A probe costs about as much as twenty RPCs.
     fn is_sampled(self, count: u64) -> bool {
         let is_rare =
             matches!(self, Self::Contradiction | Self::Unsynced | Self::StoredSnapshot | Self::SyncAfterSnapshot);
@@ -70,7 +70,7 @@ impl Watcher for Promises {
         }
         let Some(open) = model.open(event.from, event.call) else { return Ok(()) };
         let own = self.obligations.or_default(event.from);
-        // Handlers overlap, so a promise binds only the requests that arrive after it.
+        // Handlers run concurrently, so an acknowledgement constrains only the requests that arrived after it was sent.
         let binding = own.entry.filter(|(_, since)| *since < open.since);
         let is_of_last_leader = self.leader_terms.get(event.from) == Some(&open.asked.term());
         let is_unsynced = self.syncs.get(event.from).is_none_or(|sync| *sync < open.since);
@@ -81,7 +81,7 @@ impl Watcher for Promises {
                     let acknowledged = format!("it had acknowledged entry {}", of_term(entry));
                     return Err(finding.seen_entry(last).subject(acknowledged).evidence([since, event.at]));
                 }
-                // A vote in a term that already has its leader decides nothing.
+                // A vote in a term that already has a leader cannot affect the election, so it need not be saved.
                 if model.leader_of(term).is_some() {
                     return Ok(());
                 }
@@ -144,7 +144,7 @@ impl Promises {
         match event.payload {
             RaftMessage::InstallSnapshot(args) => {
                 own.snapshot = own.snapshot.max(Some((args.last_included, event.at)));
-                // The server's own snapshot of an earlier index may have the same data.
+                // Skip data that is already on disk: the server's own snapshot at an earlier index may be identical.
                 if !has_on_disk(model, event.to, &args.data) {
                     self.arriving_snapshots.insert(event.to, (event.call, args.data.clone()));
                 }
@@ -165,11 +165,11 @@ impl Promises {
         let count = self.occurrences.entry(occasion).or_default();
         *count += 1;
         let is_judged = occasion.is_sampled(*count);
-        // A recorded run probes more often, so that its report can name the save that broke a promise. The further
-        // probes are not judged, because the run must end as it did without a record.
+        // A recorded run probes more often, so that its report can identify the save that broke a promise. The extra
+        // probes never fail the run, because recording must not change the outcome.
         let is_recorded = record::is_on() && *count <= RECORDED_PROBES_MAX;
         let Some(requester) = self.requester.clone().filter(|_| is_judged || is_recorded) else { return Ok(()) };
-        // A copy that fails has not granted a vote.
+        // If the restarted copy fails, it has granted no forbidden vote, so there is nothing to report.
         let Some(result) = probe(model, server, self.settings, requester, *own) else { return Ok(()) };
         record_probe(model.group.node(server), result.as_ref().err());
         if is_judged { result } else { Ok(()) }
@@ -182,7 +182,7 @@ fn has_on_disk(model: &ClusterModel, server: ServerId, data: &[u8]) -> bool {
         && disk::image_of(model.group.node(server)).read(SNAPSHOT_FILE).is_some_and(|file| file.ends_with(data))
 }
 
-/// Records which promise the disk of `node` breaks, if any.
+/// Emits a `probe` event that says whether the disk of `node` lacks a promised vote or entry.
 fn record_probe(node: NodeId, broken: Option<&Finding>) {
     record::emit("probe", || {
         let lacks = broken.map(|finding| if finding.code == Code::RestartVotesAgain { "vote" } else { "entry" });

@@ -18,16 +18,17 @@ use crate::watch::recovery_check::{RESTORE_TIME, trial_config};
 use crate::watch::{AboutEntry, ClusterModel};
 use testbed::check::{Code, Finding, Rule};
 
-/// What a server's votes have to respect, each with the time of the message that established it.
+/// The state that a server must remember after a restart. Each `Duration` is the time of the message that requires it.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Obligations {
-    /// The term and the candidate of its last vote.
+    /// The term and the candidate of the server's last vote.
     pub(super) vote: Option<(Term, ServerId, Duration)>,
-    /// The last entry that it has acknowledged to its current leader.
+    /// The last entry that the server has acknowledged to its current leader.
     pub(super) entry: Option<(EntryId, Duration)>,
-    /// The end of the newest snapshot that it has received. It counts only if the server is known to have stored it.
+    /// The last entry of the newest snapshot received. It is checked only if the server is known to have stored it.
     pub(super) snapshot: Option<(EntryId, Duration)>,
-    /// The end of the last snapshot that it has stored before its reply. A copy that delivers a snapshot has stored that one.
+    /// The last entry of the latest snapshot that was on disk when the server replied to its InstallSnapshot. A
+    /// snapshot also counts as stored if the restarted copy delivers it to its service.
     pub(super) stored_snapshot: Option<EntryId>,
 }
 
@@ -44,7 +45,7 @@ pub(super) fn probe(
     let members = model.members.first_count();
     let now = labsim::elapsed();
     let outcome = simulate(trial_config(), move || {
-        labsim::watch::tolerate(|_| true); // The run itself reports these hazards.
+        labsim::watch::tolerate(|_| true); // The original run already reports these hazards.
         let mut nodes = Vec::from_iter((0..count).map(|number| Node::new(format!("S{number}"))));
         let node = nodes[server.0 as usize];
         node.disk().restore(&image);
@@ -96,7 +97,7 @@ impl Restarted {
         Some(Self { me, node, members, network, term: raft.status().0, snapshot, requester })
     }
 
-    /// Asks for each forbidden vote. `now` is the time in the original run.
+    /// Requests each forbidden vote, and fails if one is granted. `now` is the time in the original run.
     fn check(&self, obligations: Obligations, now: Duration) -> Result<(), Finding> {
         let finding = |code, since| Finding::of(code, self.me, now).since(since).evidence([since, now]);
         let mut rivals = (0..self.members.len() as u32).map(ServerId).filter(|rival| *rival != self.me);
