@@ -11,9 +11,9 @@ use crate::{StateField, ThreadStall, Threads};
 
 /// The latest virtual time that a step may name. Every run ends by then.
 const TIME_MAX: Duration = Duration::from_secs(120);
-/// The most commands that one action offers.
+/// The maximum number of commands that one `give` action submits.
 const COMMANDS_MAX: u64 = 1000;
-/// The most bytes that the commands of one action have together.
+/// The maximum total size, in bytes, of the commands of one `give` action.
 const COMMAND_BYTES_MAX: u64 = 4 << 20;
 
 const QUOTES: [char; 3] = ['"', '\'', '`'];
@@ -44,7 +44,7 @@ const ACTIONS: [&str; 23] = [
     "expect",
     "heal",
 ];
-/// The words that people use for an action, each with the word that the language has for it.
+/// Words that authors often try as actions, each with the valid statement that the error message suggests instead.
 const SYNONYMS: [(&str, &str); 12] = [
     ("kill", "crash S0"),
     ("stop", "crash S0"),
@@ -72,7 +72,7 @@ const PHASES: [(&str, Phase); 4] = [
 pub struct ParseError {
     /// The 1-based line number of the error, or 0 if the error applies to the whole file.
     pub line: usize,
-    /// The text of that line.
+    /// The text of the line that contains the error.
     pub text: String,
     /// What is wrong, and what to write instead.
     pub message: String,
@@ -125,7 +125,7 @@ impl FromStr for Script {
 }
 
 impl Script {
-    /// Adds one line to the script, and returns the setting that the line gives, if any.
+    /// Parses one line and adds it to the script. If the line is a setting, returns that setting.
     fn read_line(&mut self, words: &mut Words<'_>, line: usize) -> Result<Option<Setting>, String> {
         let Some(first) = words.peek().map(str::to_lowercase) else { return Ok(None) };
         let setting = words.one_of(Setting::WORDS);
@@ -238,7 +238,7 @@ fn rpc(words: &mut Words<'_>) -> Result<Rpc, String> {
             Err(words.unexpected(wanted, []))
         }
         None => {
-            // Quotation marks set a method apart from a word of the language, as in `"Heartbeat"`.
+            // Quotation marks distinguish a method name from a keyword, as in `"Heartbeat"`.
             let word = words.next(wanted)?;
             let name = QUOTES.iter().find_map(|quote| word.strip_prefix(*quote)?.strip_suffix(*quote)).unwrap_or(word);
             Ok(Rpc::Named(printable(name, 200)))
@@ -256,7 +256,7 @@ fn actions(words: &mut Words<'_>) -> Result<Vec<Action>, String> {
 
 fn action(words: &mut Words<'_>) -> Result<Action, String> {
     let Some(verb) = ACTIONS.into_iter().find(|verb| words.take(verb)) else { return Err(unknown_action(words)) };
-    // A server may have the name `Thread`.
+    // `stall Thread for 1s` is not a thread stall: it refers to a server named `Thread`.
     if verb == "stall"
         && !words.clone().take("thread for")
         && let Some(threads) = words.one_of(&[

@@ -90,7 +90,7 @@ impl Display for Rpc {
     }
 }
 
-/// Returns true if the parser would take the bare name of this method for something else.
+/// Returns true if a method name must be quoted, because it starts without a capital letter or looks like a keyword.
 fn needs_quotes(method: &str) -> bool {
     let is_word = |word: &str| word.eq_ignore_ascii_case(method);
     !method.starts_with(char::is_uppercase) || ["request", "entries", "heartbeat", "another"].into_iter().any(is_word)
@@ -208,7 +208,7 @@ impl<T: Display> Display for Clause<T> {
     }
 }
 
-/// Prints the target of a moment, where `Target::All` stands for any one server.
+/// Prints a target inside a `Moment`, where `Target::All` is written as `a server` instead of `all`.
 struct Anyone<'a>(&'a Target);
 
 impl Display for Anyone<'_> {

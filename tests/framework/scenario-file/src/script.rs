@@ -4,19 +4,19 @@ use std::collections::BTreeMap;
 
 use crate::{Action, Step};
 
-/// The contents of a scenario file. It prints as such a file, and `str::parse` reads that text again.
+/// The contents of a scenario file. `Display` writes the file's text, and `str::parse` reads it back.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
 pub struct Script {
-    /// The name of the test to whose run the steps are added. Without a test, the script has a cluster of its own.
+    /// The name of the test that the steps are added to. If it is `None`, the script starts its own cluster.
     pub test: Option<String>,
-    /// The seed that the file names.
+    /// The seed from the file's `seed` line, if any.
     pub seed: Option<u64>,
-    /// The lab part that the file names. [`part`](Self::part) also covers a file that names none.
+    /// The lab part from the file's `part` line, if any. [`part`](Self::part) infers the part if there is no such line.
     pub named_part: Option<Part>,
-    /// The settings that the file gives. A setting without a number has the value 1.
+    /// The settings in the file. A setting that takes no number, such as `pre-vote`, has the value 1.
     pub settings: BTreeMap<Setting, u64>,
-    /// The steps, in the order in which they are played.
+    /// The steps, in execution order.
     pub steps: Vec<Step>,
     /// The line number of each step in its file. Empty for a generated script.
     pub lines: Vec<usize>,
@@ -62,8 +62,8 @@ impl Part {
         Self::NAMES.iter().find(|(own, _)| *own == name).map(|(_, part)| *part)
     }
 
-    /// Returns true if a script of this part may use what the part `other` adds. Only 2E may change the membership, and
-    /// 2E may also run the service.
+    /// Returns true if a script for this part may use the features introduced in part `other`. A part includes all
+    /// earlier parts, except that only 2E allows membership changes, and 2E also includes the key-value service.
     pub fn includes(self, other: Self) -> bool {
         self == Self::Membership || other != Self::Membership && other <= self
     }
@@ -71,7 +71,7 @@ impl Part {
 
 macro_rules! settings {
     ($($(#[$doc:meta])* $variant:ident = $word:literal, $range:expr, $part:ident;)*) => {
-        /// A line at the top of a scenario file, which gives a size of the cluster, a limit, or a feature.
+        /// A line at the top of a scenario file that sets the cluster size or a limit, or enables a feature.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
         pub enum Setting {
             $($(#[$doc])* $variant,)*
@@ -80,12 +80,12 @@ macro_rules! settings {
         impl Setting {
             pub(crate) const WORDS: &[(&str, Self)] = &[$(($word, Self::$variant),)*];
 
-            /// Returns the least and the greatest value of the setting, or `None` if it takes no number.
+            /// Returns the setting's minimum and maximum value, or `None` if it takes no number.
             pub(crate) fn range(self) -> Option<(u64, u64)> {
                 match self { $(Self::$variant => $range,)* }
             }
 
-            /// Returns the first lab part that has this setting.
+            /// Returns the earliest lab part that supports this setting.
             pub(crate) fn part(self) -> Part {
                 match self { $(Self::$variant => Part::$part,)* }
             }
@@ -98,44 +98,44 @@ const MANY: u64 = 1 << 30;
 settings! {
     /// The number of servers.
     Servers = "servers", Some((1, 9)), Elections;
-    /// The number of servers in the first configuration, from `S0` on. The other servers wait until they are added.
+    /// The number of servers in the initial configuration, starting with `S0`. The others wait until they are added.
     Members = "members", Some((1, 9)), Membership;
     /// Turns on pre-vote and check-quorum, in a Raft that reads `raft_config::Extensions`.
     PreVote = "pre-vote", None, Elections;
-    /// The most entries in one AppendEntries.
+    /// The maximum number of entries in one AppendEntries.
     BatchEntries = "batch-entries", Some((1, MANY)), Elections;
-    /// The value of `raft_config::Limits::batch_bytes`: the most bytes of commands in one AppendEntries.
+    /// Sets `raft_config::Limits::batch_bytes`: the maximum total size of the commands in one AppendEntries.
     BatchBytes = "batch-bytes", Some((1, MANY)), Logs;
-    /// The value of `raft_config::Limits::window`: the most AppendEntries in flight to one follower.
+    /// Sets `raft_config::Limits::window`: the maximum number of AppendEntries requests in flight to one follower.
     Window = "window", Some((1, MANY)), Logs;
-    /// The number of entries between two snapshots of the test's own service.
+    /// The number of log entries between two snapshots taken by the test service.
     SnapshotEvery = "snapshot-every", Some((1, MANY)), Snapshots;
-    /// The value of `raft_config::Limits::piece_bytes`: the most bytes of a snapshot in one InstallSnapshot.
+    /// Sets `raft_config::Limits::piece_bytes`: the maximum size of the snapshot chunk in one InstallSnapshot.
     PieceBytes = "piece-bytes", Some((1, MANY)), Snapshots;
-    /// The value of `raft_config::Limits::snapshots_skipped`: how often a leader may put a snapshot off.
+    /// Sets `raft_config::Limits::snapshots_skipped`: the maximum number of consecutive snapshots that a leader skips.
     SnapshotsSkipped = "snapshots-skipped", Some((0, MANY)), Snapshots;
-    /// Runs the key-value service, with this number of clients that call all the time.
+    /// Runs the key-value service with this many clients, which send requests continuously.
     Clients = "clients", Some((0, 16)), Service;
     /// Lets the key-value service answer a get without a log entry.
     ReadIndex = "read-index", None, Service;
-    /// The most sessions that the key-value service keeps.
+    /// The maximum number of client sessions that the key-value service keeps.
     Sessions = "sessions", Some((1, MANY)), Service;
     /// The value of `raft_config::Limits::command_bytes`: the largest command that the key-value service accepts.
     CommandBytes = "command-bytes", Some((32, MANY)), Service;
-    /// The value of `raft_config::Limits::uncommitted_bytes`, at which the key-value service rejects commands.
+    /// Sets `raft_config::Limits::uncommitted_bytes`: the uncommitted size at which the service rejects new commands.
     UncommittedBytes = "uncommitted-bytes", Some((1, MANY)), Service;
     /// The size of the log in bytes at which the key-value service takes a snapshot.
     MaxRaftState = "max-raft-state", Some((1, MANY)), ServiceSnapshots;
-    /// The value of `raft_config::Limits::log_percent`: the log's size at a snapshot, in per cent of the last snapshot.
+    /// Sets `raft_config::Limits::log_percent`: the log size needed for a snapshot, as a percentage of the last one.
     LogPercent = "log-percent", Some((0, 1000)), ServiceSnapshots;
-    /// Lets the test's own service take its snapshots at other indexes on each server, as a real service does.
+    /// Makes the test service take its snapshots at different indexes on each server, as a real service does.
     StaggeredSnapshots = "staggered-snapshots", None, Snapshots;
 }
 
 impl Script {
     /// The version of the language. A file may name it in a line `version 1`.
     pub const VERSION: u64 = 1;
-    /// The size of the largest file that is read, in bytes.
+    /// The maximum size of a scenario file, in bytes.
     pub const BYTES_MAX: usize = 64 << 10;
 
     /// Returns the value of a setting, if the script gives one.
@@ -153,12 +153,12 @@ impl Script {
         self.steps.iter().flat_map(Step::actions)
     }
 
-    /// Iterates over the lab parts that add the settings and the actions of the script.
+    /// Iterates over the lab parts that the script's settings and actions require.
     fn parts_used(&self) -> impl Iterator<Item = Part> {
         self.settings.keys().map(|setting| setting.part()).chain(self.actions().map(Action::part))
     }
 
-    /// Returns the lab part that the file names, or else the first part that has all its settings and actions.
+    /// Returns the lab part that the file names, or else the earliest part that supports all its settings and actions.
     pub fn part(&self) -> Part {
         let used = || self.parts_used().max_by_key(|part| (*part == Part::Membership, *part));
         self.named_part.or_else(used).unwrap_or(Part::Elections)

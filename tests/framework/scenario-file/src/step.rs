@@ -7,18 +7,18 @@ use crate::{Part, ThreadStall};
 /// One line of a script, other than a setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Step {
-    /// Lets this much time pass.
+    /// Waits for this duration.
     Wait(Duration),
-    /// Waits until a server that is not isolated leads.
+    /// Waits until there is a leader that is not isolated.
     WaitForLeader {
         /// True if the leader's term has to be higher than the term of the last leader that the script waited for.
         is_new: bool,
-        /// The name by which later steps call the leader.
+        /// The name by which later steps refer to the leader.
         name: Option<String>,
     },
-    /// Takes these actions now.
+    /// Performs these actions immediately.
     Do(Vec<Action>),
-    /// Takes these actions when the moment comes.
+    /// Performs these actions when the triggering event (the `Moment`) occurs.
     On(Repeat, Moment, Vec<Action>),
 }
 
@@ -39,8 +39,8 @@ impl Step {
         }
     }
 
-    /// Returns true if the step only drops, delays or duplicates one message that it names by its number. Such a step
-    /// waits for its message until the run ends, whereas `heal` ends every other step.
+    /// Returns true if the step only drops, delays or duplicates one message that it selects by number. `heal` cancels
+    /// all other waiting steps, but this kind can still trigger until the run ends.
     pub fn diverts_one_message(&self) -> bool {
         let Self::On(Repeat::Once, Moment { event: Event::Message { number: Some(_), .. }, .. }, actions) = self else {
             return false;
@@ -48,7 +48,7 @@ impl Step {
         actions.iter().all(|action| matches!(action, Action::Drop | Action::Delay(_) | Action::Duplicate(_)))
     }
 
-    /// Returns the highest number by which the step names a server, such as 3 for `S3`.
+    /// Returns the highest server number that the step mentions, such as 3 for `S3`.
     pub fn highest_server(&self) -> Option<usize> {
         let of_moment = self.moment().into_iter().flat_map(Moment::targets).cloned();
         let targets = of_moment.chain(self.actions().iter().flat_map(Action::targets));
@@ -56,39 +56,39 @@ impl Step {
     }
 }
 
-/// How often a step reacts to its moment, and whether the script waits for that moment.
+/// How often a step can trigger, and whether the script blocks until it does.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Repeat {
-    /// `wait until`: the step reacts once, and the script waits for it.
+    /// `wait until`: the step triggers once, and the script blocks until then.
     Until,
-    /// `when`: the step reacts once, and the script continues meanwhile.
+    /// `when`: the step triggers once, and the script continues without waiting.
     Once,
-    /// `whenever`: the step reacts each time until the next `heal`, and the script continues meanwhile.
+    /// `whenever`: the step triggers every time until the next `heal`, and the script continues without waiting.
     Always,
 }
 
-/// A server or a client that a step is about.
+/// A server or a client that a step refers to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Target {
     /// The server with this number.
     Server(usize),
-    /// The server that an earlier step has given this name.
+    /// The server that was given this name by an earlier step.
     Named(String),
-    /// The last server that has sent a message as the leader of the highest term.
+    /// The leader with the highest term, as determined from the messages sent so far.
     Leader,
-    /// In a moment, any server but the leader. In an action, the first such server that has no name.
+    /// In a `Moment`, any server but the leader. In an `Action`, the first unnamed server other than the leader.
     Follower,
-    /// The server at which the step's moment has happened.
+    /// The server that triggered the step.
     It,
-    /// The server at the other end of the message that the step's moment is about.
+    /// The server at the other end of the message that triggered the step.
     Peer,
-    /// In a moment, any server. In an action, all servers.
+    /// In a `Moment`, any server. In an `Action`, all servers.
     All,
     /// The client with this number, or any client.
     Client(Option<usize>),
 }
 
-/// Something that a server or a client does, for which a step waits.
+/// The trigger of a step: an event at a server or a client, such as `S0 commits`.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Moment {
     /// The server or the client that has to cause the event.
@@ -97,7 +97,7 @@ pub struct Moment {
     pub event: Event,
     /// The virtual time before which the event does not count.
     pub after: Duration,
-    /// How often one server has to cause the event. The moment is the last of these events.
+    /// How many times one server must cause the event before the step triggers.
     pub times: u64,
 }
 
@@ -114,22 +114,22 @@ impl Moment {
 pub enum Event {
     /// Any message, write or change of state. A line that begins with `at` waits for this event.
     Any,
-    /// A request or a reply leaves or arrives.
+    /// A request or a reply is sent or delivered.
     Message {
-        /// The point that the call has reached.
+        /// The phase of the call at which the step triggers.
         phase: Phase,
-        /// The calls that count.
+        /// The kind of RPC to match.
         rpc: Rpc,
-        /// The position of the call among all calls of its method from its caller to its server, counted from 1.
+        /// If set, matches only the nth call of this method from this caller to this server, counting from 1.
         number: Option<u64>,
         /// The other end of the call.
         peer: Option<Target>,
     },
-    /// An event of one server that needs no further words, such as a vote or a commit.
+    /// An event at a single server, such as a vote or a commit.
     Change(Change),
 }
 
-/// The point that a call has reached.
+/// One of the four phases of an RPC.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Phase {
     /// The caller sends its request.
@@ -142,7 +142,7 @@ pub enum Phase {
     ReceivesReply,
 }
 
-/// The calls that a moment is about.
+/// A filter that selects the RPCs that can trigger a step.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Rpc {
     /// A call of any method.
@@ -153,11 +153,11 @@ pub enum Rpc {
     Heartbeat,
     /// A call of a method that is not in the paper, such as a pre-vote or a client's call.
     Other,
-    /// A call of the method with this name, in upper or lower case.
+    /// A call of the method with this name, ignoring case.
     Named(String),
 }
 
-/// An event of one server that a step can wait for, and that a fixed phrase names.
+/// An event at a single server that can trigger a step. Each is written as a fixed phrase, such as `becomes leader`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change {
     /// The server sends a reply that grants its vote.
@@ -189,7 +189,7 @@ pub enum Change {
 }
 
 impl Change {
-    /// Returns true if only the test's own service shows this event, so that it never comes with the key-value service.
+    /// Returns true if this event can be observed only with the test service, and not with the key-value service.
     pub fn needs_own_service(self) -> bool {
         matches!(self, Self::Accepts | Self::Applies | Self::SavesSnapshot | Self::InstallsSnapshot)
     }
@@ -220,9 +220,9 @@ pub enum Action {
     Restart(Target),
     /// Freezes all threads of a server for the duration.
     Pause(Target, Duration),
-    /// Makes the test's own service on a server take no message from Raft for the duration.
+    /// Stops a server's test service from reading the messages that Raft delivers, for the duration.
     Stall(Target, Duration),
-    /// Stops threads of a server between two critical sections.
+    /// Suspends threads of a server between two critical sections.
     StallThreads(ThreadStall),
     /// Cuts all links between a server and the other servers.
     Isolate(Target, Option<Duration>),
@@ -230,8 +230,8 @@ pub enum Action {
     Connect(Target),
     /// Connects these servers with each other, and cuts them off from the rest. This replaces an earlier partition.
     Partition(Vec<Target>),
-    /// Connects the servers of each side with each other, and cuts all other links. The servers that no side names are one
-    /// more side. This replaces an earlier partition.
+    /// Splits the cluster into these groups, and cuts the links between groups. Any unlisted servers form one more
+    /// group. This replaces an earlier partition.
     Split(Vec<Vec<Target>>),
     /// Cuts links.
     Cut(Link),
@@ -239,26 +239,26 @@ pub enum Action {
     Hold(Link),
     /// Delivers all messages that are held back.
     Release,
-    /// Loses the message of the step's moment.
+    /// Drops the message that triggered the step.
     Drop,
-    /// Makes the message of the step's moment late by this duration.
+    /// Delays the message that triggered the step by this duration.
     Delay(Duration),
-    /// Delivers the request of the step's moment once more, after this duration.
+    /// Delivers the request that triggered the step a second time, after this duration.
     Duplicate(Duration),
     /// Isolates the leader until another server leads, and then connects it again.
     Depose,
-    /// Offers commands to a server.
+    /// Submits commands to a server, which may reject them.
     Give {
-        /// The server that is offered the commands.
+        /// The server that receives the commands.
         to: Target,
         /// The number of commands.
         count: u64,
-        /// The size of each command, if it is not a few bytes.
+        /// The size of each command in bytes, or `None` for short commands.
         bytes: Option<u64>,
     },
-    /// Lets a new client get a key, from this server only or from any server.
+    /// Starts a client that gets a key. If a server is given, the client contacts only that server.
     Read(Option<Target>),
-    /// Lets a new client append to that key, through this server only or through any server.
+    /// Starts a client that appends to a key. If a server is given, the client contacts only that server.
     Write(Option<Target>),
     /// Asks the server in the first field to change the membership to the servers in the second field.
     Members(Target, Vec<Target>),
@@ -266,16 +266,16 @@ pub enum Action {
     Network(Network),
     /// Makes a server's clock run faster by this many per cent, or slower if the number is negative.
     Drift(Target, i32),
-    /// Gives a server a name, by which later steps call it.
+    /// Gives a server a name that later steps can refer to.
     Name(Target, String),
-    /// Waits until a server leads that reaches a majority, and fails the run if no such leader comes.
+    /// Waits for a leader that can reach a majority, and fails the run if none is elected.
     ExpectLeader,
-    /// Repairs all faults, and ends the steps that still wait for their moments.
+    /// Repairs all faults, and cancels the steps that are still waiting to trigger.
     Heal,
 }
 
 impl Action {
-    /// Returns the first lab part that has this action.
+    /// Returns the earliest lab part that supports this action.
     pub fn part(&self) -> Part {
         match self {
             Self::Give { .. } | Self::Stall(..) => Part::Logs,
@@ -286,12 +286,12 @@ impl Action {
         }
     }
 
-    /// Returns the servers that the action is about.
+    /// Returns the servers that the action refers to.
     pub(crate) fn targets(&self) -> Vec<Target> {
         self.clone().targets_mut().into_iter().map(|target| target.clone()).collect()
     }
 
-    /// Returns the action with the number of a server in place of each role or name that `server` can resolve.
+    /// Returns a copy of the action, with a server number in place of each role or name that `server` can resolve.
     pub fn with_servers(&self, server: impl Fn(&Target) -> Option<usize>) -> Self {
         let mut action = self.clone();
         for target in action.targets_mut().into_iter().filter(|target| **target != Target::All) {
@@ -336,20 +336,20 @@ pub struct Link {
     pub duration: Option<Duration>,
 }
 
-/// The random faults that affect all messages, disks and threads. The default is the network with which a script begins.
+/// The random faults that affect all messages, disks and threads. Every script starts with the default values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Network {
-    /// The longest usual delay of a message.
+    /// The maximum delay of a message, not counting the extra delay from `late`.
     pub delay: Duration,
-    /// The share of messages that are lost, in per cent.
+    /// The percentage of messages that are lost.
     pub loss: u64,
-    /// The share of requests that arrive twice, in per cent.
+    /// The percentage of requests that arrive twice.
     pub duplicate: u64,
-    /// The share of messages that get an extra delay, in per cent, and the longest such delay.
+    /// The percentage of messages that get an extra delay, and the maximum extra delay.
     pub late: (u64, Duration),
-    /// The longest time that a sync of a disk takes.
+    /// The maximum duration of a disk sync.
     pub sync: Duration,
-    /// The longest time until a new thread starts.
+    /// The maximum delay before a new thread starts.
     pub threads: Duration,
 }
 

@@ -10,16 +10,16 @@ use crate::Target;
 pub struct ThreadStall {
     /// The threads that stall.
     pub threads: Threads,
-    /// The server of the threads.
+    /// The server on which the threads run.
     pub server: Target,
-    /// The part of the server's state whose change lets a stalled thread continue.
+    /// If set, a stalled thread resumes when this part of the server's state changes.
     pub until: Option<StateField>,
-    /// The time from the action on after which no thread stalls any longer.
+    /// The time limit of the stall, measured from the action. All stalled threads resume by then.
     pub duration: Duration,
 }
 
 impl ThreadStall {
-    /// The duration of a stall whose line names none.
+    /// The default duration, used if the statement has no `for` clause.
     pub const USUAL_DURATION: Duration = Duration::from_secs(2);
 
     /// Creates a stall from its fields.
@@ -32,9 +32,9 @@ impl ThreadStall {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Threads {
-    /// The next thread that unlocks.
+    /// The next thread that releases a lock.
     Next,
-    /// The next thread that unlocks, and whose name has this first word.
+    /// The next thread that releases a lock and whose name starts with this word.
     Named(String),
     /// The seed chooses the threads, and the critical sections after which they stall.
     Drawn,

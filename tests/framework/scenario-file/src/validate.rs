@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::words::{nearest, quoted};
 use crate::{Action, Change, Event, Moment, Part, Phase, Repeat, Script, Setting, Step, Target};
 
-/// The most pieces of a snapshot that the commands of one action may fill. Each piece takes a round trip.
+/// The maximum number of snapshot chunks that the commands of one action may fill. Each chunk takes a round trip.
 const PIECES_MAX: u64 = 200;
 
 impl Script {
@@ -38,7 +38,7 @@ impl Script {
         }
     }
 
-    /// Checks one step. `names` has the names of servers that earlier steps give, and gets those of this step.
+    /// Checks one step. `names` holds the server names defined by earlier steps, and this step's names are added to it.
     pub(crate) fn check_step(&self, step: &Step, names: &mut BTreeSet<String>) -> Result<(), String> {
         let (mut moment, mut waits) = (None, true);
         match step {

@@ -7,14 +7,14 @@ use crate::print::Time;
 
 /// The words that only make a line read like a sentence. The parser skips them.
 const FILLERS: [&str; 6] = ["a", "an", "the", "its", "any", "and"];
-/// The characters that are words by themselves.
+/// The punctuation marks that count as separate words.
 const MARKS: [char; 3] = [':', ',', '|'];
-/// The least similarity (1 means equal) that a known word needs to be suggested for a mistyped word.
+/// The minimum similarity (1 means equal) at which a known word is suggested for a mistyped word.
 const ALIKE: f64 = 0.8;
-/// The most characters of a mistyped word that an error quotes.
+/// The maximum number of characters of a mistyped word that an error message quotes.
 const QUOTED_MAX: usize = 40;
 
-/// The words of one line that are not read yet. Each error is a sentence for the file's author.
+/// The unread words of one line. Its methods return errors as messages for the file's author.
 #[derive(Clone)]
 pub(crate) struct Words<'a> {
     /// The words in reverse order, so that the next word is the last element.
@@ -34,7 +34,7 @@ impl<'a> Words<'a> {
         let mut is_next_kept = false;
         for word in words.filter(|word| !word.is_empty()).rev() {
             let is_among = |word: &str, known: &[&str]| known.iter().any(|known| known.eq_ignore_ascii_case(word));
-            // `A` is the name of a server, unless a role follows it.
+            // A capital `A` is a server name, unless it is the article before a role, as in `A Leader`.
             let is_role = rest.last().is_some_and(|next| is_among(next, &["leader", "new", "follower", "server"]));
             if !is_among(word, &FILLERS) || word == "A" && !(is_role && is_next_kept) {
                 rest.push(word);
@@ -53,7 +53,7 @@ impl<'a> Words<'a> {
         self.rest.pop().ok_or_else(|| self.unexpected(wanted, []))
     }
 
-    /// Skips `phrase`, and returns true, if its words come next in upper or lower case.
+    /// If the next words match `phrase`, ignoring case, consumes them and returns true.
     pub(crate) fn take(&mut self, phrase: &str) -> bool {
         let mut rest = self.rest.iter().rev();
         let mut wanted = phrase.split(' ').filter(|word| !FILLERS.contains(word));
@@ -64,12 +64,12 @@ impl<'a> Words<'a> {
         is_next
     }
 
-    /// Skips `phrase`, or returns an error that shows the correct line `example`.
+    /// Consumes `phrase`, or returns an error that shows `example` as a correct line.
     pub(crate) fn expect(&mut self, phrase: &str, example: &str) -> Result<(), String> {
         if self.take(phrase) { Ok(()) } else { Err(self.unexpected(&format!("`{phrase}`, as in `{example}`"), [])) }
     }
 
-    /// Skips the first phrase of `table` that comes next, and returns the value that belongs to it.
+    /// Consumes the first phrase in `table` that matches the next words, and returns its value.
     pub(crate) fn one_of<T: Clone>(&mut self, table: &[(&str, T)]) -> Option<T> {
         table.iter().find(|(phrase, _)| self.take(phrase)).map(|(_, value)| value.clone())
     }
@@ -83,7 +83,7 @@ impl<'a> Words<'a> {
         self.take(keyword).then(|| read(self)).transpose()
     }
 
-    /// Returns the error for a place where `wanted` has to come. It suggests the most similar phrase in `known`.
+    /// Builds the error "unexpected X; expected `wanted`", suggesting a similar phrase from `known` if there is one.
     pub(crate) fn unexpected<'k>(&self, wanted: &str, known: impl IntoIterator<Item = &'k str>) -> String {
         let Some(found) = self.peek() else { return format!("unexpected end of line; expected {wanted}") };
         let as_long_as = |phrase: &str| {
@@ -104,7 +104,7 @@ impl<'a> Words<'a> {
         Ok(number)
     }
 
-    /// Reads a decimal number and the unit that follows it, with or without a space. Returns their product.
+    /// Reads a decimal number and its unit, with or without a space. Returns the number times that unit's factor.
     fn quantity(&mut self, units: &[(&str, f64)]) -> Option<f64> {
         let word = self.peek()?;
         let (number, unit) =
@@ -126,7 +126,7 @@ impl<'a> Words<'a> {
         Ok(Duration::from_micros(micros.round() as u64))
     }
 
-    /// Reads how long a wait or a fault lasts.
+    /// Reads the duration of a wait or a fault, which is at most 30 seconds.
     pub(crate) fn duration(&mut self) -> Result<Duration, String> {
         self.duration_within(Duration::from_secs(30))
     }
@@ -164,7 +164,7 @@ impl<'a> Words<'a> {
         Ok([self.target()?].into_iter().chain(std::iter::from_fn(|| self.optional_target())).collect())
     }
 
-    /// Reads the name that a step gives to a server.
+    /// Reads a server name that is being defined, such as the `A` in `wait for a leader as A`.
     pub(crate) fn name(&mut self) -> Result<String, String> {
         let error = self.unexpected("an unreserved name that begins with a capital letter, such as `A` or `Old`", []);
         match self.optional_target() {
@@ -193,7 +193,7 @@ fn is_name(word: &str) -> bool {
     word.starts_with(char::is_uppercase) && word.chars().all(|char| char.is_alphanumeric() || char == '_')
 }
 
-/// Returns the beginning of a text from a file, without the control characters that would act on a terminal.
+/// Truncates `text` to `most` characters and replaces its control characters, so that it is safe to print.
 pub(crate) fn printable(text: &str, most: usize) -> String {
     let shown = |char: char| {
         if char == '\t' {
@@ -211,8 +211,8 @@ pub(crate) fn quoted(word: &str) -> String {
     printable(word, QUOTED_MAX)
 }
 
-/// Returns the phrase in `known` that is most like the author's text, if any is close. `written` returns the text that
-/// stands where a phrase would.
+/// Returns the phrase in `known` that is most similar to the author's text, if any is close enough. Given a phrase,
+/// `written` returns the author's text to compare it with.
 pub(crate) fn nearest<'k>(
     known: impl IntoIterator<Item = &'k str>,
     written: impl Fn(&str) -> String,
