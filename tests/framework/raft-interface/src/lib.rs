@@ -3,7 +3,7 @@
 //! The skeleton starts out with the same types, but students may add fields to theirs. `tests/src/student_adapter.rs`
 //! converts between the two sets, so only that adapter has to be recompiled when a student changes one of the types.
 //!
-//! Boundary: this crate only defines types. Its modules are copies of files in `raft/src`.
+//! Boundary: this crate only defines types. Its modules are copies of files in `raft/src`. Read `message.rs` first.
 
 mod interface;
 mod message;
