@@ -164,7 +164,7 @@ impl Director {
                 victims.into_iter().for_each(Node::crash);
                 node.resume();
             }
-            // On OS threads, a worker may pause itself just after the director tried to resume it, so try again.
+            // On OS threads, a worker may pause itself just after the director tried to resume it, so resume it again.
             WorkerState::Running if !labsim::is_simulated() => node.resume(),
             _ => {}
         }

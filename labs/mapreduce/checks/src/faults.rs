@@ -16,7 +16,6 @@ pub(crate) const PAUSE_MAX: Duration = Duration::from_secs(40);
 /// The minimum length of a randomly timed pause. It exceeds the coordinator's task timeout.
 const PAUSE_MIN_MS: u64 = 12_000;
 
-/// One of the job's two functions.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Function {
     Map,
@@ -180,7 +179,6 @@ impl Pause {
     }
 }
 
-/// Returns a random element of `choices`.
 pub(crate) fn pick<T: Copy>(testbed: &Testbed, choices: &[T]) -> T {
     choices[testbed.below(choices.len() as u64) as usize]
 }

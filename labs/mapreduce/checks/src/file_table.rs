@@ -9,7 +9,7 @@ use std::io;
 use labsim::node::Node;
 use labsim::time::Duration;
 
-/// The time of the event that introduced an error, if known, and the label that a report attaches to its source line.
+/// Where a wrong result originated: the time of the event, if known, and the label for its source line in a report.
 pub(crate) type Origin = (Option<Duration>, &'static str);
 
 /// These limits stop a program that keeps writing forever. They are far above what the largest job needs.

@@ -41,7 +41,7 @@ fn parallel_mr(testbed: &Testbed) {
     play(testbed, Scenario { requirement: Some(Requirement::Parallel), ..Scenario::new(workload, 3) });
 }
 
-/// With two workers, each phase takes longer than the coordinator's task timeout, although no individual task does.
+/// Checks that no task is repeated. With two workers, a phase outlasts the task timeout, although no single task does.
 fn no_needless_work_mr(testbed: &Testbed) {
     // With twelve workers, many requests arrive simultaneously, which exposes races in the handler.
     let workers = pick(testbed, &[2, 12]);

@@ -38,7 +38,6 @@ pub(crate) struct Ledger {
     pub(crate) incidents: Vec<Incident>,
     /// The time of the last crash, pause, wake-up or lost message.
     pub(crate) last_fault: Option<Duration>,
-    /// The errors that workers have returned.
     pub(crate) errors: Vec<WorkerError>,
     /// When `done` first returned true, or a worker first returned `Ok`.
     pub(crate) finished_at: Option<Duration>,
@@ -65,7 +64,7 @@ pub(crate) struct Worker {
     pub(crate) reads: Vec<Read>,
     /// True if the worker has not called map or reduce since its last read.
     pub(crate) is_reading: bool,
-    /// True if the running time of a whole reduce task has already been simulated since the worker's last read.
+    /// True if a reduce call since the worker's last read has already been delayed by its task's running time.
     pub(crate) has_spent_task_time: bool,
     /// When the worker last performed a file operation or called map or reduce.
     pub(crate) active_at: Option<Duration>,
@@ -94,7 +93,6 @@ pub(crate) struct Incident {
     pub(crate) is_pause_or_wake: bool,
 }
 
-/// One read of a file.
 #[derive(Clone)]
 pub(crate) struct Read {
     /// The input of the map task that wrote the file.
@@ -188,12 +186,10 @@ impl Ledger {
         has_ended
     }
 
-    /// Returns the times at which map was called for `input`.
     pub(crate) fn maps_of(&self, input: usize) -> impl Iterator<Item = Duration> {
         self.map_calls.values().filter(move |call| call.input == input).map(|call| call.at)
     }
 
-    /// Returns the latest call to reduce for `key`.
     pub(crate) fn last_reduce_of(&self, key: &str) -> Option<&ReduceCall> {
         self.reduce_calls.values().filter(|call| call.key == key).max_by_key(|call| call.at)
     }
@@ -238,7 +234,6 @@ impl Worker {
         self.is_alive() && self.is_computing
     }
 
-    /// Returns true if the worker is running or paused.
     pub(crate) fn is_alive(&self) -> bool {
         matches!(self.state, WorkerState::Running | WorkerState::Paused { .. })
     }

@@ -1,4 +1,4 @@
-//! The tests for the MapReduce lab.
+//! The tests for the MapReduce lab. Start reading at `graded.rs`.
 //!
 //! The tests treat the student's code as a black box. Because they supply the file system and the job, they can observe
 //! every file operation and every call to map and reduce. Each module depends only on those above it in this table.

@@ -30,7 +30,7 @@ const POLL_WINDOW: Duration = Duration::from_secs(2);
 struct Caller {
     messages: u64,
     losses_in_a_row: u32,
-    /// The times of the latest calls.
+    /// The times at which the worker sent its latest requests.
     polls: VecDeque<Duration>,
 }
 

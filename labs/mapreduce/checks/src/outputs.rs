@@ -156,8 +156,8 @@ impl Ledger {
         Ok(())
     }
 
-    /// Says how much of the output is missing. `missing` must not be empty. A key named on its own would look like the
-    /// only one, and would suggest a bug that is specific to that key.
+    /// Describes how many keys are missing from the output, so that the reader does not suspect a bug that affects only
+    /// the example key. `missing` must not be empty.
     fn describe_missing(&self, missing: &[&str]) -> String {
         let (example, total) = (missing[0], self.scenario.workload.keys().len());
         match missing.len() {
@@ -217,7 +217,7 @@ fn with_origin(mut finding: Finding, flaw: Option<&Flaw>) -> Finding {
     finding.origin(at, label)
 }
 
-/// Quotes a string produced by the student's code. A long string keeps both ends, since it often begins like a correct one.
+/// Quotes a string from the student's code. A long string is cut in the middle, because the error is often at its end.
 pub(crate) fn quoted(text: &str) -> String {
     let head = text.char_indices().nth(QUOTED_CHARS_MAX / 2);
     let tail = text.char_indices().nth_back(QUOTED_CHARS_MAX / 2 - 1);

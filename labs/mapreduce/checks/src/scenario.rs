@@ -19,7 +19,7 @@ pub(crate) enum Goal {
     Exit,
 }
 
-/// A rule that only one test checks.
+/// An additional rule that is checked only in the scenarios that ask for it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Requirement {
     Parallel,
@@ -28,7 +28,6 @@ pub(crate) enum Requirement {
     CleanExit,
 }
 
-/// The description of one run.
 pub(crate) struct Scenario {
     pub(crate) workload: Workload,
     /// The time at which each worker starts.

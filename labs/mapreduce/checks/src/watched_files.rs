@@ -44,7 +44,8 @@ enum Write<'a> {
 }
 
 impl Read {
-    /// Returns true if the file was half written or had two writers. An empty file may be complete.
+    /// Returns true if the file was half written or mixed data from two workers. An empty file does not count, because
+    /// a complete file may be empty too.
     pub(crate) fn is_torn(&self) -> bool {
         self.damage.is_some_and(|(_, label)| label != EMPTIED)
     }
@@ -147,7 +148,7 @@ impl Machine {
         if record::is_dying() {
             return false;
         }
-        // Poll `done` now, in case the coordinator marked a task as complete before renaming its output.
+        // Poll `done` now, to catch a coordinator that marks a task as complete before it renames the task's output.
         if let Some(poll_now) = self.poll_now.as_ref().filter(|_| kind == Point::BeforeRename) {
             let _ = poll_now.try_send(()); // One pending signal is enough.
         }

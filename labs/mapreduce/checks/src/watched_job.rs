@@ -28,7 +28,6 @@ const OVERLAP_TIMEOUT: Duration = Duration::from_secs(8);
 const CALLS_MAX: usize = 2000;
 const OVERLAP_POLL: Duration = Duration::from_millis(100);
 
-/// A call to map or reduce.
 struct Call<'a> {
     function: Function,
     /// The input name for map, or the key for reduce.
@@ -239,7 +238,7 @@ impl Ledger {
         // Report the first input that contributed too many or too few values.
         let input = (0..inputs.len()).find(|input| counts[*input] != inputs[*input].count_of(key))?;
         let (evidence, origin, guess) = self.trace_values(worker, input, key);
-        // The guess is that the task skips a file, which any value from that input would disprove.
+        // The guess blames a skipped file, so keep it only if reduce received no values at all from this input.
         let guess = guess.filter(|_| counts[input] == 0);
         let values = if counts[input] == 1 { "1 value".to_owned() } else { format!("{} values", counts[input]) };
         let input = &inputs[input];
@@ -283,7 +282,7 @@ impl Ledger {
         let changes = &self.files.files[inode].changes;
         evidence.extend(changes);
         if self.files.names.values().any(|named| *named == inode) {
-            // After a failed read, the task may have looked for the right file too early.
+            // If a read failed, the task may have looked for the right file too early, so do not blame a skipped file.
             let has_failed_read = reads.iter().any(|read| read.is_missing);
             let guess = (!has_failed_read).then_some("the reduce task does not read the file with these values");
             return (evidence, None, guess);
@@ -305,7 +304,8 @@ mod tests {
 
     const READ: Read = Read { input: None, damage: None, is_missing: false, was_removed: false, evidence: Vec::new() };
 
-    /// Returns the guess for a worker that passes `values` to reduce after `read`. Map has written one value to a file.
+    /// Returns the guessed cause when a worker performs `read` and then passes `values` to reduce. The job's only map
+    /// task has written one value to a file.
     fn guess(read: Read, values: &'static [&str]) -> Option<&'static str> {
         let outcome = labsim::simulate(labsim::Config::seed(1), move || {
             let mut ledger = Ledger::after_map(&["a"]);

@@ -14,7 +14,6 @@ const WORDS: [&str; 12] =
 const ODD_KEYS: [&str; 12] =
     ["two words", "", " ", "a", "A", "a ", "two\nlines", "a\ttab", "a\r", r"a\n", "größe 日本", "\"a\",b:c=d;e|f/g"];
 
-/// The inputs and task durations of a job.
 pub(crate) struct Workload {
     pub(crate) inputs: Vec<Input>,
     pub(crate) reduces: usize,
@@ -24,7 +23,6 @@ pub(crate) struct Workload {
     pub(crate) value_suffix: &'static str,
 }
 
-/// One input file.
 pub(crate) struct Input {
     pub(crate) name: String,
     /// The keys that map returns for this input. A key may occur several times.
@@ -59,7 +57,7 @@ impl Workload {
             Input { name: format!("in-{number}"), keys, map_time: Duration::ZERO }
         };
         let inputs = (0..inputs).map(input).collect();
-        // Tasks of equal length end together, so their reports race.
+        // Sometimes give all tasks the same length, so that the workers report their completion concurrently.
         let range_ms = if testbed.chance(0.3) { 700..701 } else { 10..1500 };
         Self { inputs, reduces, reduce_times: Vec::new(), value_suffix: "" }.taking(testbed, range_ms)
     }
@@ -87,7 +85,6 @@ impl Workload {
 }
 
 impl Input {
-    /// Returns the text of the file.
     pub(crate) fn contents(&self) -> String {
         self.keys.chunks(5).map(|line| line.join(" ") + "\n").collect()
     }
