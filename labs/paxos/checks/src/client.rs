@@ -91,7 +91,6 @@ impl Client {
         self.actor.start(task)
     }
 
-    /// Makes a call, and waits for its answer.
     pub(crate) fn call(&self, call: Call) -> Answer {
         self.store.finish(self.start(|clerk| clerk.call(call)), PROGRESS_TIMEOUT)
     }

@@ -55,8 +55,8 @@ fn missing_key_overrules_put(store: &Store, key: &str) {
     client.call(if store.chance(0.5) { get(key) } else { put(key, "y", 1) });
 }
 
-/// In its third round, the put finds a proposal with one of its own ballots, but the state in that proposal may have
-/// been written by another clerk.
+/// A put's proposal reaches only S0, twice in a row. In its third round, the clerk finds a proposal with one of its
+/// own ballots, but the state in that proposal may have been written by another clerk.
 fn retry_is_stranded(store: &Store, key: &str) {
     let [writer, other] = [store.client(), store.client()];
     writer.start_stranded(put(key, "x", 0), 0);

@@ -167,7 +167,7 @@ fn restarts_px(testbed: &Testbed) {
                 store.reboot(acceptor);
                 rival.prepare(key, 2, &[acceptor]);
             }
-            // A clerk that persists nothing starts with the same ballot after every reboot.
+            // A rebooted clerk that persists nothing reuses its first ballot, which risks two states in one ballot.
             _ => {
                 for (version, value) in [(0, "x"), (1, "y")] {
                     client.reboot();

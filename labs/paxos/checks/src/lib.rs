@@ -1,4 +1,4 @@
-//! The tests for the Paxos lab, a key-value store that runs Paxos separately for each key.
+//! The tests for the Paxos lab, a key-value store that runs Paxos separately for each key. Start with `graded.rs`.
 //!
 //! The clerk acts as the proposer, so every Paxos message crosses the network, where a watcher checks it. Each module
 //! depends only on those above it in this table.

@@ -23,7 +23,7 @@ pub(crate) struct Vote {
     pub(crate) at: Duration,
 }
 
-/// Tracks the information available to one clerk.
+/// Tracks the replies that one clerk has received, and checks the clerk's proposals and results against them.
 pub(crate) struct ProposerRules {
     acceptors: usize,
     /// The promises that the clerk has received, indexed by key and ballot.
@@ -32,7 +32,6 @@ pub(crate) struct ProposerRules {
     round: Option<(String, Ballot)>,
     /// Promises for earlier rounds that arrived during the current round, each paired with its request.
     late_promises: Vec<(Request, Vote)>,
-    /// The clerk's latest call.
     call: Option<Call>,
     /// The votes for the latest call's key that have arrived since the call began.
     votes: Vec<Vote>,
@@ -91,8 +90,8 @@ impl ProposerRules {
         let proposes = || format!("{name} proposed {} in {}", state_text(state), request.ballot_text());
         let evidence = || promises.iter().map(|promise| promise.at).chain([at]);
 
-        // A proposal needs promises from a majority. If late promises for earlier rounds would make up the difference, the
-        // clerk probably counted them, so mention that in the report.
+        // A proposal needs promises from a majority. If late promises for earlier rounds would make up the difference,
+        // the clerk probably counted them, so mention that in the report.
         let promisers = count_acceptors(promises.iter());
         if !self.is_majority(promisers) {
             let message = format!("{} with promises from only {promisers} of {} acceptors", proposes(), self.acceptors);
@@ -247,8 +246,8 @@ fn explains(state: &State, call: &Call, answer: &Answer) -> bool {
 mod tests {
     use super::*;
 
-    /// Judges a proposal in round `proposed`, after the clerk has prepared rounds 1 and 2 and then received a promise
-    /// for round 1 from two of three acceptors.
+    /// Returns the finding for a proposal in round `proposed`. Before it proposes, the clerk prepares rounds 1 and 2,
+    /// and then receives promises for round 1 from two of the three acceptors.
     fn proposal_in(proposed: u64) -> Finding {
         let outcome = labsim::simulate(labsim::Config::seed(1), move || {
             let request = |round| Request { key: String::new(), ballot: Ballot::new(round, 0), proposed: None };

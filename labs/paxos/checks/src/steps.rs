@@ -168,7 +168,7 @@ fn step_create_px(testbed: &Testbed) {
         (get("k"), found("y", 2)),
     ] {
         client.expect(call, &answer);
-        testbed.run_for(SLOW_SYNC); // The slowest acceptor catches up, so that all promises report the same state.
+        testbed.run_for(SLOW_SYNC); // Let the slowest acceptor catch up, so all promises report the same state.
     }
 }
 

@@ -23,7 +23,6 @@ pub(crate) const UNCONTENDED_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time limit for a run. It is generous because each of a clerk's calls may take several seconds.
 pub(crate) const RUN_TIME_MAX: Duration = Duration::from_secs(600);
 pub(crate) const MS: Duration = Duration::from_millis(1);
-/// A link without faults.
 pub(crate) const GOOD_LINK: Link = Link { delay: MS..Duration::from_millis(3), ..Link::PERFECT };
 /// The maximum number of ballot events to cite when reporting a call that does not return.
 const EVENTS_CITED: usize = 6;
@@ -95,7 +94,6 @@ impl Store {
         }
     }
 
-    /// Crashes an acceptor and restarts it immediately.
     pub(crate) fn reboot(&self, acceptor: usize) {
         self.crash(acceptor);
         self.restart(acceptor);

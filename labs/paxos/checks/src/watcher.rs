@@ -66,7 +66,6 @@ impl Watcher {
         None
     }
 
-    /// Returns the times of the last few events.
     pub(crate) fn last_events(&self) -> Vec<Duration> {
         self.timeline.iter().rev().take(4).map(|(at, _)| *at).collect()
     }
@@ -194,7 +193,7 @@ fn reply_in(message: &ObservedMessage<'_>, request: &Request) -> Option<Reply> {
     })
 }
 
-/// Returns what a request to `method` lacks if the watcher cannot read it.
+/// Names the type or method that the clerk should have used, for the report on an unrecognized request to `method`.
 fn expected_request(method: &str) -> &'static str {
     match method {
         PREPARE => "the provided `Prepare` type",
