@@ -15,7 +15,7 @@ use crate::servers::{MS, SECOND, heal_from_successor, leader};
 
 pub(crate) const ROUNDS: u32 = 6;
 
-/// The number of rounds that act out a fate of a call. Over a grading's seeds, two rounds cover all fates.
+/// The number of rounds in [`play_fates`]. Across the seeds used for grading, two rounds cover every fate.
 const FATE_ROUNDS: u64 = 2;
 
 /// A log size limit that is exceeded after only a few commands, so that most rounds involve snapshots.
@@ -32,20 +32,19 @@ pub(crate) trait Workload {
     /// Makes `count` calls to the connected servers, one after another.
     fn complete_calls(&mut self, count: u64);
 
-    /// Makes the servers act out `history` with this workload's calls.
+    /// Drives the servers through the elections and replication that `history` describes, using this workload's calls.
     fn act_out(&mut self, history: &TermHistory);
 
     /// Returns the name of the threads that call `submit`, if it is known.
     fn submitting_thread(&self) -> Option<&'static str>;
 
-    /// Announces that any thread may stall during the next `duration`, so that a correct call may time out.
+    /// Tells the workload that threads may stall during the next `duration`, so even a correct call may time out.
     fn expect_stalls(&mut self, _duration: Duration) {}
 
     /// Waits for all calls, and checks their results. No faults remain at this point.
     fn settle(&mut self);
 }
 
-/// Randomly chooses the number of servers for a run.
 pub(crate) fn draw_servers(testbed: &Testbed) -> usize {
     if testbed.chance(0.75) { 3 } else { 5 }
 }
@@ -68,7 +67,8 @@ pub(crate) fn play(group: &RaftGroup, workload: &mut dyn Workload) {
     }
 }
 
-/// Runs the rounds that each make a call meet a particular fate. Their numbers begin with `first_number`.
+/// Runs rounds that each force a particular *fate* on a call's log entry, such as being overwritten by a later leader.
+/// The rounds are numbered from `first_number` so that shrinking can identify them.
 pub(crate) fn play_fates(group: &RaftGroup, workload: &mut dyn Workload, first_number: u64) {
     for round in 0..FATE_ROUNDS {
         if group.plays(first_number + round, || "the test acts out a history of terms".to_owned())
@@ -88,7 +88,7 @@ fn replace_entries(group: &RaftGroup, workload: &mut dyn Workload, commands: u64
     workload.start_calls(old, group.below(3));
     workload.complete_calls(commands);
 
-    // A service with a timeout has given up on the first calls by now.
+    // If the service uses a timeout, the earlier calls may have given up by now, so start some more.
     workload.start_calls(old, 1 + group.below(3));
     group.run_for(30 * MS);
     if group.chance(0.5) {
@@ -96,7 +96,7 @@ fn replace_entries(group: &RaftGroup, workload: &mut dyn Workload, commands: u64
     }
 }
 
-/// A leader's entry is replaced, but the server is the leader again by the time that it applies the replacement.
+/// Returns a history in which a leader's entry is replaced, and the server is reelected before it applies the new one.
 fn replace_and_reelect(group: &RaftGroup) -> TermHistory {
     let others = Vec::from_iter(1..group.count());
     TermHistory::new().term(0, 1, &[]).term(1, 1, &[0]).losing_acknowledgments().term(0, 1, &others)

@@ -18,7 +18,6 @@ pub(crate) const RUN_TIME_MAX: Duration = Duration::from_secs(300);
 /// The log size at which a service takes a snapshot in the scripted tests.
 pub(crate) const MAX_RAFT_STATE: Option<usize> = Some(1000);
 
-/// How often a waiting test checks its condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Returns how long a call may take once nothing prevents it from returning. The handouts state this limit.
@@ -60,8 +59,8 @@ pub(crate) fn leader(group: &RaftGroup) -> usize {
     leader
 }
 
-/// Waits for a leader that no election is about to replace: after two heartbeat intervals, it still leads and all
-/// connected servers are in its term. It remains the leader as long as no messages are lost.
+/// Waits for a stable leader: one that still leads after two heartbeat intervals, with all connected servers in its
+/// term. Such a server remains the leader as long as no messages are lost.
 pub(crate) fn stable_leader(group: &RaftGroup) -> usize {
     loop {
         let leader = leader(group);

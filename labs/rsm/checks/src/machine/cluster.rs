@@ -18,19 +18,17 @@ use super::ledger::{Call, Label, Ledger};
 use crate::codes::{NO_SUBMIT_SUCCEEDS, REPLICA_BEHIND, SUBMIT_NEVER_RETURNS};
 use crate::servers::{MS, SECOND, call_timeout, leader, start_raft, wait_until};
 
-/// The name of the threads on which the test calls `submit`.
 pub(super) const SUBMIT_THREAD: &str = "submit";
 
-/// The name of the threads on which the test calls `kill`.
 const KILL_THREAD: &str = "kill";
 
-/// The number of unlocks in `kill` at which the test may stall it.
+/// The test stalls `kill` after one of its first `KILL_UNLOCKS` lock releases.
 pub(super) const KILL_UNLOCKS: u32 = 3;
 
-/// The number of unlocks in `submit` at which the test stalls a call during `kill`.
+/// To race `submit` against `kill`, the test stalls one call after each of its first `SUBMIT_UNLOCKS` lock releases.
 const SUBMIT_UNLOCKS: u64 = 4;
 
-/// The time in which a new thread reaches its first unlocks, even if it starts late.
+/// Enough time for a new thread to reach its first few lock releases, even if the thread starts late.
 const THREAD_START_MAX: Duration = Duration::from_millis(15);
 
 /// How long [`Cluster::commit`] waits for one call before it makes another.
@@ -56,7 +54,7 @@ struct State {
     committed_term: Option<u64>,
     /// For calls that start before this time, a leader may return `NoResult` for no apparent reason.
     may_give_up_until: Duration,
-    /// The time at which the test killed each server's current incarnation, if it has.
+    /// When the test killed each server. A server's entry is removed when it restarts.
     killed_at: BTreeMap<usize, Duration>,
     /// The servers that the test has killed in any incarnation.
     ever_killed: BTreeSet<usize>,
@@ -76,7 +74,7 @@ impl State {
 
 struct Submission {
     server: usize,
-    /// The incarnation of the server's node.
+    /// The incarnation of the server's node when the call was submitted.
     incarnation: u32,
     /// `None` until the submitting thread has started.
     call: Option<Call>,
@@ -124,7 +122,6 @@ impl Cluster {
         Self { group, ledger, state }
     }
 
-    /// Returns a label that has not been used before.
     pub(super) fn new_label(&self) -> Label {
         let mut state = self.state.lock();
         state.last_label.0 += 1;
@@ -258,7 +255,7 @@ impl Cluster {
             SUBMIT_NEVER_RETURNS.finding(message).evidence([at].into_iter().chain(applied_at).chain(killed_at));
         let mut finding = finding.waited_since(begun).on_node(Some(self.node(server).id()));
         // Check whether the killed Raft still accepts commands. The run is about to end, so the probe is never applied.
-        // A restarted Raft may accept commands. It is probed too, because the probe is part of a saved run's hash.
+        // A Raft that has since restarted is probed too, but only because the hashes of saved runs include the probe.
         let accepts_commands = was_ever_killed && self.group.start(server, "probe").is_some();
         if accepts_commands && killed_at.is_some() {
             let note = "Raft's `start` still accepts commands; after `kill`, it must return `StartError::Killed`";
@@ -308,8 +305,8 @@ impl Cluster {
 
     /// Kills all servers, and checks that both waiting calls and new calls return. Restart the servers to continue.
     ///
-    /// At `leader`, calls race with `kill` in both directions. Some calls stall until `kill` has returned. Other calls
-    /// run while `kill` stalls, at the unlock that follows its first `skipped_unlocks`.
+    /// At `leader`, calls race with `kill` in both orders. Some calls stall until `kill` has returned. Other calls run
+    /// while `kill` is stalled, which happens once it has released a lock `skipped_unlocks + 1` times.
     pub(super) fn kill_all(&self, leader: usize, skipped_unlocks: u64) {
         self.allow_giving_up(SECOND);
         for server in 0..self.count() {
@@ -326,13 +323,13 @@ impl Cluster {
         for server in 0..self.count() {
             let cluster = self.clone();
             self.node(server).spawn(KILL_THREAD, move || {
-                // This kind of event tells a story that the server's threads should exit.
+                // A report about threads that are still running after `kill` cites this event.
                 let now = narrate_as("kill", || format!("the test calls `kill` on S{server}"), Vec::new);
                 cluster.state.lock().note_kill(server, now);
                 cluster.rsm_of(server).kill();
             });
         }
-        // A stall that no call has reached yet may still catch one of these calls, but not all of them.
+        // Each unused stall from above can still catch one new call, so start more calls than there are stalls.
         thread::sleep(THREAD_START_MAX);
         self.start_calls(leader, SUBMIT_UNLOCKS + 1);
         thread::sleep(50 * MS);

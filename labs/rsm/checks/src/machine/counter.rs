@@ -11,7 +11,7 @@ use testbed::Finding;
 
 use super::ledger::{Label, Ledger, Output};
 
-/// The size of a command. It is chosen so that 100 commands exceed the maximum log size when snapshots are enabled.
+/// The padding in each command. It makes 100 commands exceed the maximum log size when snapshots are enabled.
 pub(super) const COMMAND_BYTES: usize = 100;
 
 /// A command that adds one to the counter.

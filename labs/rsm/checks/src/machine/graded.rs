@@ -67,7 +67,7 @@ fn leader_failure_rsm(testbed: &Testbed) {
     cluster.catch_up();
 }
 
-/// MIT also requires the calls to keep waiting during the partition. Here they may time out instead.
+/// MIT's version of this test requires the calls to keep waiting during the partition. Here they may time out instead.
 fn leader_partition_rsm(testbed: &Testbed) {
     let cluster = Cluster::start(testbed, 3, None);
     cluster.settle();

@@ -14,11 +14,11 @@ use testbed::{Finding, WrongFact, narrate, narrate_as};
 
 use crate::codes::{COMMAND_APPLIED_TWICE, REPLICAS_DIVERGE, RESULT_LOST, WRONG_RESULT, WRONG_STATE_RESTORED};
 
-/// How long a leader's `submit` must wait before it may give up. The handout asks for a little more.
+/// How long a leader's `submit` must wait before it may give up. The handout asks for at least 0.5 s.
 const WAIT_MIN: Duration = Duration::from_millis(400);
 /// How long an applied command's result may take to reach the call that waits for it.
 const DELIVERY_MAX: Duration = Duration::from_millis(150);
-/// The most commands that a finding cites of those that were applied during a call.
+/// A finding about a lost result cites at most this many of the commands that were applied during the call.
 const APPLIED_CITED_MAX: usize = 4;
 
 /// The name of a command. Several calls may submit commands with the same label, and those commands are equal.
@@ -73,8 +73,8 @@ pub(super) struct Applied {
 }
 
 impl Applied {
-    /// Says who applied this command, for a message about the server `lagging`, whose machine lacks it. The ledger
-    /// cannot tell whether Raft committed the command.
+    /// Describes which server applied this command, for a message about the server `lagging`, which has yet to apply
+    /// it. The text says "applied" because the ledger cannot tell whether Raft committed the command.
     pub(super) fn as_seen_from(self, lagging: usize) -> String {
         if self.server == lagging {
             return "it had applied that command before it restarted".to_owned();
@@ -163,7 +163,7 @@ impl Ledger {
     }
 
     /// Checks a call that returned `NoResult`, although its server was the leader of `term` throughout. `now` is the
-    /// time at which the calling thread narrated that result.
+    /// timestamp of the event that recorded this result.
     pub(super) fn check_no_result(&self, call: &Call, term: u64, now: Duration) -> Result<(), Box<Finding>> {
         let Call { server, label, at, .. } = *call;
         let applied_at = self.applied_at(call);
@@ -255,7 +255,8 @@ impl Ledger {
                     .origin(Some(at), format!("S{server} applies {label} here"))
             }
             _ => {
-                // An equal command may come later in the order, so only the end of the order proves an excess.
+                // An equal command may still come later in `order`, so claim that the command was applied more often
+                // than it was submitted only if `order` has no next command.
                 let problem = match expected {
                     Some(next) => format!("again, but the next command is {}", next.label),
                     None => "more often than it was submitted".to_owned(),

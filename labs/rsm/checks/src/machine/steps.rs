@@ -194,7 +194,7 @@ fn install(testbed: &Testbed) {
     let old = leader(&cluster);
     cluster.disconnect(old);
 
-    // A service may estimate the size of its log, so the test commits until the others have discarded entries.
+    // A service may only estimate its log size, so keep committing until the other servers have compacted their logs.
     let mut written = 0;
     while !cluster.connected().into_iter().all(|server| cluster.has_dropped(server, written)) {
         cluster.commit();

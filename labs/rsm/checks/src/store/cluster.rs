@@ -103,7 +103,7 @@ impl Cluster {
     }
 }
 
-/// Returns a finding unless `calls` are linearizable. `retried` has the time of each retried call's last retry.
+/// Returns a finding unless `calls` are linearizable. `retried` holds the indexes of the calls that were retried.
 fn violation(calls: &[Operation<Call, Answer>], retried: &BTreeSet<usize>) -> Option<Finding> {
     let history = Vec::from_iter(calls.iter().map(for_checker));
     let breach = versioned::check(&history)?;
@@ -150,7 +150,8 @@ mod tests {
 
     use super::*;
 
-    /// Judges a retried put that is rejected, followed by a get if `is_read`. Returns the moments of the calls too.
+    /// Checks a history with a rejected, retried put, followed by a get if `is_read`. Returns the finding and the
+    /// timestamps of the calls.
     fn judge(is_read: bool) -> (Finding, Vec<Duration>) {
         let outcome = labsim::simulate(labsim::Config::seed(1), move || {
             let put = (Call::Put { key: "k".to_owned(), value: "one".to_owned(), version: 0 }, Answer::WrongVersion);

@@ -80,7 +80,7 @@ fn basic_vkv(testbed: &Testbed) {
     cluster.check_sizes();
 }
 
-/// Checks each row of the handout's table, with a clerk whose list of servers begins with `first`.
+/// Tests each case in the handout's table of results, using a clerk whose list of servers begins with `first`.
 pub(super) fn check_versions(cluster: &Cluster, first: usize) {
     cluster.client().run(first, |clerk| {
         clerk.get("k");
@@ -165,7 +165,7 @@ pub(super) fn snapshot_rpc_vkv(testbed: &Testbed) {
     client.run(0, |clerk| clerk.write("k0", "a value that S2 has seen"));
     cluster.run_for(SECOND);
 
-    // A service may estimate the size of its log, so the client writes until entries have been discarded.
+    // A service may only estimate its log size, so keep writing until S0 and S1 have compacted their logs.
     cluster.split(&[0, 1]);
     client.reach(&[0, 1]).run(0, |clerk| {
         let mut written = 0;
@@ -217,7 +217,7 @@ fn adversary_vkv(testbed: &Testbed) {
     if cluster.plays(adversary::ROUNDS.into(), || "a client creates a key during an election".to_owned()) {
         put_during_election(&cluster, &cluster.client(), "new".to_owned());
     }
-    // A duplicate request would add an entry that the history does not expect.
+    // Stop duplicating requests, because a duplicate would add a log entry that the scripted `TermHistory` lacks.
     cluster.set_faults([]);
     adversary::play_fates(&cluster, &mut calls, u64::from(adversary::ROUNDS) + 1);
 }

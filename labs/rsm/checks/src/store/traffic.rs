@@ -25,7 +25,6 @@ struct Counts {
 }
 
 impl Traffic {
-    /// Returns the number of requests that `client` has sent.
     pub(super) fn requests_of(&self, client: u64) -> u64 {
         self.clients.get(&client).map_or(0, |counts| counts.requests)
     }

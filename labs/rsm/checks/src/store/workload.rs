@@ -105,14 +105,13 @@ pub(super) fn read_all(cluster: &Cluster, client: &Client) {
 pub(super) fn put_during_election(cluster: &Cluster, client: &Client, key: String) {
     cluster.restart_all();
     cluster.set_faults([FaultRule::on(Leg::Request).then(Fault::Duplicate(50 * MS..300 * MS))]);
-    // The history is judged only after the read, which shows whether a rejected put took effect.
+    // Check the history only after `read_all`, whose gets reveal whether a rejected put took effect.
     cluster.finish(client.start(0, move |clerk| clerk.put(&key, "one", 0)));
     cluster.set_faults([]);
     cluster.run_for(SECOND / 2);
     read_all(cluster, client);
 }
 
-/// The adversary's clients.
 pub(super) struct AdversaryCalls {
     cluster: Cluster,
     /// The clients that start calls, each with the task that it is running.
