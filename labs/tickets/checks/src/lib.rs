@@ -1,7 +1,6 @@
 //! The tests for the ticket server.
 //!
-//! This file registers the lab and defines its tests. `desk.rs` runs the student's server and clients and
-//! checks their behavior.
+//! Start with this file, which registers the lab and its tests. `desk.rs` runs and checks the server and clients.
 
 mod desk;
 
