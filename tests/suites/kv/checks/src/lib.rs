@@ -1,4 +1,4 @@
-//! The scripted tests and handout steps for lab 3, the key-value service built on Raft.
+//! The scripted tests and handout steps for lab 3, the key-value service built on Raft. Start with `part_3a.rs`.
 //!
 //! Each part has its own file, and `workload.rs` defines the client workload that most tests share. Each part's
 //! adversary and swarm tests are in the `grading` crate.

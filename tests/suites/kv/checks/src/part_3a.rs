@@ -16,7 +16,6 @@ const SPEED_LIMIT: Duration = Duration::from_millis(33_300);
 const RELIABLE: Setup = Setup::reliable(5).key_value(None).flexible(3);
 const UNRELIABLE: Setup = Setup::unreliable(5).key_value(None).flexible(3);
 
-/// The tests of lab part 3A (key-value service).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_3A, "basic_3a", RELIABLE, basic).shows("one client reads its own writes"),
     test(PART_3A, "speed_3a", Setup::reliable(3).key_value(None), speed)
@@ -69,7 +68,7 @@ pub(crate) fn speed(lab: &Lab) {
 
     lab.judge_history();
     if made < APPENDS {
-        // The last append returned after the limit.
+        // The last append returned after the time limit, so it does not count.
         let in_time = made - 1;
         lab.end(
             Finding::new(Code::TooSlow)

@@ -16,7 +16,6 @@ const UNRELIABLE: Setup = Setup::unreliable(5).key_value(MAX_RAFT_STATE).flexibl
 const THREE: Setup = Setup::reliable(3).key_value(MAX_RAFT_STATE);
 const SEVEN: Setup = Setup::unreliable(7).key_value(MAX_RAFT_STATE).flexible(3);
 
-/// The tests of lab part 3B (key-value service with snapshots).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_3B, "snapshot_rpc_3b", THREE, snapshot_rpc)
         .shows("a reconnected server receives a snapshot and serves clients"),

@@ -85,19 +85,17 @@ pub(crate) fn workload(lab: &Lab, clients: u64, with: &[With]) {
     lab.judge_history();
 }
 
-/// Runs a workload of five clients, with crashes and partitions.
 pub(crate) fn crashes_and_partitions(lab: &Lab) {
     workload(lab, 5, &[With::Crashes, With::Partitions]);
 }
 
-/// Runs a workload of fifteen clients that write each other's keys, with crashes and partitions.
 pub(crate) fn shared_keys(lab: &Lab) {
     workload(lab, 15, &[With::Crashes, With::Partitions, With::SharedKeys]);
 }
 
-/// Makes one client read and write at random until `is_over` is set, and returns its number of writes. It uses a key of
-/// its own unless `shared_keys` gives a number of keys that all clients share. Returns `None` if shrinking has left
-/// this client out of a failing run.
+/// Makes one client read and write at random until `is_over` is set. The client uses its own key, unless `shared_keys`
+/// gives the number of keys that all clients share. Returns the number of writes, or `None` if shrinking has removed
+/// this client.
 fn work(
     client: &mut Client,
     round: u32,

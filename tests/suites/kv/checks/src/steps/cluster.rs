@@ -7,9 +7,8 @@ use labsim::time::Duration;
 
 use grading::harness::{Client, ClientHandle, ELECTION_TIME, Lab, for_declared_timeouts};
 
-/// How often a step checks a condition that it is waiting for.
 const POLL: Duration = Duration::from_millis(10);
-/// How long a step waits for a condition, unless Raft declares long election timeouts.
+/// How long a step waits for a condition. The wait is extended if the student's Raft declares long election timeouts.
 const PATIENCE_MS: u64 = 10_000;
 
 /// Lets the servers run until `condition` holds. Returns false if that takes too long.
@@ -37,7 +36,6 @@ pub(super) fn isolate_leader(lab: &Lab) -> usize {
     leader
 }
 
-/// Returns the node of the client that calls this function.
 pub(super) fn own_node() -> Node {
     Node::current().expect("each client runs on a node")
 }

@@ -1,7 +1,8 @@
 //! The steps of part 3A.
 //!
-//! Until task 4, a clerk calls only one server, so the network delivers its requests to the leader. Until task 5, no
-//! step makes a clerk retry an append. Only the step of task 7 needs a clerk to give up on a partitioned leader.
+//! Before task 4, a student's clerk calls only one server, so the network redirects its requests to the leader. Before
+//! task 5, no step makes a clerk retry an append. Only the step for task 7 needs a clerk to give up on a partitioned
+//! leader.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -149,7 +150,6 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         ]),
 ];
 
-/// Starts the servers, and returns their first leader.
 fn start(lab: &Lab) -> usize {
     lab.start_all();
     leader(lab)
@@ -185,11 +185,12 @@ fn waits(lab: &Lab) {
     lab.run_for(ELECTION_TIME);
 }
 
-/// Sends puts to the leader. After the first put, each handler stalls at an unlock while its command may be applied.
+/// Sends puts to the leader, and stalls each handler after a lock release. A command may then be applied before its
+/// handler starts to wait for it.
 fn put_with_stalled_handlers(lab: &Lab, leader: usize) {
-    /// Enough time to commit a command, and less than a handler's timeout, which a clerk cannot handle until task 4.
+    /// Long enough to commit a command, but shorter than a handler's timeout, because clerks do not retry until task 4.
     const STALL: Duration = Duration::from_millis(80);
-    /// The step cannot tell which of a handler's unlocks follows `start`, so it tries this many.
+    /// The step cannot tell which of a handler's lock releases follows `start`, so it tries this many of them.
     const UNLOCKS: u64 = 6;
 
     lab.finish(client_at_leader(lab, leader, move |client| {
@@ -365,7 +366,7 @@ fn lost_command(lab: &Lab) {
 }
 
 fn times_out(lab: &Lab) {
-    /// Several times the timeout that the handout suggests.
+    /// How long the commit is delayed. This is several times the handler timeout that the handout suggests.
     const COMMIT_DELAY: Duration = Duration::from_millis(2500);
 
     start(lab);

@@ -180,7 +180,7 @@ fn keeps_numbers(lab: &Lab) {
 /// Appends until the leader takes its first snapshot, and restarts all of the servers before the latest reply
 /// arrives. The clerk then retries the last command that the snapshot covers.
 fn retry_last_command_of_snapshot(lab: &Lab) {
-    /// Enough time for the step to notice the snapshot.
+    /// A delay that lets the step notice the snapshot before the reply reaches the clerk.
     const REPLY_DELAY: std::ops::Range<Duration> = Duration::from_millis(50)..Duration::from_millis(60);
 
     let leader = leader(lab);
@@ -222,7 +222,7 @@ fn covered_call(lab: &Lab) {
 
     put_at_deposed_leader(lab, deposed);
 
-    // Answering the waiting call must not keep the server from installing the snapshot.
+    // Check that the server installed the snapshot, in addition to answering the waiting call.
     make_leader(lab, deposed);
     with_connected_client(lab, |client| client.expect("k", "v"));
 }
