@@ -1,4 +1,4 @@
-//! The scripted tests and handout steps for lab 2 (Raft).
+//! The scripted tests and handout steps for lab 2 (Raft). Start reading at `part_2a.rs`.
 //!
 //! Each part has its own file. Each part's adversary and swarm tests are in the `grading` crate.
 //!

@@ -5,7 +5,6 @@ use grading::suites::{LabTest, PART_2A, Setup, test};
 use grading::watch::Goal;
 use labsim::time::Duration;
 
-/// The tests of lab part 2A (leader election).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2A, "initial_election_2a", Setup::reliable(3).volatile(), initial_election)
         .shows("a leader is elected and remains leader if nothing fails")

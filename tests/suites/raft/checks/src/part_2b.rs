@@ -12,7 +12,6 @@ use testbed::check::{Code, Finding, Rule};
 const THREE: Setup = Setup::reliable(3).volatile();
 const FIVE: Setup = Setup::reliable(5).volatile();
 
-/// The tests of lab part 2B (log agreement).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2B, "basic_agree_2b", THREE, basic_agree).shows("commands are committed in order"),
     test(PART_2B, "rpc_bytes_2b", THREE, rpc_bytes).shows("each command is sent to each peer about once"),
@@ -34,7 +33,7 @@ pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2B, "count_2b", THREE, count).shows("agreement does not take too many RPCs"),
 ];
 
-/// Fails unless `index`, where a command was committed, is the expected index `due`.
+/// Fails the run unless a command was committed at the expected index `due`. `index` is where it was committed.
 fn expect_index(lab: &Lab, index: u64, due: u64) {
     if index != due {
         let unoffered = lab.explain_index(due);

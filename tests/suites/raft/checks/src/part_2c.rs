@@ -19,7 +19,6 @@ use testbed::check::Code;
 /// progress on that test's unreliable network.
 const LONG_MESSAGES: Setup = Setup { batches: &[1000], ..Setup::unreliable(5).flexible(3) };
 
-/// The tests of lab part 2C (persistence).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2C, "persist1_2c", Setup::reliable(3), persist1)
         .shows("committed commands survive when one or all servers crash"),
@@ -243,7 +242,7 @@ fn churn(lab: &Lab) {
         if lab.chance(0.2) {
             lab.crash(lab.any_server());
         }
-        // Long enough for an election, but not always for a commit.
+        // A round is long enough for an election, but not always long enough to commit a command.
         bursts.run_until_fault(lab.kept_pause(ROUND));
     }
     bursts.run_until_fault(ELECTION_TIME);

@@ -20,7 +20,6 @@ const HELD_MAX: u64 = 2 * SNAPSHOT_EVERY;
 const SNAPSHOTS: Setup = Setup::reliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
 const UNRELIABLE: Setup = Setup::unreliable(3).snapshot_every(SNAPSHOT_EVERY).flexible(3);
 
-/// The tests of lab part 2D (log compaction).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2D, "snapshot_basic_2d", SNAPSHOTS, |lab| snapshots(lab, Fault::None))
         .shows("snapshots keep the log short"),

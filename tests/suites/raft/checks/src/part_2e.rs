@@ -15,7 +15,6 @@ const FIRST: [usize; 3] = FIRST_MEMBERS;
 const SPARE: [usize; 3] = [3, 4, 5];
 const SNAPSHOT_EVERY: u64 = 10;
 
-/// The tests of lab part 2E (membership changes).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2E, "add_servers_2e", Setup::reliable(5), add_servers)
         .shows("a cluster grows from three servers to five and survives two crashes"),

@@ -115,9 +115,9 @@ pub(super) struct Call {
     pub(super) entry: EntryId,
     pub(super) commands: Vec<Bytes>,
     pub(super) leader_commit: Index,
-    /// A request that arrives twice has two replies.
+    /// The replies sent so far. A duplicated request can have two.
     pub(super) replies: Vec<Reply>,
-    /// True once the caller has a reply.
+    /// True once a reply has reached the caller.
     pub(super) has_returned: bool,
 }
 

@@ -35,7 +35,6 @@ pub(super) const S4: usize = 4;
 
 /// The longest election timeout that the tests allow for.
 pub(super) const TIMEOUT_MAX: Duration = Duration::from_millis(2500);
-/// How often a step checks a condition that it is waiting for.
 const POLL: Duration = Duration::from_millis(10);
 /// The extra time that scheduling delays may add to one round trip.
 const SLACK: Duration = Duration::from_millis(50);
@@ -72,7 +71,7 @@ pub(super) struct Published {
 /// The servers of a step, and the network between them.
 pub(super) struct Cluster<'a> {
     pub(super) lab: &'a Lab,
-    /// The lock is never held while a server runs.
+    /// The recorded calls and the active faults. This lock is never held while a server runs.
     state: Arc<Mutex<State>>,
 }
 
@@ -83,7 +82,7 @@ struct State {
     views: BTreeMap<usize, Published>,
     /// What the network does to the calls on each route. The last matching rule wins.
     rules: Vec<(Route, Fate)>,
-    /// The only server whose RequestVotes arrive.
+    /// The server that the step wants to win elections. While it is set, all other servers' RequestVotes are dropped.
     favorite: Option<usize>,
     /// The previous favorite. Its AppendEntries are dropped, so that its followers time out.
     former_favorite: Option<usize>,
@@ -109,7 +108,8 @@ impl State {
 impl<'a> Cluster<'a> {
     /// Starts the servers of `lab`. The `rules` apply from the very first message.
     pub(super) fn start(lab: &'a Lab, rules: &[(Route, Fate)]) -> Self {
-        // A step changes the clock of every leader that it chooses, and this warning can explain why that leader is stuck.
+        // A step changes the clock of every leader that it chooses, which suppresses most warnings. Keep this one,
+        // because it can explain why a leader is stuck.
         lab.never_excuse(Code::MatchIndexFalls);
         let state = Arc::new(Mutex::new(State { rates_ppm: vec![0; lab.count()], ..State::default() }));
         let (shared, weak, group) = (Arc::clone(&state), lab.downgrade(), lab.layout().clone());
@@ -164,7 +164,7 @@ impl<'a> Cluster<'a> {
         self.set_links(server);
     }
 
-    // `Lab::disconnect` would let shrinking leave out a cut that the step needs.
+    // Use `Lab::join`, because `Lab::disconnect` would allow shrinking to remove a disconnection that the step needs.
     fn set_links(&self, server: usize) {
         let connected = self.connected();
         for peer in (0..self.lab.count()).filter(|peer| *peer != server) {
@@ -206,13 +206,13 @@ impl<'a> Cluster<'a> {
         });
     }
 
-    /// Crashes and restarts the given servers.
     pub(super) fn restart(&self, servers: &[usize]) {
         servers.iter().for_each(|server| self.lab.stop(*server));
         servers.iter().for_each(|server| self.lab.restart(*server));
     }
 
-    /// Lets only this server win elections from now on, and silences the server that was favored before.
+    /// Lets only `server` win elections from now on. The previous favorite's AppendEntries are dropped, so that its
+    /// followers time out.
     pub(super) fn favor(&self, server: usize) {
         let mut state = self.state.lock();
         if state.favorite != Some(server) {
@@ -251,7 +251,7 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// Gives the leader a new command.
+    /// Submits a new command to `leader`, and fails the step if the server does not accept it in time.
     pub(super) fn offer(&self, leader: usize) -> Offer {
         let command = self.lab.any_command();
         let what = format!("the leader, S{leader}, to accept a command in `start`");
@@ -259,7 +259,7 @@ impl<'a> Cluster<'a> {
         Offer { id: EntryId { term, index }, command }
     }
 
-    /// Gives the leader `count` new commands, and returns the last.
+    /// Submits `count` new commands to `leader`, and returns the last one.
     pub(super) fn offer_many(&self, leader: usize, count: usize) -> Offer {
         (1..count).for_each(|_| drop(self.offer(leader)));
         self.offer(leader)
@@ -281,18 +281,16 @@ impl Cluster<'_> {
         self.view(server).map(|view| view.term)
     }
 
-    /// Returns the server's latest view, or `None` if it publishes none.
     fn view(&self, server: usize) -> Option<Published> {
         self.state.lock().views.get(&server).copied()
     }
 
-    /// The servers that are not cut off.
     pub(super) fn connected(&self) -> Vec<usize> {
         let state = self.state.lock();
         (0..self.lab.count()).filter(|server| !state.cut_off.contains(server)).collect()
     }
 
-    /// The servers besides `server` that are not cut off.
+    /// Returns the connected servers other than `server`.
     pub(super) fn peers(&self, server: usize) -> Vec<usize> {
         self.connected().into_iter().filter(|peer| *peer != server).collect()
     }
@@ -302,7 +300,6 @@ impl Cluster<'_> {
         self.state.lock().calls.on(route).rfind(|call| is_meant(call)).cloned()
     }
 
-    /// Returns all calls on `route` so far.
     pub(super) fn calls(&self, route: Route) -> Vec<Call> {
         self.state.lock().calls.on(route).cloned().collect()
     }
@@ -373,8 +370,8 @@ impl Cluster<'_> {
 
     /// Fails the step if `server` publishes a view for which `holds` is false. The report shows `call`.
     ///
-    /// The bug may be in `State::view` alone, so a student can skip this failure, as with a watcher's finding that
-    /// depends on a view. A run that searches for harm therefore continues.
+    /// The bug may be only in `State::view`, so this failure is treated like any finding that depends on a view: a
+    /// student can choose to skip it, and a run that searches for harm continues after it.
     pub(super) fn check_view(&self, server: usize, call: Option<&Call>, what: &str, holds: impl Fn(Published) -> bool) {
         if self.view(server).is_none_or(holds) || self.lab.findings().goes_on_until_harm() {
             return;
@@ -392,7 +389,7 @@ impl Cluster<'_> {
         self.expect(&what, Some(votes(server, ANY)), || self.leads(server).then_some(()));
     }
 
-    /// Lets this server win an election, and waits until each server that it reaches has accepted a new request.
+    /// Lets `leader` win an election, and waits until each reachable peer has accepted a new AppendEntries from it.
     pub(super) fn elect(&self, leader: usize) {
         self.wins(leader);
         let since = labsim::elapsed();

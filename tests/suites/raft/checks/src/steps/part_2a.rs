@@ -228,7 +228,7 @@ fn asks_for_votes(lab: &Lab) {
     cluster.check_call(&first, first.term > 0, &format!("S{candidate} to increment its term before asking for votes"));
     let what = format!("S{candidate} to name itself as the candidate, not S{}", first.sender);
     cluster.check_call(&first, first.sender == candidate, &what);
-    // The view of a server that has only sent a pre-vote is still in the previous term.
+    // Skip the view checks if the request was only a pre-vote, since the server is then still in the previous term.
     if cluster.published_term(candidate) == Some(first.term) {
         let what = format!("S{candidate} to become a candidate before asking for votes");
         cluster.check_view(candidate, Some(&first), &what, |view| view.role != RoleName::Follower);
@@ -242,9 +242,10 @@ fn asks_for_votes(lab: &Lab) {
 }
 
 fn asks_again(lab: &Lab) {
-    /// With a narrower range, random timeouts may look constant if the program only checks its deadline every 10 ms.
+    /// The narrowest timeout range that is checked for randomness. In a narrower range, random timeouts may look
+    /// constant if the program checks its deadline only every 10 ms.
     const RANGE_MIN: Duration = Duration::from_millis(30);
-    /// With fewer elections, the timeouts could all be equal by chance.
+    /// The minimum number of elections for the randomness check. With fewer, the timeouts could be equal by chance.
     const ELECTIONS_MIN: usize = 15;
     /// Measurements of the same timeout usually differ by less than this, although scheduling delays cause a few
     /// outliers.
@@ -422,7 +423,8 @@ fn sends_heartbeats(lab: &Lab) {
         cluster.expect_call(&what, route, |call| call.number != first.number);
     }
 
-    // S0's clock has been changed, so only another leader can get a warning about a late first heartbeat.
+    // The watchers do not warn about S0's timing, because the step has changed its clock. Let another server win, so
+    // that a late first heartbeat can trigger a warning.
     cluster.set(votes(S0, ANY), Fate::Lost);
     cluster.favor_nobody();
     cluster.wait(timeouts(3), || cluster.peers(S0).into_iter().find(|peer| cluster.leads(*peer)));
@@ -464,7 +466,8 @@ fn follows_in_higher_term(cluster: &Cluster<'_>, old: usize) -> usize {
     cluster.any_leader()
 }
 
-/// Silences `leader`, so that both followers become candidates. The winner's heartbeats then reach the loser.
+/// Drops the heartbeats from `leader` so that both followers become candidates. Then checks that the loser of that
+/// election becomes a follower when the winner's heartbeat arrives.
 fn follows_as_candidate(cluster: &Cluster<'_>, leader: usize) {
     let [winner, loser] = cluster.peers(leader)[..] else { unreachable!("the leader has two peers") };
     for route in [appends(ANY, loser), appends(leader, ANY), votes(loser, ANY), votes(ANY, loser)] {
@@ -562,7 +565,7 @@ fn candidate_learns(lab: &Lab) {
     cluster.connect(S2);
     cluster.favor(S2);
     let is_rejected = |call: &Call| call.has_returned && call.is_outdated();
-    // A server that uses pre-votes learns the term before it is a candidate.
+    // With pre-vote, S2 may learn the term before it becomes a candidate, and then there is nothing to check.
     let Some(call) = cluster.wait(timeouts(2), || cluster.find(votes(S2, ANY), is_rejected)) else { return };
     let term = call.replies[0].term;
     let adopts = cluster.wait(Duration::from_millis(100), || (cluster.term(S2) >= term).then_some(()));

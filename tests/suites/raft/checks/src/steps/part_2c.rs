@@ -101,7 +101,7 @@ fn keeps_term(lab: &Lab) {
     cluster.restart(&[S0]);
     learns_term_from_reply(&cluster, S1);
 
-    // S1 is replaced as the leader.
+    // S1 leads and is replaced while it is cut off, so it learns the new term from a reply to its heartbeat.
     cluster.elect(S1);
     cluster.cut_off(S1);
     learns_term_from_reply(&cluster, S1);
@@ -130,8 +130,8 @@ fn learns_term_from_reply(cluster: &Cluster<'_>, server: usize) {
     cluster.connect(server);
     cluster.wait(timeouts(2), || (cluster.term(server) >= cluster.term(S0)).then_some(()));
 
-    // A server may put off saving the term until it answers a request. If it has won an election instead, favoring it
-    // first silences it.
+    // A server may postpone saving the term until it answers a request, so let it answer S0. In case it has won an
+    // election meanwhile, make it the previous favorite, so that `elect` drops its AppendEntries.
     cluster.favor(server);
     cluster.set(appends(S0, server), Fate::Arrives);
     cluster.elect(S0);

@@ -149,7 +149,7 @@ fn fill(cluster: &Cluster<'_>, index: Index) -> Offer {
     last
 }
 
-/// Lets `candidate` ask for votes while its log is empty and its snapshot ends with the entry `last`.
+/// Checks that a `candidate` with an empty log asks for votes with `last`, the last entry that its snapshot covers.
 fn names_end_of_snapshot(cluster: &Cluster<'_>, candidate: usize, last: EntryId) {
     let EntryId { term, index } = last;
     let since = labsim::elapsed();
@@ -463,7 +463,7 @@ fn send_in_earlier_term(cluster: &Cluster<'_>, index: Index) {
     cluster.set(appends(S0, S2), Fate::Lost);
     cluster.set(snapshots(S0, S2), Fate::Lost);
     cluster.connect(S2);
-    // With pre-votes, S2 stays in its term.
+    // A server that uses pre-vote stays in its term, in which case the checks below are skipped.
     let has_left = cluster.wait(timeouts(2), || (cluster.term(S2) > term).then_some(())).is_some();
     let applied = lab.applied(S2);
 
@@ -482,7 +482,7 @@ fn learns_term_from_snapshot_reply(cluster: &Cluster<'_>) {
     let route = snapshots(S0, S2);
     cluster.set(route, Fate::Arrives);
     let since = labsim::elapsed();
-    // A leader may resend its snapshot only after a reply to a heartbeat.
+    // Some leaders resend a snapshot only after a heartbeat is answered, so there may be no call to check.
     let has_returned = |call: &Call| call.sent_at > since && call.has_returned;
     let Some(call) = cluster.wait(heartbeats(4), || cluster.find(route, has_returned)) else { return };
     cluster.check_call(&call, call.is_outdated(), "S2 to reply with its own higher term");

@@ -70,7 +70,7 @@ pub(super) fn applies(lab: &Lab) {
     let call = cluster.stores(S0, S1, &last);
     let is_prompt = call.replies[0].sent_at < busy_until || told.sent_at + heartbeats(4) > busy_until;
     if !is_prompt {
-        // Unless a request had to wait for the service, the delay may be the leader's.
+        // Blame S1's applier only if a request had to wait for the service. Otherwise, the leader may be the slow one.
         let has_waited = |call: &Call| {
             let is_early = call.sent_at + heartbeats(0) < busy_until;
             is_early && call.replies.first().is_some_and(|reply| reply.sent_at >= busy_until)
@@ -88,7 +88,8 @@ pub(super) fn catches_up(lab: &Lab) {
     heartbeat_before_conflict(&cluster);
 
     cluster.elect(S0);
-    // A leader that backs up by whole terms resends these entries in a request that ends before the two wrong ones.
+    // A leader that backs up by whole terms later resends these shared entries. One of its requests then ends just
+    // before S0's two conflicting entries, which S0 must not commit.
     let shared = cluster.offer_many(S0, 3);
     cluster.stores(S0, S1, &shared);
     cluster.stores(S0, S2, &shared);
@@ -104,7 +105,7 @@ pub(super) fn catches_up(lab: &Lab) {
 /// Afterward, all servers have the same log.
 ///
 /// A leader that backs up exactly to the conflict, and sends entries with every heartbeat, never builds such a request.
-/// That hides a follower's bug in rule 5 until the student changes the leader in 2C, so the step edits a heartbeat.
+/// A follower's bug in AppendEntries rule 5 would then stay hidden until 2C, so the step edits a heartbeat instead.
 fn heartbeat_before_conflict(cluster: &Cluster<'_>) {
     let route = appends(S1, S0);
     let delay = heartbeats(4);

@@ -26,7 +26,7 @@ pub(super) fn stores(lab: &Lab) {
     cluster.stores(S0, S1, &second);
     cluster.stores(S0, S2, &second);
 
-    // This is the first task after which two logs can end in the same term and differ in length.
+    // From this task on, two logs can end in the same term but differ in length, so test voting in that case.
     cluster.set(appends(S0, S2), Fate::Lost);
     let third = cluster.offer(S0);
     cluster.stores(S0, S1, &third);
@@ -60,7 +60,7 @@ fn rejects_prev(cluster: &Cluster<'_>, leader: usize, successor: usize) {
     let what = format!("S0 to answer a heartbeat from S{successor}");
     let call = cluster.expect_call(&what, route, |call| call.term >= term && call.is_answered());
     if call.is_outdated() {
-        return; // S0 has timed out twice during the election, and the leader cannot learn its new term.
+        return; // S0 has moved to a later term, so it rejects the request without checking `prev`.
     }
     let what = format!("S0 to reject the request, since it lacks entry {} of term {}", missed.id.index, missed.id.term);
     cluster.check_call(&call, call.entry.index < missed.id.index || !call.is_accepted(), &what);
@@ -158,8 +158,8 @@ pub(super) fn backs_up(lab: &Lab) {
     repair(&cluster, 2, 4);
 }
 
-/// Replaces the first leader while one follower lacks two entries. No clock has been changed yet, so a late retry gets
-/// a warning. Afterward, all servers have the same log.
+/// Replaces the first leader while one follower lacks two entries. No clock has been changed yet, so the watchers can
+/// warn if the new leader is slow to retry a rejected request. Afterward, all servers have the same log.
 fn replace_first_leader(cluster: &Cluster<'_>) {
     let old = cluster.any_leader();
     let [ahead, behind] = cluster.peers(old)[..] else { unreachable!("the leader has two peers") };
@@ -173,12 +173,12 @@ fn replace_first_leader(cluster: &Cluster<'_>) {
     let route = appends(ahead, behind);
     let replies = || cluster.calls(route).iter().filter(|call| call.has_returned).count();
     if cluster.wait(timeouts(4), || (replies() >= 2).then_some(())).is_some() {
-        // The watchers notice a late retry only if it delays a new command, and not during the first heartbeats.
+        // The watchers notice a slow retry only if it delays a new command, and only after the first heartbeats.
         cluster.lab.start(ahead, cluster.lab.any_command());
         cluster.wait(heartbeats(2), || cluster.find(route, Call::is_accepted));
     }
 
-    // Favoring the old leader first keeps it silent, in case its successor's election is still undecided.
+    // Make the old leader the previous favorite, so that `elect` drops its AppendEntries in case it still leads.
     cluster.favor(old);
     cluster.set(appends(old, ANY), Fate::Arrives);
     cluster.set(votes(old, ANY), Fate::Arrives);
@@ -188,8 +188,8 @@ fn replace_first_leader(cluster: &Cluster<'_>) {
     cluster.stores(ahead, behind, &last);
 }
 
-/// Makes S2 reject more copies of one request than the log has entries, before the first rejection reaches the leader.
-/// Afterward, all servers have the same log.
+/// Delays S2's rejections, so that the leader sends the same request many times and then receives more rejections than
+/// its log has entries. Afterward, all servers have the same log.
 fn delay_rejections(cluster: &Cluster<'_>) {
     let delay = heartbeats(10);
     cluster.elect(S0);
