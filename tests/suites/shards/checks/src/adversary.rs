@@ -43,7 +43,7 @@ const DRAWN: Setup = Setup {
 };
 
 const EPISODES: u32 = 8;
-/// No episode begins later than this, so that a slow program stays within the time limit of a run.
+/// No episode starts after this time, so that even a slow implementation finishes within the run's time limit.
 const LAST_START: Duration = Duration::from_secs(50);
 /// The maximum delay of a duplicate request, which spans several episodes.
 const COPY_DELAY_MAX: Duration = Duration::from_secs(4);

@@ -30,7 +30,7 @@ const ECHO_TIME: Duration = Duration::from_millis(150);
 /// of a group must be created consecutively.
 #[derive(Clone)]
 pub(crate) struct Cluster {
-    /// The test's own group, which has no servers. It keeps the history of all clients.
+    /// A Raft group with no servers, which only records the history of all clients.
     pub(crate) lab: Lab,
     pub(crate) programs: &'static dyn Programs,
     max_raft_state: Option<usize>,
@@ -120,12 +120,10 @@ impl Cluster {
         self.store.node(0)
     }
 
-    /// Crashes all servers of a group.
     pub(crate) fn take_down(&self, group: GroupId) {
         self.raft_of(group).crash_all();
     }
 
-    /// Restarts the servers of a group that are down.
     pub(crate) fn bring_up(&self, group: GroupId) {
         self.raft_of(group).restart_missing();
     }
@@ -193,7 +191,7 @@ impl Shared {
     fn with_watcher<T>(&self, body: impl FnOnce(&mut Watcher) -> T) -> T {
         let mut watcher = self.watcher.lock();
         let (output, findings) = (body(&mut watcher), watcher.take_findings());
-        drop(watcher); // A finding may end the run.
+        drop(watcher); // Unlock first, because reporting a finding may end the run.
         findings.into_iter().for_each(testbed::report);
         output
     }

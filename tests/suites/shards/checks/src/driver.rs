@@ -57,7 +57,7 @@ pub(crate) fn play(lab: &Lab, max_raft_state: Option<usize>, script: impl FnOnce
     }
 }
 
-/// Adds a controller, and lets it store the first configuration.
+/// Adds a controller, waits until it has stored the first configuration, and returns it.
 pub(crate) fn initialized(cluster: &Cluster) -> Actor<Controller> {
     let controller = cluster.add_controller();
     cluster
@@ -65,7 +65,6 @@ pub(crate) fn initialized(cluster: &Cluster) -> Actor<Controller> {
     controller
 }
 
-/// Returns the key with this number: `k0`, `k1`, and so on.
 pub(crate) fn key(number: usize) -> String {
     format!("k{number}")
 }
@@ -84,7 +83,6 @@ pub(crate) fn toggled(current: &ShardConfig, group: GroupId) -> ShardConfig {
 }
 
 impl Driver {
-    /// Returns the current configuration.
     pub(crate) fn query(&self) -> ShardConfig {
         self.finish(self.controller.start(Controller::query))
     }
@@ -109,7 +107,7 @@ impl Driver {
         self.change_to(self.query().next().leave(group));
     }
 
-    /// Starts this many new groups, and lets them join one by one.
+    /// Starts `count` new groups, and adds them to the configuration one at a time.
     pub(crate) fn join_new(&self, count: usize) -> Vec<GroupId> {
         let join = |_| {
             let group = self.add_group();
@@ -202,7 +200,6 @@ impl Driver {
         waiting.into_iter().for_each(|(_, read)| self.finish(read));
     }
 
-    /// Crashes all groups, and restarts them.
     pub(crate) fn restart_groups(&self) {
         let groups = self.rafts();
         groups.iter().for_each(|group| group.crash_all());

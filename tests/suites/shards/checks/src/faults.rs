@@ -48,12 +48,10 @@ pub(crate) struct Trap {
 }
 
 impl Trap {
-    /// Returns a trap that holds the controller's requests back.
     pub(crate) fn holding(point: Point) -> Self {
         Self { point, skipped: 0, loses: false, holds: true, sprung: Arc::default() }
     }
 
-    /// Returns a trap that drops one message.
     pub(crate) fn losing(point: Point) -> Self {
         Self { loses: true, holds: false, ..Self::holding(point) }
     }
@@ -65,7 +63,7 @@ impl Trap {
 enum Traffic {
     StepRequests,
     WriteRequests,
-    /// The `Ok` for a clerk's write.
+    /// The `Ok` replies to clerks' writes.
     WriteReplies,
 }
 

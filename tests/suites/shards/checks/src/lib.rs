@@ -1,4 +1,4 @@
-//! The tests of lab 4, the sharded store.
+//! The tests for lab 4, the sharded store. Start reading at `part_4a.rs`.
 //!
 //! A run consists of the configuration store (`store/S0`), groups of three servers (`g1/S0` and so on), clients (`C0`),
 //! controllers (`controller0`), and a node that replays requests from earlier shard moves (`echo`). Each group is a
@@ -41,7 +41,7 @@ const PART_4A: Part = Part { name: "4a", title: "moving shards" };
 const PART_4B: Part = Part { name: "4b", title: "a controller fails" };
 const PART_4C: Part = Part { name: "4c", title: "several controllers" };
 
-/// The setups of the tests. Each test adds its servers itself.
+/// A setup with a reliable network and no servers. Each test adds its own servers.
 const RELIABLE: Setup = Setup::empty();
 const UNRELIABLE: Setup = Setup::unreliable(0);
 

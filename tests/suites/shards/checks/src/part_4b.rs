@@ -83,7 +83,7 @@ pub(crate) fn take_over(store: &Driver, predecessor: Predecessor) {
     store.run_for(Duration::from_millis(if predecessor == Predecessor::Returns { 1000 } else { 200 }));
     store.bring_up(FIRST_GROUP);
 
-    // A change that has not reached any group may be forgotten.
+    // A change must be recovered only if its controller had already sent a request to a group.
     let proposal = last_proposal.lock().clone();
     let has_begun = |since| store.with_watcher(|watcher| watcher.has_called_a_group(&first.node().name(), since));
     let interrupted = proposal.clone().filter(|(_, since)| has_begun(*since));

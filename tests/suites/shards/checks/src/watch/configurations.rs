@@ -37,7 +37,7 @@ impl Configurations {
             Some(number) => self.claimed.insert(key.to_owned(), number),
             None => self.claimed.remove(key),
         };
-        // Each claim normally replaces the one for the previous number.
+        // Replacing the claim for an earlier number is normal. Any other overwrite is worth reporting.
         let erased = before.filter(|before| claim.is_none_or(|number| number <= *before));
         if claim.is_none() && erased.is_none() {
             return;
@@ -61,8 +61,8 @@ impl Configurations {
         proposals.chain(self.claims.iter().filter(move |(claimed, _)| *claimed == number).map(|(_, at)| *at))
     }
 
-    /// Checks that the Installs with this number all belong to one configuration. `called_at` is the start of the
-    /// controller's call that has sent the last phase.
+    /// Checks that the Installs with this number all belong to one configuration. `called_at` is the start time of the
+    /// controller call that sent the latest phase.
     pub(super) fn check_installs(
         &self,
         number: ConfigNumber,

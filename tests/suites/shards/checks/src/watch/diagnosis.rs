@@ -32,7 +32,7 @@ pub(crate) enum Diagnosis {
 }
 
 impl Rpc {
-    /// Returns the name of the request in a message.
+    /// Returns the request's name for use in a failure message.
     fn name(&self) -> String {
         match &self.purpose {
             Purpose::Step(step) => step.to_string(),
@@ -154,7 +154,7 @@ impl Watcher {
                 let mut fact = format!("g{owner} owns shard {shard}");
                 let rejected =
                     for_shard.find(|rpc| &*rpc.route.caller == caller && rpc.reply == Some(Reply::WrongGroup));
-                // The iterator continues after the first rejection.
+                // `find` consumed the RPCs up to the first rejection, so this searches only the later ones.
                 if for_shard.any(|rpc| rpc.was_done && &*rpc.route.caller != caller) {
                     fact += " and has served it to other clerks meanwhile";
                 }
@@ -195,13 +195,14 @@ impl Watcher {
         let (number, guess) = match (again, overlapping) {
             (Some(again), _) => {
                 finding.moments.push(again.at);
-                // The data of the Install already contains the effect of a call that returned before the Freeze.
+                // Do not blame the repeated Install if the call returned before the Freeze, because the Install's data
+                // then already includes the call's effect.
                 let precedes_freeze =
                     freezes.any(|freeze| freeze.step.number == again.step.number && earlier_end < freeze.at);
                 (Some(again.step.number), (!precedes_freeze).then_some("a repeated Install overwrites the shard"))
             }
             (None, Some(freeze)) if finding.code == Code::ExecutedTwice => {
-                // All attempts at a write have the same `begun`.
+                // Retries of a write are recognized by `begun`, which all of its attempts share.
                 let is_retried_elsewhere = |first: &Rpc| {
                     requests.clone().any(|retry| retry.begun == first.begun && retry.route.group != first.route.group)
                 };

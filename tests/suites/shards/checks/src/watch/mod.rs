@@ -76,7 +76,7 @@ pub(crate) struct Watcher {
 struct ControllerCall {
     /// The number of the configuration that was given to `change_to`.
     number: Option<ConfigNumber>,
-    /// The time of the event that narrates the start of the call.
+    /// The timestamp of the event that records the start of the call.
     begun_at: Duration,
     /// The highest configuration number that was current when the call began.
     current_before: ConfigNumber,
@@ -85,7 +85,7 @@ struct ControllerCall {
     doubt: Option<ConfigNumber>,
 }
 
-/// The two ends of an RPC.
+/// The caller, server and method of an RPC.
 #[derive(Clone, Debug)]
 pub(crate) struct Route {
     pub(crate) caller: Arc<str>,
@@ -103,8 +103,8 @@ pub(crate) enum Purpose {
     Step(Step),
     /// A put of the current configuration. Contains `None` if the value does not use the provided encoding.
     Publish(Option<ShardConfig>),
-    /// Any other put into the configuration store. It is a claim only if it contains a configuration, but faults are
-    /// aimed at all of these puts, since a controller may use its own encoding.
+    /// Any other put into the configuration store. If it contains a configuration, it is a *claim*, which reserves that
+    /// configuration's number. Faults target all of these puts, since a controller may use its own encoding.
     Claim(Option<ShardConfig>),
     /// A get from the configuration store.
     Lookup,

@@ -12,7 +12,7 @@ use crate::student::{Reply, Step, StepKind};
 
 pub(super) struct ShardHistory {
     shard: ShardId,
-    /// The group that may have executed the Install with the highest number.
+    /// The group that holds the shard: the one that executed, or may have executed, the highest-numbered Install.
     pub(super) holder: GroupId,
     /// The number of that Install, or 0 while the shard is at the first group.
     pub(super) installed: ConfigNumber,

@@ -13,11 +13,11 @@ impl Watcher {
         self.check_taken_number(caller, group, step).or_else(|| self.check_number_of_change(caller, group, step))
     }
 
-    /// Checks that `change_to` moves no shard for a configuration whose number was current before the call.
+    /// Checks that `change_to` moves no shards for a configuration whose number was already published before the call.
     fn check_taken_number(&self, caller: &str, group: GroupId, step: Step) -> Option<Finding> {
         let call = self.calls.get(caller).filter(|call| call.number == Some(step.number))?;
         let (current, published_at) = self.configurations.published.get(&step.number)?;
-        // A controller may repeat the phases of the change that really has this number.
+        // A controller may repeat the phases of the configuration that was published under this number.
         if step.number > call.current_before || self.is_part_of(current, group, step) {
             return None;
         }
@@ -50,7 +50,7 @@ impl Watcher {
         } else {
             return None;
         };
-        // Only the caller's own `change_to` proves which number it should have sent.
+        // State the correct number only if the caller's own `change_to` argument confirms it.
         if given != Some(wanted) {
             let text =
                 format!("{caller} sent {step} to g{group}, but no configuration with that number requires that phase");
@@ -72,7 +72,7 @@ impl Watcher {
     /// Builds the finding for a phase that `group` has rejected as outdated on its first arrival. The fault may be the
     /// group's or the controller's, so the finding names the controller and says what is known about the phase.
     pub(super) fn explain_refusal(&self, refused: &Rpc, group: GroupId, step: Step) -> Finding {
-        // The test replays requests from a node of its own, and a replay can overtake the original.
+        // The refused request may be the test's replay, which can overtake the original. Find the controller's request.
         let is_original = |rpc: &&Rpc| {
             rpc.called_at.is_some() && rpc.purpose == Purpose::Step(step) && rpc.route.group == Some(group)
         };

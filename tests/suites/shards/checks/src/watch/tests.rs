@@ -59,7 +59,7 @@ fn stories(script: impl FnOnce(&mut Run) + Send + 'static) -> Vec<(Finding, Vec<
 impl Run {
     /// Sends and delivers a request, and returns its RPC number.
     fn send(&mut self, group: Option<GroupId>, request: Option<Request<'_>>) -> u64 {
-        labsim::thread::sleep(Duration::from_millis(1)); // Findings cite events by their times.
+        labsim::thread::sleep(Duration::from_millis(1)); // Give each event a distinct timestamp to cite.
         self.rpcs += 1;
         let route = Route { caller: "controller0".into(), server: "server".into(), group, method: "Method" };
         self.watcher.request_leaves(self.rpcs, route, request);
@@ -438,7 +438,7 @@ fn a_refusal_of_a_phase_that_is_due_does_not_blame_the_controller() {
     assert_eq!(finding.guess, None);
 }
 
-/// Returns the sentence that explains why a controller's call, which makes the requests of `script`, does not return.
+/// Runs `script` as a controller's call that never returns, and returns the sentence that diagnoses the stuck call.
 fn stuck_controller(script: fn(&mut Run)) -> String {
     let found = stories(move |run| {
         labsim::thread::sleep(Duration::from_millis(1));
@@ -489,8 +489,8 @@ fn a_number_without_a_rival_is_not_suspected_of_being_taken() {
     assert_eq!((found[0].0.code, &found[0].0.guess), (NewStepRefused, &None));
 }
 
-/// Returns the guess for a finding with this code, in which a get contradicts a write that lasts as long as `during`.
-/// The get follows `after`.
+/// Returns the guessed cause for a finding with this `code`, in which a get contradicts an earlier write. The script
+/// `during` runs while the write is in progress, and the script `after` runs while the get is.
 fn guess_about_write(code: Code, during: fn(&mut Run), after: fn(&mut Run)) -> Option<String> {
     let mut found = stories(move |run| {
         let mut operation = |script: fn(&mut Run)| {
