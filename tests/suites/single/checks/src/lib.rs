@@ -1,4 +1,4 @@
-//! The tests of lab 1: a single key-value server with versioned puts, and a lock built on top of it.
+//! The tests for lab 1: a single key-value server with versioned puts, and a lock built on it. Start with `part_1a.rs`.
 //!
 //! | File | Contents |
 //! |---|---|

@@ -25,7 +25,6 @@ pub(crate) const ADVERSARY: Setup = Setup::ADVERSARY_TESTBED;
 /// few counters.
 const GROWTH_BYTES_MAX: usize = 200;
 
-/// The tests of lab part 1A (one server).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_1A, "reliable_put_1a", RELIABLE, versions)
         .shows("a put takes effect only if its version matches the key's"),
@@ -56,7 +55,7 @@ pub(crate) fn versions(lab: &Lab) {
         clerk.expect_put("k", "early", 2, &WrongVersion, "the key has version 1");
         clerk.expect_get("k", Some(("one", 1)));
 
-        // An empty value is a value like any other.
+        // An empty value must be treated like any other value.
         clerk.expect_put("k", "", 1, &Stored, "the key has version 1");
         clerk.expect_put("k", "", 1, &WrongVersion, "a put with version 1 has already succeeded");
         clerk.expect_get("k", Some(("", 2)));

@@ -21,7 +21,6 @@ const LONG_HOLD_TIME: Duration = Duration::from_secs(1);
 /// How long a put's requests or replies are dropped, which gives another client time to act.
 const OUTAGE: Duration = Duration::from_millis(500);
 
-/// The tests of lab part 1B (a lock).
 pub(crate) const TESTS: &[LabTest] = &[
     test(PART_1B, "one_lock_1b", RELIABLE, |lab| with_clients(lab, hand_over))
         .shows("a client waits for a lock until its holder releases it"),
@@ -44,15 +43,14 @@ pub(crate) fn with_clients(lab: &Lab, script: fn(&Client, &Client)) {
     script(&server.client(), &server.client());
 }
 
-/// Acquires a lock, holds it for `time`, and releases it.
 fn hold(client: &Client, lock: &mut WatchedLock, time: Duration) {
     lock.acquire();
     client.server().run_for(time);
     lock.release();
 }
 
-/// Runs `task` on `client` with a handle to the lock `name`. When `task` calls the function that it is given, `rival`
-/// asks for that lock too, and then holds it for a long time.
+/// Runs `task` on `client` with a handle to the lock `name`. The task's last argument is a callback that makes `rival`
+/// acquire the same lock and hold it for a long time.
 fn beside_rival(client: &Client, rival: &Client, name: &'static str, task: fn(&Client, &mut WatchedLock, &dyn Fn())) {
     let (go_tx, go_rx) = labsim::channel::unbounded();
     let first = client.spawn(move |client| task(client, &mut client.lock(name), &|| _ = go_tx.send(())));

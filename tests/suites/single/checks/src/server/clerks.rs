@@ -22,7 +22,6 @@ pub(crate) struct RecordedClerk {
 }
 
 impl SingleServer {
-    /// Adds a client.
     pub(crate) fn client(&self) -> Client {
         self.ledger.lock().clients.push(ClientState::default());
         let client = Client { server: self.clone(), calls: self.clerks.add() };
@@ -55,7 +54,6 @@ impl Client {
         self.calls.number()
     }
 
-    /// The server that the client calls.
     pub(crate) fn server(&self) -> &SingleServer {
         &self.server
     }
@@ -77,7 +75,7 @@ impl Client {
         RecordedClerk { client: self.clone(), clerk: self.server.programs.clerk(end) }
     }
 
-    /// Returns false if shrinking has left this client out of a failing run.
+    /// Returns false if shrinking has removed this client from the run.
     pub(crate) fn takes_part(&self) -> bool {
         self.calls.takes_part()
     }

@@ -18,7 +18,7 @@ pub(super) fn for_checker(operation: &Operation) -> versioned::Operation {
     }
 }
 
-/// Returns a finding unless `calls` are linearizable. `was_repeated` tells whether the clerk retried the call at an index.
+/// Returns a finding unless `calls` are linearizable. `was_repeated(index)` says whether the clerk retried that call.
 pub(super) fn violation(calls: &[Operation], was_repeated: impl Fn(usize) -> bool) -> Option<Finding> {
     let history = Vec::from_iter(calls.iter().map(for_checker));
     let breach = versioned::check(&history)?;
@@ -63,7 +63,8 @@ mod tests {
 
     use super::*;
 
-    /// Judges a retried put that is rejected, followed by a get if `is_read`. Returns the moments of the calls too.
+    /// Checks a history with a rejected, retried put, followed by a get if `is_read`. Returns the finding and the
+    /// timestamps of the calls.
     fn judge(is_read: bool) -> (Finding, Vec<Duration>) {
         let outcome = labsim::simulate(labsim::Config::seed(1), move || {
             let put = (Call::Put { key: "k".to_owned(), value: "one".to_owned(), version: 0 }, Answer::WrongVersion);

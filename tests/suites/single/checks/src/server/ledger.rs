@@ -7,7 +7,7 @@ use labsim::time::Duration;
 
 use super::faults::ClientFaults;
 
-/// The state of the tests in one run, besides the history. Its lock is never held during a call to a student's code.
+/// Everything that the tests track in a run, except the history. Its lock is never held while the student's code runs.
 #[derive(Default)]
 pub(super) struct Ledger {
     /// The indexes of the calls for which the clerk has [repeated](Tries::was_repeated) a request.
@@ -52,7 +52,7 @@ impl Tries {
                 self.unanswered.insert(call);
                 self.sent += 1;
             }
-            // The reply may also belong to an earlier call, whose clerk did not wait for it.
+            // Ignore a late reply to an earlier call, which the clerk had stopped waiting for.
             CallPhase::ReplyArrives => self.has_reply |= self.unanswered.remove(&call),
             CallPhase::RequestArrives | CallPhase::ReplyLeaves => {}
         }

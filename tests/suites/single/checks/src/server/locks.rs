@@ -54,7 +54,6 @@ impl WatchedLock {
         self.client.server.blame_lock(finding)
     }
 
-    /// Releases the lock, which this handle must hold.
     pub(crate) fn release(&mut self) {
         self.client.server.ledger.lock().holders.remove(&self.name);
         self.call("release", |lock| lock.release());

@@ -51,7 +51,7 @@ pub(crate) struct SingleServer {
     ledger: Arc<Mutex<Ledger>>,
     /// The calls of all clerks.
     clerks: Clients<Call, Answer>,
-    /// The calls of all locks, such as `acquire("a")`.
+    /// The calls to all lock handles, such as `acquire("a")`.
     locks: Clients<String, &'static str>,
 }
 
@@ -133,7 +133,7 @@ impl SingleServer {
         }
     }
 
-    /// Fails the run with a finding about the last call of a clerk, in a test that makes one call at a time.
+    /// Fails the run with a finding about the most recent clerk call. The test must make only one call at a time.
     pub(crate) fn blame_last_call(&self, code: Code, reason: &str) -> ! {
         let history = self.clerks.history();
         let last = history.last().expect("a clerk has made a call");
