@@ -5,8 +5,8 @@
 //! [`runner`] runs the tests, and [`linear`] checks client histories. Adapter modules such as `student_adapter.rs`
 //! connect the tests to the student's code.
 //!
-//! This file exports everything that you need to write your own tests; see `tests/README.md` for examples. `compat.rs`
-//! preserves the additional names that earlier releases exported.
+//! Start with this file, which exports everything that you need to write your own tests; see `tests/README.md` for
+//! examples. `compat.rs` preserves the additional names that earlier releases exported.
 //!
 //! Boundary: this crate only connects other crates and re-exports their items. The exception is the event types, which
 //! are defined here because they contain the student's own message types.
@@ -92,5 +92,5 @@ pub use self::compat::{events, report, story};
 #[doc(hidden)]
 pub use self::student_adapter::hide_views;
 
-// A student's HashMap, `rand::rng()`, and std clocks obey the seed too.
+// Make `HashMap` order, `rand::rng()` and std's clocks in the student's code depend only on the seed.
 labsim::interpose!();

@@ -127,8 +127,8 @@ impl<'a> MessageEvent<'a> {
     }
 }
 
-/// A marker type that selects the event type for `Lab::observe`: its callback gets a `ServerEvent`, whose messages have
-/// the types of this workspace's Raft.
+/// A marker type that selects the event type for `Lab::observe`. The callback receives a `ServerEvent` whose messages
+/// use the types of this workspace's Raft.
 #[derive(Debug)]
 pub enum Own {}
 

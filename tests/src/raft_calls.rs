@@ -8,7 +8,8 @@ pub(crate) fn raft_settings(settings: known::Settings) -> raft::Settings {
     raft::Settings { batch_entries: settings.batch_entries }
 }
 
-/// Takes the result instead of the server, so that `start` may declare either `&self` or `self: &Arc<Self>`.
+/// Converts the result of Raft's `start`. The caller makes the call itself, so that the student may declare `start`
+/// with either `&self` or `self: &Arc<Self>`.
 pub(crate) fn started(result: Result<raft::EntryId, raft::StartError>) -> Result<known::EntryId, known::StartError> {
     let id = |id: raft::EntryId| known::EntryId { term: id.term, index: id.index };
     result.map(id).map_err(|error| match error {

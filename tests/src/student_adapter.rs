@@ -27,7 +27,7 @@ struct Own;
 
 static ARE_VIEWS_HIDDEN: AtomicBool = AtomicBool::new(false);
 
-/// Sets whether the later runs of this process treat Raft as if it published no view.
+/// Sets whether subsequent runs in this process ignore the views that the student's Raft publishes.
 pub fn hide_views(are_hidden: bool) {
     ARE_VIEWS_HIDDEN.store(are_hidden, Ordering::Relaxed);
 }

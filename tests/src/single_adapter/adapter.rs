@@ -14,7 +14,7 @@ pub(super) struct Adapter;
 /// The student's clerk or lock, adapted for the tests.
 struct ForTests<T>(T);
 
-/// A clerk of the tests, which records its calls, adapted for the student's lock.
+/// Adapts the tests' recording clerk to the `KeyValue` trait that the student's lock uses.
 struct ForLock(Box<dyn Clerk>);
 
 impl Programs for Adapter {
