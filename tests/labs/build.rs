@@ -10,12 +10,13 @@ use std::path::Path;
 
 use left_out::LeftOut;
 
-/// Cargo runs this script again when another workspace uses the same target folder; see `.cargo/config.toml`.
+/// Reading this variable makes cargo rerun the script when another workspace uses the same target folder; see
+/// `.cargo/config.toml`.
 const _: Option<&str> = option_env!("RAFTLAB_WORKSPACE");
 
 fn main() {
     println!("cargo::rustc-check-cfg=cfg(has_part, unwritten, written, values(any()))");
-    // The path is relative, since a copy of the workspace may have a copy of what was built here.
+    // Use a relative path, because the workspace may be copied together with its build output.
     let left_out = LeftOut::read(Path::new("../.."));
     for part in &left_out.parts {
         println!("cargo::rustc-cfg=has_part={part:?}");

@@ -1,7 +1,7 @@
 //! Supports the student crates whose manifests enable a feature of this library to signal that they are being tested.
 
-/// Returns the packages among them that cargo is testing. The crate of a later lab has no such feature. If it is tested
-/// together with another crate of a student, a lab test may therefore run twice.
+/// Returns the student packages that cargo is testing, as signaled by their features. Crates of later labs have no such
+/// feature, so if cargo tests one of them together with another student crate, a lab test may run twice.
 pub(crate) fn tested_packages() -> impl Iterator<Item = &'static str> {
     let features = [
         ("raft", cfg!(feature = "raft")),

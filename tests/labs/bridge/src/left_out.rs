@@ -13,19 +13,18 @@ mod progress;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The course that holds if `tests/course.toml` lists no parts.
+/// The default course, which applies if `tests/course.toml` lists no parts.
 const DEFAULT_COURSE: &str = include_str!("../../../tools/course-config/src/defaults.toml");
 
-/// What decides whether a plain `cargo test` runs a lab test.
+/// The state of the workspace's parts, which determines the lab tests that a plain `cargo test` runs.
 #[derive(Debug, Default)]
 pub(crate) struct LeftOut {
-    /// The names of the workspace's parts.
     pub(crate) parts: Vec<String>,
     /// The optional parts that still contain a stub, and the bonus parts that have not been started.
     pub(crate) unimplemented: Vec<String>,
     /// The parts that have no stub left.
     pub(crate) implemented: Vec<String>,
-    /// The files on which the other fields depend.
+    /// The files that the other fields were computed from. Cargo reruns the build script when any of them changes.
     pub(crate) inputs: Vec<PathBuf>,
 }
 
@@ -37,7 +36,7 @@ impl LeftOut {
         let [manifest, course] = own_files.each_ref().map(text_of);
         let lab_files = lab_manifests(root);
         let course = parts_of_course(&course, &Vec::from_iter(lab_files.iter().map(text_of)));
-        // The generated list of labs changes when a lab is added.
+        // Also track `linked_labs.rs`, which changes when a lab is added.
         let inputs = own_files.into_iter().chain(lab_files).chain([root.join("tests/src/linked_labs.rs")]);
         let chosen = chosen_parts(&manifest);
         let sources = |part: &Part| root.join(&part.package).join("src");
@@ -69,7 +68,8 @@ impl LeftOut {
     }
 }
 
-/// Adds the Rust files at or below `path`. A folder would change with each temporary file of an editor.
+/// Adds the Rust files at or below `path` to `files`. Tracking whole folders instead would rerun the build script
+/// whenever an editor creates a temporary file.
 fn add_rust_files(path: &Path, files: &mut Vec<PathBuf>) {
     if let Ok(entries) = fs::read_dir(path) {
         entries.flatten().for_each(|entry| add_rust_files(&entry.path(), files));
@@ -78,7 +78,7 @@ fn add_rust_files(path: &Path, files: &mut Vec<PathBuf>) {
     }
 }
 
-/// The keys of a `[[part]]` that matter here.
+/// The subset of a `[[part]]` table that this module needs.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 struct Part {
     name: String,
@@ -90,7 +90,7 @@ struct Part {
 }
 
 impl Part {
-    /// Takes over the keys that a `[[part]]` has.
+    /// Overwrites each field that is set in `keys`, the tokens of a `[[part]]` table.
     fn update(&mut self, keys: &[&str]) {
         for key in ["name", "crate", "needs", "optional", "bonus", "begun_with"] {
             let Some(items) = value(keys, key) else { continue };
@@ -106,13 +106,12 @@ impl Part {
     }
 }
 
-/// Returns the manifests of the workspace's labs.
 fn lab_manifests(root: &Path) -> Vec<PathBuf> {
     let folders = ["tests/suites", "labs"].iter().filter_map(|parent| fs::read_dir(root.join(parent)).ok()).flatten();
     folders.flatten().map(|folder| folder.path().join("lab.toml")).filter(|file| file.is_file()).collect()
 }
 
-/// Returns the parts of a course, as `course_config` does, from the texts of its file and of the `labs`' manifests.
+/// Returns a course's parts, given the text of `course.toml` and of each `lab.toml`. This mirrors `course_config`.
 fn parts_of_course(course: &str, labs: &[String]) -> Vec<Part> {
     let course_tokens = tokens(course);
     let has_overrides = value(&course_tokens, "version").is_some_and(|version| version == ["2"]);
@@ -149,7 +148,7 @@ fn parts_of_course(course: &str, labs: &[String]) -> Vec<Part> {
     parts
 }
 
-/// Returns the parts that the text of a `course.toml` or a `lab.toml` lists.
+/// Parses the parts listed in the text of a `course.toml` or `lab.toml` file.
 fn listed_parts(text: &str) -> Vec<Part> {
     let part = |keys| {
         let mut part = Part::default();
@@ -160,7 +159,7 @@ fn listed_parts(text: &str) -> Vec<Part> {
     part_tables(&tokens).into_iter().map(part).collect()
 }
 
-/// Returns the tokens from the start of each part to the start of the next part.
+/// Splits `tokens` into one slice per part. Each slice extends to the start of the next part.
 fn part_tables<'a>(tokens: &'a [&'a str]) -> Vec<&'a [&'a str]> {
     // A part begins with `[[part]]`, or with the brace of an inline table in `part = [..]`.
     let begins = |at: &usize| matches!(tokens[*at..], ["[", "[", "part", "]", "]", ..] | ["[" | ",", "{", ..]);
@@ -168,14 +167,14 @@ fn part_tables<'a>(tokens: &'a [&'a str]) -> Vec<&'a [&'a str]> {
     bounds.windows(2).map(|bounds| &tokens[bounds[0]..bounds[1]]).collect()
 }
 
-/// Returns `parts` of `[workspace.metadata.raftlab]`, if the text of the manifest has that key.
+/// Returns the `parts` list in the manifest's `[workspace.metadata.raftlab]` table, if there is one.
 fn chosen_parts(manifest: &str) -> Option<Vec<String>> {
     let tokens = tokens(manifest);
     let table = tokens.iter().position(|token| *token == "raftlab")?;
     value(&tokens[table..], "parts")
 }
 
-/// Returns the first value of `key`: the items of an array, or else one item.
+/// Returns the value of the first occurrence of `key`, as a list. A scalar value becomes a list with one item.
 fn value(tokens: &[&str], key: &str) -> Option<Vec<String>> {
     let unquoted = |token: &&str| token.trim_matches(['"', '\'']).to_owned();
     let at = tokens.windows(2).position(|pair| unquoted(&pair[0]) == key && pair[1] == "=")?;
@@ -187,7 +186,7 @@ fn value(tokens: &[&str], key: &str) -> Option<Vec<String>> {
     })
 }
 
-/// Splits TOML into words, strings with their quotes, and single signs. Comments are dropped.
+/// Splits TOML into bare words, quoted strings and single punctuation characters. Comments are dropped.
 fn tokens(text: &str) -> Vec<&str> {
     let is_in_word = |char: char| char.is_ascii_alphanumeric() || "_-".contains(char);
     let mut tokens = Vec::new();
@@ -207,7 +206,7 @@ fn tokens(text: &str) -> Vec<&str> {
     tokens
 }
 
-/// Returns the length in bytes of the string with which `text` begins, with its quotes.
+/// Returns the length in bytes of the string literal at the start of `text`, including its quotes.
 fn string_length(text: &str) -> usize {
     let is_long = text.starts_with("\"\"\"") || text.starts_with("'''");
     let quote = &text[..if is_long { 3 } else { 1 }];
@@ -229,7 +228,7 @@ mod tests {
 
     use super::*;
 
-    /// A course in the forms that TOML allows, with keys in comments and strings.
+    /// A course that uses unusual TOML syntax, with decoy keys inside comments and strings.
     const COURSE: &str = r#"version = 1
         [[part]] # optional = false
         title = "a \" # name = 'x'"
@@ -264,7 +263,7 @@ mod tests {
         tests = {}
     "#;
 
-    /// A folder that is removed at the end of its test.
+    /// A temporary workspace folder that is removed when dropped.
     struct Workspace(PathBuf);
 
     impl Workspace {

@@ -1,4 +1,4 @@
-//! Runs the tests that a command such as `cargo test 2A` would otherwise miss.
+//! Runs the tests that a command such as `cargo test 2A` would otherwise miss. Start with `try_forward` in this file.
 //!
 //! The lab tests are the `#[test]` functions in `tests/labs/tests/labs.rs`. Cargo finds them only when it tests the
 //! `labs` package, and only if the filter is lowercase. Without this library, `cargo test 2A`, or `cargo test 2a` in
@@ -31,11 +31,11 @@ use plumbing::test_arguments::TestArguments;
 use self::left_out::LeftOut;
 use self::test_selection::{LABS, LabTest, Request, Wanted};
 
-/// The exit code of a test program whose tests fail.
+/// The exit code that a Rust test binary uses when a test fails.
 const FAILED: u8 = 101;
 
-/// Starts cargo to run the tests that this `cargo test` command asks for and would otherwise miss. `package` is the
-/// calling package; tests that another package runs are left to it.
+/// Invokes cargo to run the tests that the current `cargo test` command asks for but would otherwise miss. `package` is
+/// the name of the calling package. Tests that another selected package will run are skipped.
 pub fn forward(package: &str) -> ExitCode {
     try_forward(package).unwrap_or_else(|message| {
         eprintln!("error: {message}");
@@ -44,7 +44,7 @@ pub fn forward(package: &str) -> ExitCode {
 }
 
 fn try_forward(package: &str) -> Result<ExitCode, String> {
-    // Cargo turns on a feature of this library for a package that it tests.
+    // Cargo enables one of this library's features for each package that it is testing.
     let mut selected = Vec::from_iter(compat::tested_packages().chain(cfg!(feature = "labs").then_some(LABS)));
     if !selected.contains(&package) {
         selected.push(package);
@@ -65,7 +65,7 @@ fn try_forward(package: &str) -> Result<ExitCode, String> {
     if let Some(words) = request.forwarded(package, &selected, &course, &tests)? {
         codes.push(cargo_test(&["--package=labs".to_owned(), "--test=labs".to_owned()], &words)?);
     }
-    // Each program has its own command, so that one that fails or does not compile hides no other results.
+    // Run each test binary separately, so that a failure or compile error in one does not hide the others' results.
     for program in request.own_programs(package, &selected, &tests) {
         codes.push(cargo_test(&program.selection, &request.own_arguments())?);
     }
@@ -89,8 +89,8 @@ fn checked_course(root: &Path) -> Result<Course, String> {
 
 /// Returns the lab tests that cargo can run in the workspace at `root`.
 ///
-/// The course determines the parts and their conditions. The names come from `list`, which may contain handwritten tests
-/// or lack a part that was added after it was generated.
+/// The course determines which parts exist and when their tests are ignored. The test names come from `list`, which may
+/// contain handwritten tests, or lack a part that was added after the list was generated.
 fn lab_tests<'a>(root: &Path, course: &'a Course, list: &'a TestList) -> Vec<LabTest<'a>> {
     let left_out = LeftOut::read(root);
     let mut tests = Vec::new();
@@ -109,7 +109,7 @@ fn lab_tests<'a>(root: &Path, course: &'a Course, list: &'a TestList) -> Vec<Lab
     tests
 }
 
-/// Runs the test program that `selection` names.
+/// Runs the test binary that the cargo options in `selection` select, and returns its exit code.
 fn cargo_test(selection: &[String], arguments: &[String]) -> Result<ExitCode, String> {
     let status =
         nested_cargo::cargo_test(&workspace_root(), selection, arguments)?.status().map_err(cargo::unstarted)?;

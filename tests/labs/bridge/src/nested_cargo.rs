@@ -1,7 +1,7 @@
-//! Starts cargo with the options of the `cargo test` command that has started this program.
+//! Runs a nested `cargo test` with the same options as the `cargo test` command that started this program.
 //!
-//! The location of this program reveals the profile and the target. Cargo passes no other option to a test program, so
-//! the rest are read from its command line, which only Linux shows.
+//! The profile and the target are inferred from this program's path. Cargo does not pass its other options to a test
+//! binary, so they are read from the parent process's command line. That works only on Linux.
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,8 @@ use plumbing::cargo;
 
 const FLAGS: [&str; 5] = ["-q", "--quiet", "--locked", "--offline", "--frozen"];
 
-/// Returns the command that runs the test program which `selection` names, in the workspace at `root`.
+/// Builds the command that runs a test binary in the workspace at `root`. `selection` holds the cargo options that
+/// select the binary, and `arguments` are passed to the binary.
 pub(crate) fn cargo_test(root: &Path, selection: &[String], arguments: &[String]) -> Result<Command, String> {
     let program = std::env::current_exe().unwrap_or_default();
     let advice =
@@ -22,7 +23,7 @@ pub(crate) fn cargo_test(root: &Path, selection: &[String], arguments: &[String]
     command.arg("test").args(selection).args(build);
     let mut options = Vec::new();
     if let Some((folder, words)) = outer_cargo() {
-        // Cargo looks for its configuration from its working folder upward.
+        // Use the outer cargo's working folder, because cargo searches for its configuration from there upward.
         command.current_dir(folder).arg("--manifest-path").arg(root.join("Cargo.toml"));
         options = inherited(words).map_err(|option| format!("cannot pass on `{option}`; {advice}"))?;
     }
@@ -48,13 +49,13 @@ fn outer_cargo() -> Option<(PathBuf, Vec<OsString>)> {
     None
 }
 
-/// Returns those of cargo's arguments that the nested command needs too, or else an option that it cannot honor.
+/// Returns the outer cargo's options that the nested command needs too. Fails with any option that it cannot forward.
 fn inherited(words: Vec<OsString>) -> Result<Vec<OsString>, String> {
     let mut words = words.into_iter().take_while(|word| word != "--");
     let mut options = Vec::new();
     while let Some(word) = words.next() {
         let text = word.to_string_lossy();
-        // Features belong to the selected packages.
+        // Feature options refer to the outer command's packages, so they cannot be applied to another package.
         if text.starts_with("--features") || text.starts_with("-F") || text == "--no-default-features" {
             return Err(text.into_owned());
         } else if text == "--config" {

@@ -8,10 +8,10 @@ use plumbing::test_arguments::TestArguments;
 
 use super::workspace_root;
 
-/// The package that has the lab tests.
+/// The package that contains the lab tests.
 pub(crate) const LABS: &str = "labs";
 
-/// A `#[test]` of `labs.rs`.
+/// A `#[test]` function in `labs.rs`.
 #[derive(Clone, Copy)]
 pub(crate) struct LabTest<'a> {
     pub(crate) name: &'a str,
@@ -19,7 +19,8 @@ pub(crate) struct LabTest<'a> {
     pub(crate) wanted: Wanted,
 }
 
-/// When a lab test runs. Among the tests that a filter finds, it asks for those with the lowest value.
+/// How specifically a filter must select a lab test for the test to run. A filter runs only those of its matches that
+/// have the lowest variant, so it runs ignored tests only if it matches nothing else.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Wanted {
     /// The test is not ignored.
@@ -40,13 +41,13 @@ pub(crate) struct Request {
 impl Request {
     pub(crate) fn new(arguments: TestArguments, own_targets: Vec<TestTarget>) -> Self {
         let mut options = arguments.options;
-        // As in a filter, `2C` also means `2c`.
+        // Test names are lowercase, so `--skip 2C` also means `--skip 2c`.
         let lowercase = skipped(&options).filter(|word| word.contains(char::is_uppercase)).map(str::to_lowercase);
         options.extend(Vec::from_iter(lowercase.flat_map(|word| ["--skip".to_owned(), word])));
         Self { filters: arguments.filters, options, own_targets }
     }
 
-    /// Returns a value of `--skip` that is meant for a lab test which cargo has run by itself.
+    /// Returns a `--skip` value that, because of its uppercase letters, failed to skip a test in cargo's own run.
     pub(crate) fn missed_skip(&self, lab_tests: &[LabTest<'_>]) -> Option<&str> {
         let has_run = |test: &str| self.filters.is_empty() || self.filters.iter().any(|it| self.matches(it, test));
         skipped(&self.options).filter(|word| word.contains(char::is_uppercase)).find(|word| {
@@ -54,9 +55,9 @@ impl Request {
         })
     }
 
-    /// Returns the student's test programs that the bridge of `package` must run.
+    /// Returns the student's own test binaries that the bridge in `package` must run.
     pub(crate) fn own_programs(&self, package: &str, selected: &[&str], lab_tests: &[LabTest<'_>]) -> Vec<&TestTarget> {
-        // A command such as `cargo test --workspace` has chosen its packages, and cargo runs all their tests.
+        // With several packages selected, as in `cargo test --workspace`, cargo itself runs all the requested tests.
         if selected != [package] {
             return Vec::new();
         }
@@ -82,7 +83,7 @@ impl Request {
             .collect()
     }
 
-    /// Returns the arguments for the student's test programs. As for the lab tests, `2A` also means `2a`.
+    /// Returns the arguments for the student's own test binaries. Each filter is also passed in lowercase.
     pub(crate) fn own_arguments(&self) -> Vec<String> {
         let filters = self.filters.iter().flat_map(|filter| [filter.clone(), filter.to_lowercase()]);
         self.options.iter().cloned().chain(BTreeSet::from_iter(filters)).collect()
@@ -98,7 +99,7 @@ impl Request {
     ///
     /// # Errors
     ///
-    /// If a filter is meant for lab tests, and there are none for it.
+    /// Fails if a filter appears to name lab tests but matches none.
     pub(crate) fn forwarded(
         &self,
         package: &str,
@@ -116,14 +117,14 @@ impl Request {
         self.filters.iter().try_for_each(|filter| self.check_filter(filter, selected, course, lab_tests))?;
 
         if package == LABS {
-            // Cargo itself runs the tests of filters in lower case, unless they are ignored.
+            // Cargo itself runs the tests that match a lowercase filter, unless they are ignored. Forward the rest.
             let is_missed =
                 |filter: &String| !self.filters.contains(filter) || self.asks_for_ignored(filter, lab_tests);
             filters.retain(|filter| is_missed(filter) && finds(filter, tests));
             return Ok((!filters.is_empty()).then(|| self.with_filters(self.options.clone(), filters, lab_tests)));
         }
-        // A crate runs the tests of its own parts. It runs those of a crate that cargo is not testing only if a filter
-        // finds nothing else.
+        // A student crate runs the tests of its own parts. It also runs the tests of crates that cargo is not testing,
+        // but only if a filter matches none of its own.
         let tests_of = |is_meant: &dyn Fn(&str) -> bool| -> Vec<&str> {
             let is_its = |test: &&LabTest<'_>| course.part(test.part).is_some_and(|part| is_meant(part.package_name()));
             lab_tests.iter().filter(is_its).map(|test| test.name).collect()
@@ -134,7 +135,7 @@ impl Request {
         let mut arguments = self.options.clone();
         if !filters.iter().any(|filter| needs_others(filter)) {
             for part in course.parts.iter().filter(|part| part.package_name() != package) {
-                // The name of a part may also be a word in the name of another part's test.
+                // Skip the part by its suffix, unless that suffix also occurs in the name of one of this crate's tests.
                 let ending = format!("_{}", part.name);
                 let of_part = lab_tests.iter().filter(|test| test.part == part.name).map(|test| test.name.to_owned());
                 let skipped =
@@ -146,7 +147,7 @@ impl Request {
         Ok(has_tests.then(|| self.with_filters(arguments, filters, lab_tests)))
     }
 
-    /// Fails if `filter` is meant for lab tests, and matches no test at all.
+    /// Fails if `filter` appears to name lab tests or a test file but matches no test at all.
     fn check_filter(
         &self,
         filter: &str,
@@ -170,7 +171,7 @@ impl Request {
         let parts = Vec::from_iter(BTreeSet::from_iter(tests.iter().map(|test| test.part)));
         let hint = course.name_hint(&workspace_root(), filter, &parts, "cargo test");
 
-        // In another package, a longer filter may be meant for one of the framework's tests.
+        // Outside the `labs` package, a filter that merely ends in a part name may be meant for a framework test.
         let is_for_labs = if selected == [LABS] {
             part.is_some() || hint.is_some()
         } else {
@@ -194,18 +195,19 @@ impl Request {
         if self.has_option("--exact") { test == filter } else { test.contains(filter) }
     }
 
-    /// Returns the lowest value among the tests that a filter finds.
+    /// Returns the lowest `Wanted` variant among the tests that match `filter`, or `None` if no test matches.
     fn wanted_by(&self, filter: &str, tests: &[LabTest<'_>]) -> Option<Wanted> {
         tests.iter().filter(|test| self.matches(filter, test.name)).map(|test| test.wanted).min()
     }
 
-    /// True if the filter finds only ignored tests, and no option says what to do with ignored tests.
+    /// Returns true if `filter` matches only ignored tests and no option specifies how to treat ignored tests.
     fn asks_for_ignored(&self, filter: &str, tests: &[LabTest<'_>]) -> bool {
         let is_decided = ["--ignored", "--include-ignored", "--list"].iter().any(|option| self.has_option(option));
         !is_decided && self.wanted_by(filter, tests) > Some(Wanted::Always)
     }
 
-    /// Adds the filters to the `arguments`, with the options that run exactly the ignored tests that they ask for.
+    /// Appends `filters` to `arguments`. If a filter matches only ignored tests, also adds `--include-ignored`, and a
+    /// `--skip` for each matching ignored test that no filter asks for.
     fn with_filters(&self, mut arguments: Vec<String>, filters: Vec<String>, tests: &[LabTest<'_>]) -> Vec<String> {
         if filters.iter().any(|filter| self.asks_for_ignored(filter, tests)) {
             arguments.push("--include-ignored".to_owned());
@@ -227,8 +229,8 @@ fn skipped(options: &[String]) -> impl Iterator<Item = &str> {
     separate.chain(options.iter().filter_map(|option| option.strip_prefix("--skip=")))
 }
 
-/// Returns the part that a filter names or ends with. That is a part of the course, or else a digit and a letter, which look
-/// like a mistyped part.
+/// Returns the part name at the end of a filter. This is either one of the course's parts, or any digit followed by a
+/// letter, which is probably a mistyped part.
 fn named_part<'a>(name: &'a str, course: &Course) -> Option<&'a str> {
     let last_word = name.rsplit('_').next().unwrap_or(name);
     if course.part(last_word).is_some() {

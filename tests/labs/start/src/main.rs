@@ -14,8 +14,8 @@
 //! - [`tests`](../tests/index.html): the API for writing your own tests.
 
 // This package is a default workspace member and depends on all the student crates, so a plain `cargo check`, `build`,
-// `clippy` or `doc` includes those crates. If they were default members themselves, `cargo test 2a` would also build and
-// launch their unit tests.
+// `clippy` or `doc` includes those crates. If they were default members themselves, `cargo test 2a` would also build
+// and launch their unit tests.
 
 use std::process::ExitCode;
 
