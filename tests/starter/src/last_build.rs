@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use plumbing::cargo::Program;
 use plumbing::commands::{self, Subcommand};
 
-/// Returns the command whose help `words` ask for, as in `run 2a --help` or `help run`.
+/// If `words` request help for a command, as in `run 2a --help` or `help run`, returns that command.
 pub(crate) fn help_topic(words: &[OsString]) -> Option<&'static Subcommand> {
     let has_flag = words.iter().take_while(|word| *word != "--").any(|word| word == "--help" || word == "-h");
     match words {

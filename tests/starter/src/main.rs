@@ -1,4 +1,4 @@
-//! Implements the installed `lab` command, which works without a clone of the repository.
+//! Implements the installed `lab` command, which works without a clone of the repository. Start with `main` below.
 //!
 //! `lab starter my-raft` creates a workspace. The `grader` feature, which is disabled for students, adds `lab package`
 //! for creating packages and `lab grade` for grading a class. All other commands are forwarded to the current
@@ -22,9 +22,9 @@ use plumbing::cargo::{Program, hand_over, unstarted};
 use plumbing::commands;
 use starter::{Sources, StarterArguments, workspace_around};
 
-/// The embedded archive of the files from which workspaces and packages are made.
+/// The embedded archive of the files from which workspaces and packages are created.
 const COURSE: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/course.tar.gz"));
-/// The exit code for a usage error, as in all commands of the labs.
+/// The exit code for a usage error. All `lab` commands use the same code.
 const USAGE: u8 = 2;
 
 /// MIT 6.824's labs in Rust: create a workspace and test your solutions.
@@ -86,8 +86,8 @@ fn print_help(workspace: Option<&Path>, words: &[OsString]) -> ! {
     help.try_get_matches_from(arguments).expect_err("clap returns help as an error").exit()
 }
 
-/// True if a workspace's own program answers these arguments, although this program understands them too. That program
-/// knows the workspace's version and the flags of its commands, and it reports on sweeps.
+/// Returns true if these arguments should go to the workspace's own binary, even though this program also accepts them.
+/// Only that binary knows the workspace's version and command flags, and can report on sweeps.
 fn is_for_workspace(words: &[OsString]) -> bool {
     let word = |position: usize| words.get(position).map(|word| word.to_string_lossy());
     match word(0).as_deref() {
@@ -100,7 +100,7 @@ fn is_for_workspace(words: &[OsString]) -> bool {
 }
 
 fn execute(verb: Verb, workspace: Option<&Path>) -> Result<ExitCode, String> {
-    // In a clone of the repository, its own files are the ones to hand out and to grade with.
+    // Inside a clone of the repository, use the clone's files instead of the embedded archive.
     let clone = workspace.filter(|folder| folder.join("raft/skeleton").is_dir());
     let carried =
         || Sources::unpack(COURSE).map_err(|error| format!("this program is corrupted ({error}); reinstall it"));
@@ -123,7 +123,7 @@ fn start(workspace: &Path, words: &[OsString]) -> Result<ExitCode, String> {
         return print_command_help(workspace, command);
     }
     let last_lab = last_build::find(Program::LAB, &target_folder(workspace));
-    // Try to build first, so that the answer is up to date whenever it can be.
+    // Try to build first, and fall back to the last successful build only if that fails.
     if last_build::can_answer(words)
         && let Some(executable) = &last_lab
         && !output_with_progress(&mut Program::LAB.build(workspace)).is_ok_and(|build| build.status.success())
@@ -165,7 +165,7 @@ fn print_command_help(workspace: &Path, command: &commands::Subcommand) -> Resul
     if let Some(executable) = last_build::find(program, &target_folder(workspace)) {
         return run(Command::new(executable).args([name, "--help"]));
     }
-    // A reader such as `head` may close the pipe.
+    // Ignore write errors, because a reader such as `head` may close the pipe.
     let _ = writeln!(
         std::io::stdout(),
         "{summary}\n\nThis command has not been built yet. To see its options, read\n\

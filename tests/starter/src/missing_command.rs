@@ -6,7 +6,7 @@ use course_config::layout::FILE_LIST;
 use plumbing::cargo::Program;
 use plumbing::commands;
 
-/// Returns `workspace` if the command `verb` can be forwarded to it, and otherwise an error with the next step.
+/// Returns `workspace` if the command `verb` can be forwarded to it. Otherwise, the error tells the user what to do.
 pub(crate) fn workspace_for<'a>(verb: &str, workspace: Option<&'a Path>) -> Result<&'a Path, String> {
     if matches!(verb, "grade" | "package") {
         return Err(format!(

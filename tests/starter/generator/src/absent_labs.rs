@@ -10,15 +10,15 @@ use course_config::layout::{CHECKS, LAB_FILE, SUITES};
 
 use crate::{Files, optional_crates};
 
-/// Removes the checks of `lab`, and its whole folder unless `is_needed` is true for that folder, as it is for a crate that
-/// is given solved. Returns the folders that are gone.
+/// Removes the files of `lab` and returns the removed folders. If `is_needed`, the lab's folder contains a crate that
+/// the starter provides solved, so the folder is kept and only the lab's checks are removed.
 pub(crate) fn remove(files: &mut Files, lab: &Lab, is_needed: bool) -> Result<Vec<PathBuf>, String> {
     let folder = Path::new(&lab.folder);
     let manifest = files.remove(&folder.join(LAB_FILE));
     let mut gone = vec![folder.join(CHECKS)];
     gone.extend(optional_crates::dependency_folder(files, Path::new("tests"), &lab.linked)?);
     if folder.starts_with(SUITES) {
-        gone.push(folder.join("docs")); // The folder itself keeps the manifest.
+        gone.push(folder.join("docs")); // The lab's folder stays, because it holds the manifest.
     } else if !is_needed {
         gone.push(folder.to_owned());
     }

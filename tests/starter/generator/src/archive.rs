@@ -15,7 +15,7 @@ pub(crate) fn begins_in(head: &[u8], folder: &str) -> bool {
     GzDecoder::new(head).read_exact(&mut name).is_ok() && name == format!("{folder}/").as_bytes()
 }
 
-/// Returns an archive that has the files in `folder`, with `time` as their date, in seconds since 1970.
+/// Packs `files` into an archive under `folder`. `time` is their modification time, in seconds since the Unix epoch.
 pub(crate) fn pack(files: &Files, folder: &str, time: u64) -> Vec<u8> {
     let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::default()));
     for (path, bytes) in files {
@@ -30,7 +30,6 @@ pub(crate) fn pack(files: &Files, folder: &str, time: u64) -> Vec<u8> {
     archive.into_inner().and_then(GzEncoder::finish).expect("memory can be written")
 }
 
-/// Returns the files of an archive that [`pack`] has made.
 pub(crate) fn unpack(archive: &[u8]) -> io::Result<Files> {
     let mut files = Files::new();
     for entry in tar::Archive::new(GzDecoder::new(archive)).entries()? {

@@ -85,7 +85,7 @@ impl StarterArguments {
         let (shown, version) = (shell_word(&self.folder), env!("CARGO_PKG_VERSION"));
         let pieces = Some(&update.added_pieces[..]).filter(|pieces| !pieces.is_empty()).map(shown_by);
         let spoiler = pieces.map(|pieces| format!("the new parts include crates that reveal {pieces}"));
-        // No question is asked, so a script and a student at a terminal get the same, and no habit answers it.
+        // Require `--yes` instead of prompting, so that scripts behave the same and nobody confirms out of habit.
         if let Some(spoiler) = spoiler.as_ref().filter(|_| !self.yes) {
             update.obstacles.push(format!(
                 "{spoiler}. If you plan to solve those labs, do so first. To continue, rerun this command with --yes"
@@ -115,8 +115,8 @@ impl StarterArguments {
     }
 }
 
-/// Returns the shell word that starts this program, if it is the installed `lab`. That is its full path unless a search
-/// of the `PATH` finds it first.
+/// If this program is the installed `lab`, returns how to invoke it from a shell: `lab` if that name resolves to this
+/// program on the `PATH`, and its full path otherwise.
 fn installed_lab() -> Option<String> {
     let program =
         std::env::current_exe().ok().filter(|program| program.file_stem().is_some_and(|stem| stem == "lab"))?;
@@ -127,8 +127,8 @@ fn installed_lab() -> Option<String> {
     Some(if is_on_path { "lab".to_owned() } else { shell_word(&program) })
 }
 
-/// Warns about files that git does not track, which students do not get. Without a git repository, it warns that they
-/// get all files.
+/// Warns that files not tracked by git were skipped. If `clone` is not a git repository, warns instead that stray files
+/// will be handed out to students.
 pub(crate) fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
     match sources.untracked.as_deref() {
         None if clone.is_some() => {
@@ -142,7 +142,7 @@ pub(crate) fn warn_of_untracked(sources: &Sources, clone: Option<&Path>) {
     }
 }
 
-/// Prints to standard output, and returns an error instead of panicking if that is closed or full.
+/// Prints to standard output. Unlike `print!`, returns an error instead of panicking if the write fails.
 pub(crate) fn print(text: &str) -> Result<(), String> {
     let mut out = std::io::stdout().lock();
     let written = out.write_all(text.as_bytes()).and_then(|()| out.flush());
@@ -152,12 +152,12 @@ pub(crate) fn print(text: &str) -> Result<(), String> {
 /// Quotes the path of a folder so that a shell reads it as one word.
 pub(crate) fn shell_word(folder: &Path) -> String {
     let name = folder.as_os_str();
-    // `cd` would take such a name for an option.
+    // `cd` would treat a name that starts with a hyphen as an option.
     let prefix = if name.as_encoded_bytes().starts_with(b"-") { "./" } else { "" };
     let text = name.to_str().filter(|text| !text.contains(char::is_control)).map(|_| with_slashes(folder));
     match text.as_deref().and_then(|text| shlex::try_quote(text).ok()) {
         Some(quoted) => format!("{prefix}{quoted}"),
-        // Bytes that a terminal cannot show, or that are not text, are written as numbers.
+        // Escape control characters and invalid UTF-8 with the shell's `$'..'` syntax.
         None => format!("$'{prefix}{}'", name.as_encoded_bytes().escape_ascii()),
     }
 }

@@ -24,11 +24,11 @@ use crate::{Files, manifest_merge, manifest_trimming};
 /// The path of the list of handed-out files in a student's workspace.
 pub(crate) const FILE_LIST: &str = "tests/handed-out.txt";
 const HEADER: &str = "# The files that `lab starter` has written, for `--update`. Version 1";
-/// The list of handed-out files that is assumed for old workspaces, which have no list of their own. It is frozen.
+/// The list of handed-out files that is assumed for old workspaces, which have no list of their own. Do not update it.
 const FORMER: &str = include_str!("former.txt");
 
-/// True for the workflow and the container. An update leaves such a file alone once the student has changed or removed
-/// it.
+/// Returns true for the GitHub workflow and dev container files. An update leaves these files alone once the student
+/// has changed or removed them.
 pub(crate) fn is_editable(path: &Path) -> bool {
     path.starts_with(".github") || path.starts_with(".devcontainer")
 }
@@ -39,7 +39,7 @@ pub(crate) fn digest(bytes: &[u8]) -> String {
     format!("{:016x}", bytes.iter().fold(0xcbf2_9ce4_8422_2325, add))
 }
 
-/// The files that were given to a student. Each `Cargo.toml` among them also has the list of its TOML keys.
+/// The files that were handed out to a student, each with the fields described in the module documentation.
 pub(crate) struct FileList(pub(crate) BTreeMap<PathBuf, BTreeSet<String>>);
 
 impl FileList {
@@ -73,8 +73,6 @@ impl FileList {
         list.map_err(|error| format!("{}: {error}; restore the file with git, or use a newer `lab`", path.display()))
     }
 
-    /// Returns a built-in list of the files that earlier releases gave to students. An update uses it if the workspace
-    /// is too old to have a list of its own.
     pub(crate) fn former() -> Self {
         Self::parse(FORMER).expect("former.txt is a list")
     }

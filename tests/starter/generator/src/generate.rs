@@ -22,25 +22,25 @@ use crate::{
 pub struct Starter {
     files: Files,
     parts: Vec<Part>,
-    /// The crates of the repository that this workspace lacks, each with its folder.
+    /// The repository's crates that are omitted from this workspace, as a map from name to folder.
     pub(crate) absent_crates: BTreeMap<String, PathBuf>,
-    /// The folders of the crates and the labs that this workspace lacks.
+    /// The folders of the crates and labs that are omitted from this workspace.
     pub(crate) absent_folders: Vec<PathBuf>,
-    /// The pieces of solutions that this workspace has.
+    /// The solution pieces included in this workspace.
     pub(crate) pieces: Vec<SolutionPiece>,
-    /// The folders of the crates that the student gets with their solution.
+    /// The folders of the crates that are provided already solved.
     pub(crate) solved_crates: Vec<String>,
 }
 
 impl Starter {
     /// Assembles a workspace in which the student writes the lab parts in `names`, such as `2a`. A crate that these
-    /// parts only depend on is included with its solution. A crate that they do not need is left out, if the tests can be
-    /// built without it. A [piece of a solution](SolutionPiece) is there only if a skeleton or a solved crate uses it.
+    /// parts only depend on is included with its solution. An unneeded crate is omitted if the tests can be built
+    /// without it. A [solution piece](SolutionPiece) is included only if a skeleton or a solved crate uses it.
     ///
     /// # Errors
     ///
-    /// If a part is unknown or lacks a part that it needs, or if the sources lack a part or a solution that the starter
-    /// would have.
+    /// Fails if a part is unknown, if a prerequisite part is missing from `names`, or if `sources` lacks a required
+    /// part or solution.
     pub fn new(sources: &Sources, names: &[impl AsRef<str>]) -> Result<Self, String> {
         let mut files = sources.files.clone();
         files.retain(|path, _| !is_program(path));
@@ -107,18 +107,18 @@ impl Starter {
         &self.files
     }
 
-    /// Returns the lab parts that the student writes, in their order.
+    /// Returns the lab parts that the student writes, in course order.
     pub fn parts(&self) -> &[Part] {
         &self.parts
     }
 
-    /// Returns the folders in which this workspace has a solution, or a piece of a solution.
+    /// Returns the source folders in this workspace that contain a solution or a solution piece.
     pub fn solution_folders(&self) -> Vec<PathBuf> {
         let crates = self.solved_crates.iter().map(Path::new).chain(self.pieces.iter().map(|piece| &*piece.folder));
         crates.map(|folder| folder.join("src")).collect()
     }
 
-    /// Returns the pieces of solutions that this workspace has, and whose parts the student writes here.
+    /// Returns the included solution pieces that reveal a part that the student is meant to write.
     pub(crate) fn spoilers(&self) -> Vec<SolutionPiece> {
         let mut pieces = self.pieces.clone();
         for piece in &mut pieces {
@@ -178,10 +178,9 @@ impl Starter {
         self.edit(&format!("{package}/Cargo.toml"), manifest_trimming::without_library_tests)
     }
 
-    /// Removes all files in `folder` from the student's workspace, and returns them by their paths relative to
-    /// `folder`.
+    /// Removes all files in `folder` from the workspace and returns them, keyed by their paths relative to `folder`.
     fn take(&mut self, folder: &str) -> Files {
-        // The files of a folder are adjacent in the order of paths.
+        // The map is sorted by path, so the files in a folder are adjacent.
         let following = self.files.range(PathBuf::from(folder)..);
         let taken: Files = following
             .map_while(|(path, bytes)| Some((path.strip_prefix(folder).ok()?.into(), bytes.clone())))
@@ -236,7 +235,7 @@ fn reject_obsolete_markers(files: &Files) -> Result<(), String> {
     ))
 }
 
-/// Fails if the sources are those of a course package, and that course lacks one of the `parts`.
+/// Fails if `sources` come from a course package that does not include all of `parts`.
 fn reject_other_parts(sources: &Sources, parts: &[&Part]) -> Result<(), String> {
     let offered = sources.part_names()?;
     let Some(part) = parts.iter().find(|part| !offered.contains(&part.name)) else { return Ok(()) };

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Runs git in `folder`, and returns its output or its error text. It first clears the variables that a git hook sets,
-/// which would make git change the hook's repository.
+/// Runs git in `folder`, and returns its output or its error text. Clears the environment variables that are set inside
+/// a git hook, because they would point git at the hook's repository instead.
 pub(crate) fn git(folder: &Path, arguments: &[&str]) -> std::io::Result<Result<String, String>> {
     /// The environment variables from `git rev-parse --local-env-vars` that tell git where a repository is.
     const PLACES: [&str; 8] = [
@@ -25,16 +25,16 @@ pub(crate) fn git(folder: &Path, arguments: &[&str]) -> std::io::Result<Result<S
     Ok(if output.status.success() { Ok(stdout) } else { Err(stderr.trim_end().to_owned()) })
 }
 
-/// The files that git tracks in a workspace. None if the workspace is in no repository.
+/// Returns the files that git tracks in `workspace`, or `None` if the workspace is not under version control.
 pub(crate) fn tracked(workspace: &Path) -> Result<Option<BTreeSet<PathBuf>>, String> {
     if !workspace.ancestors().any(|folder| folder.join(".git").exists()) {
         return Ok(None);
     }
-    // Any owner of the folder will do: git only reads it.
+    // Allow a repository owned by another user, since this command only reads it.
     let trouble = match git(workspace, &["-c", "safe.directory=*", "ls-files", "-z"]) {
         Ok(Ok(names)) => {
             let tracked: BTreeSet<PathBuf> = names.split_terminator('\0').map(PathBuf::from).collect();
-            // A copy inside another repository is not a repository of its own.
+            // If `Cargo.toml` is untracked, the workspace is only a copy that lies inside an unrelated repository.
             return Ok(tracked.contains(Path::new("Cargo.toml")).then_some(tracked));
         }
         Ok(Err(trouble)) => trouble,

@@ -10,12 +10,12 @@ use crate::git::{git, tracked};
 use crate::optional_crates::TESTS_MANIFEST;
 use crate::{Files, outdated_files, write_over};
 
-/// Writes `files` to the folder of the new lab `name`, links its checks into the tests, regenerates the lists of tests,
-/// and calls `update_lock`. In a git repository it also stages the folder, because starters contain only tracked files.
+/// Writes `files` to the folder of the new lab `name`, links its checks into the tests, regenerates the test lists, and
+/// calls `update_lock`. In a git repository it also stages the folder, because starters contain only tracked files.
 ///
 /// # Errors
 ///
-/// If the folder exists or any step fails. The changes made up to that point are undone.
+/// Fails if the folder already exists or any step fails. The changes made up to that point are undone.
 pub fn add_lab(
     root: &Path,
     name: &str,
@@ -63,7 +63,7 @@ fn stage(root: &Path, folder: &str) -> Result<(), String> {
 }
 
 fn undo(root: &Path, folder: &str, mut originals: Files) -> Result<(), String> {
-    // A read-only file may have caused the failure. It is unchanged, and writing it would fail again.
+    // Skip unchanged files. A read-only file may have caused the failure, and writing to it would fail again.
     originals.retain(|path, original| !fs::read(root.join(path)).is_ok_and(|current| current == *original));
     write_over(&originals, root)?;
     fs::remove_dir_all(root.join(folder)).map_err(|error| format!("{folder}: {error}"))

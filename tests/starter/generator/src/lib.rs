@@ -3,7 +3,7 @@
 //! Starters are generated from the [`Sources`], which are the files selected by `tests/course.toml`.
 //! `cargo lab starter` reads these files from the repository. The installed `lab` command (`tests/starter`) embeds
 //! them, so it also works without a clone. A [`Package`] bundles that command with its sources, ready for
-//! `cargo install`.
+//! `cargo install`. Start reading at `generate.rs`.
 //!
 //! Boundary: this crate only transforms files. It does not build anything, and it neither parses nor edits Rust code.
 

@@ -7,7 +7,7 @@ use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
 use crate::manifest_trimming::{keep_targets, listed, name_of};
 
-/// The keys of a manifest, such as `lib.test` and `dependencies.serde`. A target is named like `bench.workloads`.
+/// Lists a manifest's dotted keys, such as `dependencies.serde`. Targets are listed by name, as in `bench.workloads`.
 pub(crate) fn keys(manifest: &Table) -> Vec<String> {
     let mut keys = Vec::new();
     retain(&mut manifest.clone(), "", &mut |key| {
@@ -36,8 +36,8 @@ fn retain(table: &mut Table, prefix: &str, keep: &mut dyn FnMut(String) -> bool)
 
 /// Returns the `newer` text of a `Cargo.toml` or `Cargo.lock`, with the student's additions to `older` merged in.
 ///
-/// `is_ours` says whether a key of the older file was handed out. `has` says whether a file or folder is there, seen
-/// from the manifest.
+/// `is_ours` returns true for a key in `older` that was handed out rather than added by the student. `has` returns true
+/// if a path, relative to the manifest, exists.
 pub(crate) fn merged(
     newer: &str,
     older: &str,
@@ -50,7 +50,7 @@ pub(crate) fn merged(
     retain(&mut added, "", &mut |key| current.contains(&key) || !is_ours(&key));
     add(&mut merged, &added, has);
     keep_targets(&mut merged, has);
-    // The packages of a lock have an order. Cargo drops those that nothing needs.
+    // A lock file lists its packages sorted by name. Unused packages can stay, because cargo removes them.
     if let Some(packages) = merged.get_mut("package").and_then(Item::as_array_of_tables_mut) {
         let mut sorted: Vec<Table> = packages.iter().cloned().collect();
         sorted.sort_by_key(name_of);
@@ -60,11 +60,11 @@ pub(crate) fn merged(
     let path = ["workspace", "metadata", "raftlab"];
     if path.iter().try_fold(merged.as_item(), |item, key| item.get(key)).is_some() {
         let raftlab = &mut merged["workspace"]["metadata"]["raftlab"];
-        // An empty item removes the key.
+        // If the old manifest has no `handout` key, assigning the default (empty) item removes the new one.
         let handout = path.iter().chain(&["handout"]).try_fold(older.as_item(), |item, key| item.get(key));
         raftlab["handout"] = handout.cloned().unwrap_or_default();
     }
-    // The order of the lines in a table is no reason to replace a file.
+    // Keep the old text if the merge has only reordered lines within tables.
     let (merged, older) = (merged.to_string(), older.to_string());
     Ok(if lines_by_table(&merged) == lines_by_table(&older) { older } else { merged })
 }
@@ -79,7 +79,7 @@ fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
     for (name, item) in other {
         let (key, _) = other.get_key_value(name).expect("it was listed just now");
         match (to.get_mut(name), item) {
-            // An entry with default features is the user's own, and their code may need `#[instrument]`.
+            // A `tracing` entry with default features was written by the student, whose code may need `#[instrument]`.
             (Some(to), _) if name == "tracing" && item.get("default-features").is_none() => *to = item.clone(),
             (Some(to), _) if item.get("features").is_some_and(Item::is_array) => add_features(to, item),
             (None, _) => _ = to.insert_formatted(key, item.clone()),
@@ -89,7 +89,7 @@ fn add(to: &mut Table, other: &Table, has: &dyn Fn(&Path) -> bool) {
                 other.iter().filter(|table| !known.contains(&name_of(table))).for_each(|table| to.push(table.clone()));
             }
             (Some(Item::Value(Value::Array(to))), Item::Value(Value::Array(other))) => add_members(to, other, has),
-            // The newer value holds.
+            // Otherwise, the new release's value wins.
             (Some(_), _) => {}
         }
     }

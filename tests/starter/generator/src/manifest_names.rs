@@ -12,10 +12,10 @@ use course_config::{Course, Part};
 
 use crate::{Files, collect};
 
-/// The folder that defines the generated tests of all labs on Raft.
+/// The folder that defines the generated tests for all Raft-based labs.
 const GENERATED_TESTS: &str = "tests/framework/grading/src/suites";
 
-/// Returns an error that names the file and the key, if `course` names something that the workspace at `root` lacks.
+/// Fails if `course` names a crate, test or step that the workspace at `root` lacks. The error names the file and key.
 pub(crate) fn check(root: &Path, course: &Course) -> Result<(), String> {
     let generators = collect(root, Some(GENERATED_TESTS).filter(|folder| root.join(folder).is_dir()))?;
     let generated = HashSet::from_iter(names_in(&generators));
@@ -35,7 +35,7 @@ pub(crate) fn check(root: &Path, course: &Course) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns the words of `files` that contain an underscore.
+/// Returns every identifier in `files` that contains an underscore, as all test names do.
 fn names_in(files: &Files) -> impl Iterator<Item = &str> {
     let is_in_name = |char: char| char == '_' || char.is_ascii_alphanumeric();
     let texts = files.values().filter_map(|bytes| str::from_utf8(bytes).ok());
@@ -56,10 +56,10 @@ fn check_crate(root: &Path, course: &Course, Part { name, package, .. }: &Part) 
     Err(format!("{file}: `crate` of part {name} names `{package}`, which contains no Cargo.toml; correct the path"))
 }
 
-/// Checks that each test and step of `part` is among the `names` that its lab's checks spell out.
+/// Checks that each test and step of `part` is among `names`, the identifiers found in its lab's sources.
 fn check_tests(course: &Course, part: &Part, names: &HashSet<&str>) -> Result<(), String> {
     let name = &part.name;
-    // A bare suffix means that a macro builds the names, which only the compiler knows.
+    // A bare suffix such as `_2a` means that a macro builds the test names, so a text search cannot find them.
     if names.contains(&*format!("_{name}")) {
         return Ok(());
     }

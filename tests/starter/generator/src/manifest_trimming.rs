@@ -17,14 +17,13 @@ const HANDOUT: i64 = 4;
 const TARGETS: [(&str, &str); 4] =
     [("bin", "src/bin"), ("test", "tests"), ("bench", "benches"), ("example", "examples")];
 
-/// The heading of each package in a lock file.
 const LOCKED_PACKAGE: &str = "[[package]]";
 
-/// The tables of a manifest that name the crates of labs.
+/// The manifest tables in which a lab's crate can appear as a dependency.
 const DEPENDENCY_KINDS: [&str; 2] = ["dependencies", "dev-dependencies"];
 
-/// Removes each dependency whose `path` leads to no crate from the manifests below the root. Returns the names of these
-/// crates, each with its folder.
+/// Removes from all manifests every `path` dependency whose crate is not in `files`. Returns the names and folders of
+/// those crates.
 pub(crate) fn unlink_absent(files: &mut Files) -> Result<BTreeMap<String, PathBuf>, String> {
     let mut absent = BTreeMap::new();
     let manifests = Vec::from_iter(files.keys().filter(|path| path.ends_with("Cargo.toml")).cloned());
@@ -43,7 +42,7 @@ pub(crate) fn unlink_absent(files: &mut Files) -> Result<BTreeMap<String, PathBu
     Ok(absent)
 }
 
-/// Returns the folders of the crates that an entry of `members` names, in which `*` stands for any one folder.
+/// Returns the crate folders that match `pattern`, an entry in `workspace.members`. A `*` matches one path component.
 fn members_named(files: &Files, pattern: &str) -> Vec<String> {
     let folders = files.keys().filter(|path| path.ends_with("Cargo.toml")).filter_map(|path| path.parent());
     let matches = |folder: &String| {
@@ -101,7 +100,7 @@ pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), Str
     let metadata = table(root, "metadata").map_err(|error| format!("Cargo.toml: {error}"))?;
     metadata.set_implicit(true);
     let raftlab = table(metadata, "raftlab").map_err(|error| format!("Cargo.toml: {error}"))?;
-    raftlab.decor_mut().clear(); // Its comment is about the repository.
+    raftlab.decor_mut().clear(); // The comment above this table applies only to the repository.
     raftlab.insert("handout", value(HANDOUT));
     raftlab.insert("parts", value(Array::from_iter(parts.iter().map(|part| &part.name))));
     write(files, Path::new("Cargo.toml"), &workspace);
@@ -109,8 +108,8 @@ pub(crate) fn for_students(files: &mut Files, parts: &[&Part]) -> Result<(), Str
     keep_all_targets(files)
 }
 
-/// Rewrites the manifests and the lock file of a package, whose root has the files of the repository's `folder`. A
-/// dependency whose folder is not among the `files` is removed.
+/// Rewrites the manifests and lock file for a package whose root crate was moved there from the repository's `folder`.
+/// Dependencies whose crates are not in `files` are removed.
 pub(crate) fn for_package(files: &mut Files, folder: &str) -> Result<(), String> {
     let root = Path::new("Cargo.toml");
     let (mut manifest, mut absent) = (read(files, root)?, Vec::new());
@@ -124,7 +123,7 @@ pub(crate) fn for_package(files: &mut Files, folder: &str) -> Result<(), String>
             needed["path"] = value(with_slashes(&path));
         }
     }
-    // As members of the workspace, the other crates would need the dependencies of their tests in the lock file.
+    // Exclude the other crates from the workspace, or the lock file would have to list their dev-dependencies.
     table(&mut manifest, "workspace")?.insert("exclude", value(Array::from_iter(["tests"])));
     write(files, root, &manifest);
     absent.iter().try_for_each(|name| unlink(files, root, name))?;
@@ -132,7 +131,7 @@ pub(crate) fn for_package(files: &mut Files, folder: &str) -> Result<(), String>
     keep_all_targets(files)
 }
 
-/// Removes the packages that no manifest in `files` needs from the lock file, and from the profiles of the workspace.
+/// Removes the packages that no manifest in `files` needs from the lock file and from the workspace's profiles.
 fn trim_lock(files: &mut Files) -> Result<(), String> {
     let mut workspace = read(files, Path::new("Cargo.toml"))?;
     let lock = pruned(read(files, Path::new("Cargo.lock"))?, &names_in(files)?)?;
@@ -148,7 +147,7 @@ fn trim_lock(files: &mut Files) -> Result<(), String> {
     Ok(())
 }
 
-/// Removes each target whose source file is missing from the manifests below the root.
+/// Applies [`keep_targets`] to each manifest below the root.
 fn keep_all_targets(files: &mut Files) -> Result<(), String> {
     let manifests: Vec<PathBuf> = files.keys().filter(|path| path.ends_with("Cargo.toml")).cloned().collect();
     for path in manifests.into_iter().skip(1) {
@@ -160,7 +159,7 @@ fn keep_all_targets(files: &mut Files) -> Result<(), String> {
     Ok(())
 }
 
-/// Joins `folder` and a path from the manifest in it, and resolves each `..` without touching the disk.
+/// Joins `folder` and the relative path `file`, resolving each `..` without accessing the file system.
 pub(crate) fn within(folder: &Path, file: &Path) -> PathBuf {
     let mut path = folder.to_owned();
     for component in file.components() {
@@ -209,7 +208,7 @@ pub(crate) fn keep_targets(manifest: &mut DocumentMut, has: &dyn Fn(&Path) -> bo
 fn pruned(mut lock: DocumentMut, members: &BTreeSet<String>) -> Result<DocumentMut, String> {
     let all = lock.get("package").and_then(Item::as_array_of_tables).into_iter().flatten();
     let all: Vec<Table> = all.cloned().collect();
-    // A package is named with its version where there are several.
+    // The lock file refers to a package as `name`, or as `name version` if it lists several versions.
     let mut positions = BTreeMap::new();
     for (position, package) in all.iter().enumerate() {
         let version = package.get("version").and_then(Item::as_str).unwrap_or_default();
@@ -248,14 +247,14 @@ pub(crate) fn name_of(table: &Table) -> String {
 pub(crate) fn listed(tables: Vec<Table>) -> ArrayOfTables {
     let mut list = ArrayOfTables::new();
     for mut table in tables {
-        table.set_position(None); // It comes where the list is.
+        table.set_position(None); // Print the table at the position of the list, not at its old one.
         list.push(table);
     }
     list
 }
 
-/// Defines two aliases. `cargo guide`, unlike `cargo lab`, starts even if the student's code does not compile. `cargo docs`
-/// documents only the packages in `documented`, whereas a plain `cargo doc` takes minutes for the whole framework.
+/// Defines two aliases. `cargo guide`, unlike `cargo lab`, starts even if the student's code does not compile.
+/// `cargo docs` covers only the `documented` packages, because `cargo doc` takes minutes for the whole framework.
 pub(crate) fn add_aliases(files: &mut Files, documented: &BTreeSet<String>) -> Result<(), String> {
     let path = Path::new(".cargo/config.toml");
     let mut config = if files.contains_key(path) { read(files, path)? } else { DocumentMut::new() };

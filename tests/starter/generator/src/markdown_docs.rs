@@ -14,7 +14,7 @@ use crate::{Files, SolutionPiece};
 /// The headings of the README sections that are kept for a crate that the student does not write.
 const SECTIONS_FOR_ALL: [&str; 2] = ["Further reading", "Where to read on"];
 
-/// Returns the README for a crate that is given solved, without the sections about implementing it.
+/// Returns the README for a crate that is provided solved, without the sections about implementing it.
 pub(crate) fn of_solved_crate(page: &str, parts: &[&Part]) -> String {
     let introduction = format!(
         "{}
@@ -51,8 +51,8 @@ pub(crate) fn without_row_of(page: &str, part: &str) -> String {
     page.lines().filter(|line| !line.starts_with(&row)).map(|line| format!("{line}\n")).collect()
 }
 
-/// Removes the links into the `absent` folders from all pages. A table row that begins with such a link goes whole, and
-/// of any other link the text stays.
+/// Removes all links into the `absent` folders from every page. A table row that starts with such a link is deleted.
+/// Any other such link is replaced by its text.
 pub(crate) fn remove_links(files: &mut Files, absent: &[&PathBuf]) {
     for (path, bytes) in files.iter_mut().filter(|(path, _)| path.extension().is_some_and(|ending| ending == "md")) {
         let Ok(page) = str::from_utf8(bytes) else { continue };
@@ -79,14 +79,14 @@ fn without_links(line: &str, is_dead: &dyn Fn(&str) -> bool) -> String {
     kept + rest
 }
 
-/// The words in which the workspace's main README speaks of one crate that students write. They are in
-/// `[package.metadata.raftlab]` of the skeleton's manifest.
+/// How the workspace's main README describes one student crate. The wording comes from `[package.metadata.raftlab]` in
+/// the skeleton's manifest.
 pub(crate) struct Subject {
     folder: String,
     is_solved: bool,
     /// What a student builds in this crate.
     product: String,
-    /// One test of the crate's first part.
+    /// The name of a test from the crate's first part, for use in example commands.
     example: Option<String>,
 }
 
@@ -99,9 +99,9 @@ impl Subject {
     }
 }
 
-/// The mark at the end of each line of the main README that a workspace without Raft lacks.
+/// The marker at the end of each line of the main README that is omitted from a workspace without Raft.
 const OF_RAFT: &str = " <!-- raft -->";
-/// Begins the mark `<!-- without PART -->`, which ends each line that only applies to a workspace without that part.
+/// The start of the marker `<!-- without PART -->`. A line that ends with it is kept only if `PART` is not assigned.
 const WITHOUT_PART: &str = " <!-- without ";
 
 /// Fills in the placeholders of the workspace's main README, which say what the student builds and where to begin.
@@ -122,7 +122,7 @@ pub(crate) fn fill(
     };
     let solved = subjects.iter().filter(|subject| subject.is_solved);
     let given = String::from_iter(solved.map(|subject| format!(" A working `{}` crate is provided.", subject.folder)));
-    // A lab is optional only in comparison with a required one.
+    // Label a crate as optional only if the workspace also has a required part.
     let has_required_part = parts.iter().any(|part| !part.optional);
     let mut rows = String::new();
     let others = subjects.iter().filter(|subject| parts_in(&subject.folder).is_empty());
@@ -203,7 +203,7 @@ pub(crate) fn with_and(words: &[String]) -> String {
     }
 }
 
-/// Formats a list of lab parts for a sentence, as `lab 2A`, `labs 2A and 2B` or `labs 2A to 2D`.
+/// Formats a list of lab parts for a sentence, as `part 2A`, `parts 2A and 2B` or `parts 2A to 2D`.
 fn in_words(parts: &[&Part]) -> String {
     let names: Vec<String> = parts.iter().map(|part| part.name.to_uppercase()).collect();
     match &names[..] {

@@ -22,18 +22,18 @@ use crate::Files;
 use crate::manifest_trimming::{read, unlink, within, write};
 use crate::markdown_docs::with_and;
 
-/// The manifest of the crate that links the tests with the crates of students.
+/// The manifest of the crate that links the tests with the student's crates.
 pub(crate) const TESTS_MANIFEST: &str = "tests/Cargo.toml";
 
-/// A crate that is a piece of the solution to some parts, and that another part may build on.
+/// A crate that was extracted from the solution to some parts, so that another part can build on it.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct SolutionPiece {
     /// The name of the crate.
     pub name: String,
-    /// The folder of the crate, from the root of the workspace.
+    /// The crate's folder, relative to the workspace root.
     pub folder: PathBuf,
-    /// The name of the part whose solution the crate was cut from.
+    /// The name of the part whose solution the crate was extracted from.
     pub part: String,
     /// The names of all parts whose solutions the crate reveals.
     pub parts: Vec<String>,
@@ -42,11 +42,11 @@ pub struct SolutionPiece {
 }
 
 impl SolutionPiece {
-    /// Returns the pieces among the crates of a workspace.
+    /// Returns the solution pieces among the crates in `files`.
     ///
     /// # Errors
     ///
-    /// If a manifest is no TOML.
+    /// Fails if a manifest is missing or is not valid TOML.
     pub fn all_in(files: &Files) -> Result<Vec<Self>, String> {
         let mut pieces = Vec::new();
         for (name, folder) in folders(files)?.into_iter().filter(|(_, folder)| has_crate(files, folder)) {
@@ -67,7 +67,7 @@ impl SolutionPiece {
     }
 }
 
-/// Says what some pieces show, as in `parts of the solutions of 2A and 2B (in raft/a and raft/b)`.
+/// Describes what `pieces` reveal, as in `parts of the solutions to 2A and 2B (in raft/a and raft/b)`.
 pub(crate) fn shown_by(pieces: &[SolutionPiece]) -> String {
     let parts = BTreeSet::from_iter(pieces.iter().flat_map(|piece| &piece.parts));
     let parts = Vec::from_iter(parts.into_iter().map(|part| part.to_uppercase()));
@@ -76,17 +76,16 @@ pub(crate) fn shown_by(pieces: &[SolutionPiece]) -> String {
     format!("parts of the {solutions} to {} (in {})", with_and(&parts), with_and(&folders))
 }
 
-/// Returns a text from `[package.metadata.raftlab]`.
+/// Returns the value of `key` in `[package.metadata.raftlab]`, if it is a string.
 pub(crate) fn setting(manifest: &DocumentMut, key: &str) -> Option<String> {
     metadata(manifest, key)?.as_str().map(str::to_owned)
 }
 
-/// Returns the value of `key` in `[package.metadata.raftlab]`.
 fn metadata<'a>(manifest: &'a DocumentMut, key: &str) -> Option<&'a Item> {
     ["package", "metadata", "raftlab", key].iter().try_fold(manifest.as_item(), |item, key| item.get(key))
 }
 
-/// Returns the folder of each crate that `[workspace.dependencies]` names by a path.
+/// Returns the name and folder of each path dependency in `[workspace.dependencies]`.
 fn folders(files: &Files) -> Result<BTreeMap<String, PathBuf>, String> {
     let manifest = read(files, Path::new("Cargo.toml"))?;
     let all = manifest.get("workspace").and_then(|workspace| workspace.get("dependencies")?.as_table_like());
@@ -98,12 +97,12 @@ fn has_crate(files: &Files, folder: &Path) -> bool {
     files.contains_key(&folder.join("Cargo.toml"))
 }
 
-/// Returns the crates that `[workspace.dependencies]` names and `files` lack, each with its folder.
+/// Returns the name and folder of each path dependency in `[workspace.dependencies]` that is missing from `files`.
 pub(crate) fn absent(files: &Files) -> Result<BTreeMap<String, PathBuf>, String> {
     Ok(folders(files)?.into_iter().filter(|(_, folder)| !has_crate(files, folder)).collect())
 }
 
-/// Returns the names in `[dependencies]` of the crate in `folder`, or none if `files` lack that crate.
+/// Returns the names in the `[dependencies]` table of the crate in `folder`. The set is empty if the crate is missing.
 pub(crate) fn dependencies(files: &Files, folder: &Path) -> Result<BTreeSet<String>, String> {
     if !has_crate(files, folder) {
         return Ok(BTreeSet::new());
@@ -113,7 +112,7 @@ pub(crate) fn dependencies(files: &Files, folder: &Path) -> Result<BTreeSet<Stri
     Ok(all.map(|(name, _)| name.to_owned()).collect())
 }
 
-/// Returns the folder of the dependency `name` of the crate in `user`, if the crate has that dependency by a path.
+/// Returns the folder of `name`, if it is a path dependency of the crate in the folder `user`.
 pub(crate) fn dependency_folder(files: &Files, user: &Path, name: &str) -> Result<Option<PathBuf>, String> {
     let manifest = read(files, &user.join("Cargo.toml"))?;
     let Some(needed) = manifest.get("dependencies").and_then(|all| all.get(name)) else { return Ok(None) };
@@ -123,7 +122,7 @@ pub(crate) fn dependency_folder(files: &Files, user: &Path, name: &str) -> Resul
     })
 }
 
-/// Returns the names of the optional dependencies of the tests.
+/// Returns the names of the `tests` crate's optional dependencies.
 pub(crate) fn of_tests(files: &Files) -> Result<BTreeSet<String>, String> {
     let manifest = read(files, Path::new(TESTS_MANIFEST))?;
     let all = manifest.get("dependencies").and_then(Item::as_table_like).into_iter().flat_map(|all| all.iter());
@@ -131,8 +130,8 @@ pub(crate) fn of_tests(files: &Files) -> Result<BTreeSet<String>, String> {
     Ok(optional.map(|(name, _)| name.to_owned()).collect())
 }
 
-/// Removes the optional crate `name` from the tests, with the dependencies that only the feature of that name turns on.
-/// The feature stays, since the code of the tests names it, and is off.
+/// Removes the optional dependency `name` from the `tests` crate, along with the dependencies that only the feature
+/// `name` enables. The feature is kept, but emptied and disabled, because the crate's code refers to it.
 pub(crate) fn unlink_from_tests(files: &mut Files, name: &str) -> Result<(), String> {
     let path = Path::new(TESTS_MANIFEST);
     let mut manifest = read(files, path)?;
@@ -153,18 +152,18 @@ pub(crate) fn unlink_from_tests(files: &mut Files, name: &str) -> Result<(), Str
     own.difference(&others).map(String::as_str).chain([name]).try_for_each(|name| unlink(files, path, name))
 }
 
-/// Removes the pieces of solutions that its skeleton does not use from the dependencies of the crate in `package`.
+/// Removes from the crate in `package` each dependency on a solution piece that the crate's skeleton does not use.
 pub(crate) fn unlink_pieces(files: &mut Files, package: &str) -> Result<(), String> {
     let package = Path::new(package);
-    // The sources of a course package lack the pieces that the course does not need.
+    // Include the absent crates, because a course package omits the pieces that its course does not need.
     let pieces = SolutionPiece::all_in(files)?.into_iter().map(|piece| piece.name).chain(absent(files)?.into_keys());
     let (listed, needed) = (dependencies(files, package)?, dependencies(files, &package.join("skeleton"))?);
     let mut unused = pieces.filter(|name| listed.contains(name) && !needed.contains(name));
     unused.try_for_each(|name| unlink(files, &package.join("Cargo.toml"), &name))
 }
 
-/// Removes the files of the pieces of solutions and of the `optional` crates, except for those that the crates in the
-/// folders `users` depend on.
+/// Removes the files of all solution pieces and `optional` crates, except those that the crates in the `users` folders
+/// depend on.
 pub(crate) fn remove_unused(
     files: &mut Files,
     optional: &BTreeSet<String>,

@@ -13,43 +13,43 @@ use course_config::layout::is_lab_manifest;
 use crate::sources::{COURSE_PARTS, GRADER, PROGRAM, TEMPLATES, is_program};
 use crate::{Files, SolutionPiece, Sources, Starter, archive, manifest_trimming, markdown_docs};
 
-/// The crates that the program shares with a starter.
+/// The crates that are part of both the installed `lab` and a starter.
 const SHARED: [&str; 2] = ["tests/tools/course-config", "tests/tools/plumbing"];
 const GENERATOR: &str = "tests/starter/generator";
 
-/// The files of a package of the installed `lab`.
+/// The files from which `cargo install` builds the `lab` command.
 #[derive(Clone, Debug)]
 pub struct Package {
     files: Files,
     solved_crates: Vec<String>,
-    /// The pieces of solutions that the package carries.
+    /// The solution pieces included in the package.
     pub(crate) pieces: Vec<SolutionPiece>,
 }
 
 impl Package {
     /// The name of the folder that a package's archive unpacks to.
     pub const NAME: &str = concat!("raftlab-", env!("CARGO_PKG_VERSION"));
-    /// The name of the file in a package that has the [packed](Sources::pack) sources.
+    /// The name of the file in a package that contains the [packed](Sources::pack) sources.
     pub const SOURCES_FILE: &str = "course.tar.gz";
 
-    /// Assembles the instructor's package. Its `lab` grades, makes packages, and makes starters of any parts, so it
-    /// carries the solutions of `given_solved`, and the pieces of solutions that parts build on.
+    /// Assembles the instructor's package. Its `lab` can grade, create packages, and create starters for any parts, so
+    /// it includes the solutions to the `given_solved` crates and the solution pieces that parts build on.
     ///
     /// # Errors
     ///
-    /// If the course configuration is invalid, or the sources come from a course package.
+    /// Fails if the course configuration is invalid, or if the sources come from a course package.
     pub fn for_instructor(sources: &Sources) -> Result<Self, String> {
         let mut carried = sources.clone();
         carried.remove_secret_solutions(&sources.course()?);
         Self::new(sources, &carried, true)
     }
 
-    /// Assembles the package for the students of a course with these `parts`. Its `lab` makes and updates their
-    /// starters. It carries a solution only if the course's starter has that solution.
+    /// Assembles the package for the students of a course with these `parts`. Its `lab` creates and updates their
+    /// starters. It includes a solution only if the course's starter does.
     ///
     /// # Errors
     ///
-    /// If the parts make no starter, or the sources are those of a course package.
+    /// Fails if no starter can be created for `parts`, or if the sources come from a course package.
     pub fn for_course(sources: &Sources, parts: &[impl AsRef<str>]) -> Result<Self, String> {
         Self::new(sources, &of_course(sources, parts)?, false)
     }
@@ -63,24 +63,24 @@ impl Package {
         Self::new(sources, &of_course(sources, parts)?, true)
     }
 
-    /// The files of the package, by their paths from the folder that has its `Cargo.toml`.
+    /// Returns the package's files, keyed by their paths relative to the package root.
     pub fn files(&self) -> &Files {
         &self.files
     }
 
-    /// The folders of the crates whose solution the package carries.
+    /// Returns the folders of the crates whose solutions are included in the package.
     pub fn solved_crates(&self) -> &[String] {
         &self.solved_crates
     }
 
     /// Returns the package as a gzipped tar archive, which unpacks to the folder [`Self::NAME`].
     pub fn archive(&self) -> Vec<u8> {
-        // If the files had a fixed date, cargo would not build a package that is unpacked over an older package.
+        // Use the current time. With a fixed one, cargo would not rebuild a package that is unpacked over an older one.
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         archive::pack(&self.files, Self::NAME, now.as_secs())
     }
 
-    /// Assembles the program from `sources`, and gives it the `carried` sources to make starters from.
+    /// Assembles the code of the `lab` command from `sources`, and embeds `carried` as the sources for its starters.
     fn new(sources: &Sources, carried: &Sources, has_grader: bool) -> Result<Self, String> {
         if !sources.files.contains_key(&Path::new(PROGRAM).join("Cargo.toml")) {
             return Err("this `lab` is for students and cannot create packages; use the instructor's `lab`".into());
@@ -102,10 +102,10 @@ impl Package {
     }
 }
 
-/// Returns the sources that make the starter of `parts`, and nothing more.
+/// Returns only the sources that are needed to create the starter for `parts`.
 ///
-/// A file stays only if that starter has it, or if it is a skeleton or a template. So a file that is kept from students
-/// is kept out of their package too, without a second list that could lack it.
+/// A file is kept only if it is in that starter, or is a skeleton or a template. Any file that is withheld from the
+/// starter is therefore withheld from the students' package too, with no second exclusion list to maintain.
 fn of_course(sources: &Sources, parts: &[impl AsRef<str>]) -> Result<Sources, String> {
     let (starter, course) = (Starter::new(sources, parts)?, sources.course()?);
     let crates = sources.student_crates(&course);
@@ -113,7 +113,7 @@ fn of_course(sources: &Sources, parts: &[impl AsRef<str>]) -> Result<Sources, St
     let of_skeleton = |package| ["src", "Cargo.toml"].map(|name| format!("{package}/skeleton/{name}"));
     let skeletons = BTreeSet::from_iter(crates.iter().filter(is_present).flat_map(of_skeleton));
     let mut kept = sources.clone();
-    // The starter has moved the manifests of the labs that it lacks.
+    // The starter moves the manifests of omitted labs to `tests/suites`, so add them under their new paths.
     kept.files.extend(
         starter
             .files()

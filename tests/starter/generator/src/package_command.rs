@@ -13,9 +13,9 @@ use crate::{Package, Sources};
 
 const PACKAGE: FileKind = FileKind::new("a package", |head| crate::archive::begins_in(head, Package::NAME));
 
-/// The endings of the file names that stand for a gzipped tar archive.
+/// The file extensions that select a gzipped tar archive.
 const ARCHIVES: [&str; 3] = [".tar.gz", ".tgz", ".crate"];
-/// The endings of other archives. A folder of such a name would be a surprise.
+/// The extensions of unsupported archive formats. They are rejected, because the user would not expect to get a folder.
 const OTHER_ARCHIVES: [&str; 7] = [".zip", ".tar", ".gz", ".xz", ".bz2", ".zst", ".7z"];
 
 /// Package the `lab` command for your students, without the grader or the solution.
@@ -40,7 +40,7 @@ impl PackageArguments {
     ///
     /// # Errors
     ///
-    /// If the parts make no starter, or the package cannot be written.
+    /// Fails if no starter can be created for the parts, or if the package cannot be written.
     pub fn execute(&self, sources: &Sources, clone: Option<&Path>) -> Result<(), String> {
         let parts = if self.parts.is_empty() { sources.default_part_names()? } else { self.parts.clone() };
         let (package, purpose) = if self.instructor {
@@ -73,7 +73,7 @@ impl PackageArguments {
         let ends_with = |endings: &[&str]| endings.iter().any(|ending| name.ends_with(ending));
         let (shown, install) = (shell_word(&self.place), "cargo install --locked --path");
         if ends_with(&ARCHIVES) {
-            // If this fails, so does the check below.
+            // Ignore errors here, because writing the file below then fails too.
             let _ = self.place.parent().map(fs::create_dir_all);
             OutputFile::new(self.place.clone(), PACKAGE, &[])?.write(|to| to.write_all(&package.archive()))?;
             Ok(format!("  tar -xf {shown}\n  {install} {}", Package::NAME))

@@ -12,8 +12,8 @@ use crate::sources::with_slashes;
 /// The path of the page that lists all other pages.
 pub const INDEX: &str = "tests/docs/index.md";
 
-/// Removes from the index each page that `files` lacks, and each section that is then empty. Pages that the index does not
-/// list, such as those of an instructor's own lab, get a last section.
+/// Removes from the index each page that `files` lacks, and each section that is then empty. Pages that the index does
+/// not list, such as those of an instructor's own lab, are added in a final section.
 pub fn fit_index(files: &mut Files) {
     let Some(index) = files.get(Path::new(INDEX)).map(|bytes| String::from_utf8_lossy(bytes)) else { return };
     let mut unlisted = BTreeSet::from_iter(files.keys().filter(|path| is_page(path) && *path != Path::new(INDEX)));
@@ -33,14 +33,14 @@ pub fn fit_index(files: &mut Files) {
     files.insert(INDEX.into(), fitted.into_bytes());
 }
 
-/// Reads a row of the index. Returns the page's title in Markdown, and its path from the root of the workspace.
+/// Parses a row of the index. Returns the page's title in Markdown and its path relative to the workspace root.
 pub fn index_row(line: &str) -> Option<(&str, PathBuf)> {
     let (title, rest) = line.strip_prefix("| [")?.split_once("](")?;
     let target = rest.split_once(") |")?.0.trim_matches(['<', '>']);
     Some((title, linked_file(Path::new(INDEX), target)))
 }
 
-/// Returns the path from the root of the workspace to which the relative link `target` on `page` leads.
+/// Resolves the relative link `target` on `page` to a path relative to the workspace root.
 pub fn linked_file(page: &Path, target: &str) -> PathBuf {
     within(page.parent().unwrap_or(Path::new("")), Path::new(target))
 }

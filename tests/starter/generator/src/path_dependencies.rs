@@ -10,20 +10,19 @@ use crate::git::tracked;
 use crate::manifest_trimming::within;
 use crate::sources::{with_lf, with_slashes};
 
-/// A line that only an `.ignore` file from before `tests/framework` contains.
+/// A line in the `.ignore` file of releases that predate the `tests/framework` folder.
 const FORMER_IGNORE_LINE: &str = "\n/tests/testbed/\n";
 
 /// The changes that an update makes to the crates of a workspace.
 pub(crate) struct CrateChanges<'a> {
-    /// The files that the update removes.
     pub(crate) removed: &'a [PathBuf],
     /// The files of the new release.
     pub(crate) current: &'a Files,
 }
 
 impl CrateChanges<'_> {
-    /// Returns the `manifest` of the folder `package`, with its path dependencies adjusted. A dependency follows a crate
-    /// that has moved, and is dropped if the update removes its crate.
+    /// Returns the `manifest` of the folder `package` with its path dependencies adjusted. A dependency on a crate that
+    /// has moved gets the new path, and a dependency on a crate that the update removes is dropped.
     ///
     /// Returns `None` if nothing changes, or if the manifest is not valid TOML.
     pub(crate) fn apply(&self, package: &Path, manifest: &[u8]) -> Option<Vec<u8>> {
@@ -57,7 +56,7 @@ impl CrateChanges<'_> {
         repaired
     }
 
-    /// Dependency tables may be nested, as in `[workspace.dependencies]` and `[target.'cfg(unix)'.dependencies]`.
+    /// Adjusts all dependency tables under `parent`, including nested ones such as `[target.'cfg(unix)'.dependencies]`.
     fn apply_below(&self, package: &Path, parent: &mut dyn TableLike) {
         for (name, item) in parent.iter_mut() {
             match item.as_table_like_mut() {

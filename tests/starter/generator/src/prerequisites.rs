@@ -8,11 +8,11 @@ use course_config::{COURSE_FILE, Course, Part};
 use crate::Sources;
 use crate::markdown_docs::with_and;
 
-/// The parts that a selection of parts cannot do without.
+/// The prerequisite parts that are missing from a selection of parts.
 pub(crate) struct MissingParts {
-    /// The names of the parts, in the order of the course.
+    /// The names of the missing parts, in course order.
     pub(crate) names: Vec<String>,
-    /// An error message that lists all of them.
+    /// An error message that lists the missing parts.
     pub(crate) message: String,
 }
 
@@ -40,7 +40,7 @@ impl MissingParts {
     }
 }
 
-/// Returns the crates that the student gets with their solution, because `parts` build on them.
+/// Returns the crates that must be provided already solved, because `parts` build on them.
 pub(crate) fn solved_crates<'a>(
     sources: &Sources,
     course: &'a Course,

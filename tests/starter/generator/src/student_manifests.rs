@@ -10,7 +10,8 @@ use crate::Files;
 use crate::manifest_trimming::{read, write};
 use crate::optional_crates::TESTS_MANIFEST;
 
-/// Lists the allowed dependencies in the crates of `parts`, and turns off the repository's lints for the student's code.
+/// Adapts the manifests of the crates for `parts`: turns off the repository's lints, enables unit tests, and adds a
+/// comment that lists the allowed dependencies.
 pub(crate) fn adapt(files: &mut Files, course: &Course, parts: &[&Part]) -> Result<(), String> {
     for (folder, name) in BTreeSet::from_iter(parts.iter().map(|part| (&part.package, part.package_name()))) {
         let path = Path::new(folder).join("Cargo.toml");
@@ -21,7 +22,7 @@ pub(crate) fn adapt(files: &mut Files, course: &Course, parts: &[&Part]) -> Resu
     remove_inherited_lints(files, Path::new(TESTS_MANIFEST))
 }
 
-/// A lab's author may have chosen other lints for the crate, which stay.
+/// Removes `[lints]` if it is inherited from the workspace. Lints that a lab's author set for the crate are kept.
 fn remove_inherited_lints(files: &mut Files, path: &Path) -> Result<(), String> {
     let mut manifest = read(files, path)?;
     manifest.retain(|key, table| key != "lints" || table.get("workspace").is_none());
@@ -29,7 +30,7 @@ fn remove_inherited_lints(files: &mut Files, path: &Path) -> Result<(), String> 
     Ok(())
 }
 
-/// The repository may build a solution's unit tests in another package, but a student's unit tests run in their own crate.
+/// Removes `lib.test`. The repository may run a solution's unit tests from another package, but students do not.
 fn enable_unit_tests(files: &mut Files, path: &Path) -> Result<(), String> {
     let mut manifest = read(files, path)?;
     let Some(library) = manifest.get_mut("lib").and_then(Item::as_table_mut) else { return Ok(()) };

@@ -82,8 +82,8 @@ fn test_line(name: &str, part: &Part) -> String {
     format!("lab_test! {{ {name}, {own:?}, {conditions} }}\n")
 }
 
-/// Generates `labs.rs`, with a `#[test]` for each test and each step of the `parts`, `parts.rs`, which lists these parts,
-/// `linked_labs.rs`, which links the `labs`, and the list of the parts' crates for `cargo doc`.
+/// Generates `labs.rs` (a `#[test]` for each test and step of `parts`), `parts.rs` (the list of `parts`),
+/// `linked_labs.rs` (an import for each of `labs`) and `crate_links.txt` (the list of crates for `cargo doc`).
 pub(crate) fn rust_files(course: &Course, parts: &[&Part], labs: &[&Lab]) -> Files {
     let mut tests = String::new();
     for part in parts {
@@ -111,12 +111,12 @@ fn crate_links(parts: &[&Part]) -> String {
     crates.iter().map(|name| format!("- [`{name}`](../{name}/index.html)\n")).collect()
 }
 
-/// Returns the generated files and the copies that are missing or out of date in the repository at `root`, each with the
-/// contents that it should have.
+/// Returns the generated or copied files that are missing or out of date in the repository at `root`, along with the
+/// contents that they should have.
 ///
 /// # Errors
 ///
-/// If a manifest is invalid, a lab is not a dependency of the `tests` crate, or a file to be copied is missing.
+/// Fails if a manifest is invalid, a lab is not a dependency of the `tests` crate, or a file to be copied is missing.
 pub fn outdated_files(root: &Path) -> Result<Files, String> {
     let course = Course::read(root)?;
     let manifest = collect(root, [optional_crates::TESTS_MANIFEST])?;

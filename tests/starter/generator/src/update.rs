@@ -19,8 +19,8 @@ use crate::prerequisites::MissingParts;
 use crate::sources::with_lf;
 use crate::{Files, SolutionPiece, Sources, Starter, manifest_merge, manifest_trimming, write_over};
 
-/// The Rust files in which earlier releases listed a workspace's lab parts. An update reads them if the workspace's
-/// `Cargo.toml` has no such list. These paths must not change. The last two files list no parts.
+/// The Rust files in which earlier releases listed a workspace's lab parts, for workspaces whose `Cargo.toml` has no
+/// such list. These paths must not change. The last two files contain no list and only identify a Raftlab workspace.
 const FORMER_PARTS_FILES: [&str; 4] = [
     "tests/grading/src/suites/mod.rs",
     "tests/src/suites/mod.rs",
@@ -37,23 +37,22 @@ pub(crate) struct Update {
     folder: PathBuf,
     /// Files that are new, or that replace older ones.
     pub(crate) written: Files,
-    /// Files that are not needed any more.
     pub(crate) removed: Vec<PathBuf>,
     /// The parts that the workspace did not have before.
     pub(crate) added_parts: Vec<Part>,
-    /// The pieces of solutions that the workspace did not have before.
+    /// The solution pieces that the workspace did not have before.
     pub(crate) added_pieces: Vec<SolutionPiece>,
     /// Everything that the student has to do before the update can be applied.
     pub(crate) obstacles: Vec<String>,
 }
 
 impl Update {
-    /// Plans the update by comparing the student's workspace in `folder` with a new workspace for the same lab parts and
-    /// those named in `added`.
+    /// Plans the update by comparing the student's workspace in `folder` with a new workspace for the same lab parts
+    /// plus those named in `added`.
     ///
     /// # Errors
     ///
-    /// If it is no student's workspace, or if the sources lack one of the parts.
+    /// Fails if `folder` is not a student's workspace, or if the sources lack one of the parts.
     pub(crate) fn new(sources: &Sources, folder: &Path, added: &[String]) -> Result<Self, String> {
         let course = sources.course()?;
         let parts = parts_of(folder, &course)?;
@@ -111,7 +110,7 @@ impl Update {
             if is_listed_exactly && keys.is_none() && older != *newer && !may_be_unlisted {
                 return Err(in_file("the update would overwrite a file that you created; rename it first"));
             }
-            // The student's code may use any dependency that its crates, the crate `tests` or the workspace once had.
+            // Keep the old dependencies of the student's crates, the tests and the workspace, as they may be in use.
             let package = path.parent().unwrap_or(Path::new(""));
             let serves_student = crates().chain(["", "tests", "tests/labs"].map(Path::new)).any(|own| own == package);
             let is_ours = |key: &str| {
@@ -134,7 +133,7 @@ impl Update {
         Ok(update)
     }
 
-    /// Fails if git does not have all files that would be replaced or removed.
+    /// Fails if git could not restore one of the files that would be replaced or removed.
     fn check_git(&self) -> Result<(), String> {
         match &self.not_in_git()[..] {
             [] => Ok(()),
@@ -153,7 +152,7 @@ impl Update {
     fn not_in_git(&self) -> Vec<PathBuf> {
         let replaced = self.written.keys().filter(|path| self.folder.join(path).exists()).chain(&self.removed);
         let listed = |arguments: &[&str]| {
-            // Without changes of the case of letters or quotes, and relative to this folder.
+            // Both commands print paths relative to the workspace, and `-z` stops git from quoting them.
             let names = git(&self.folder, arguments).ok()?.ok()?;
             Some(names.split_terminator('\0').map(PathBuf::from).collect::<BTreeSet<_>>())
         };
@@ -166,24 +165,24 @@ impl Update {
     ///
     /// # Errors
     ///
-    /// If a file cannot be written or removed. Rerunning the command continues from there.
+    /// Fails if a file cannot be written or removed. Rerunning the command resumes the update.
     pub(crate) fn apply(&self) -> Result<(), String> {
         assert!(self.obstacles.is_empty(), "an update is applied despite {:?}", self.obstacles);
-        // The old list stays until nothing that it names is left to remove.
+        // Replace the file list last, so that an interrupted update can still find the old files that it must remove.
         let (list, others): (Files, Files) =
             self.written.clone().into_iter().partition(|(path, _)| path == Path::new(FILE_LIST));
         write_over(&others, &self.folder)?;
         for path in self.removed.iter().map(|path| self.folder.join(path)) {
             fs::remove_file(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-            // Folders that are empty now go as well.
+            // Remove any parent folders that are now empty.
             let _ = path.ancestors().skip(1).take_while(|above| *above != self.folder).try_for_each(fs::remove_dir);
         }
         write_over(&list, &self.folder)
     }
 }
 
-/// Fails if the parts that are added turn a crate of the student into a solved crate, or a solved crate into the
-/// student's. An update keeps the sources of these crates, so either crate would have the wrong sources.
+/// Fails if adding parts would turn a crate that the student writes into one that is provided solved, or vice versa. An
+/// update never replaces these crates' sources, so the crate would end up with the wrong ones.
 fn check_owners(before: &Starter, after: &Starter, folder: &Path) -> Result<(), String> {
     let changed = |solved: &Starter, other: &Starter| {
         let stays = |package: &&String| folder.join(package).join("src").exists();
@@ -203,9 +202,9 @@ fn check_owners(before: &Starter, after: &Starter, folder: &Path) -> Result<(), 
     })
 }
 
-/// Returns what an update writes to the existing file `path`: the release's version `newer`. For `Cargo.toml`,
-/// `Cargo.lock`, `.gitignore` and `.gitattributes`, the student's additions in `older` are merged in. `is_ours` says
-/// whether a TOML key was handed out, and `has` whether a file exists, for [`manifest_merge::merged`].
+/// Returns the new contents for the existing file `path`. This is the release's version `newer`, with the student's
+/// additions in `older` merged in for `Cargo.toml`, `Cargo.lock`, `.gitignore` and `.gitattributes`. See
+/// [`manifest_merge::merged`] for `is_ours` and `has`.
 fn joined(
     path: &Path,
     newer: &[u8],
@@ -238,7 +237,7 @@ fn parts_of(folder: &Path, course: &Course) -> Result<Vec<String>, String> {
     }
     let text = FORMER_PARTS_FILES.iter().find_map(|file| fs::read_to_string(folder.join(file)).ok());
     let text = text.ok_or_else(|| format!("{shown} is not a Raftlab workspace: {REGISTRY_FILE} is missing"))?;
-    // Without such a line the workspace has all parts, as it has for its tests. It is older than the other kinds of parts.
+    // A workspace without a `PARTS` line has all the standard parts. It predates optional and on-request parts.
     let line = text.lines().find(|line| line.starts_with("pub const PARTS: &[Part]"));
     let is_named = |name: &String| line.is_none_or(|line| line.contains(&format!("PART_{}", name.to_uppercase())));
     let usual = course.parts.iter().filter(|part| !part.optional && !part.on_request);

@@ -12,14 +12,14 @@ use crate::git::git;
 ///
 /// # Errors
 ///
-/// If the folder is not empty, or cannot be written. Then no new files are left in it.
+/// Fails if the folder is not empty or cannot be written. In that case, no new files are left behind.
 pub(crate) fn write(files: &Files, folder: &Path) -> Result<Option<String>, String> {
     write_new(files, folder, "or add --update to update an existing workspace")?;
     Ok(make_repository(folder).err())
 }
 
-/// Writes the files into a new or empty folder, or writes nothing. `advice` ends the error about a folder that is not
-/// empty.
+/// Writes the files into a new or empty folder, and removes them again on failure. If the folder is not empty, `advice`
+/// is appended to the error message.
 pub(crate) fn write_new(files: &Files, folder: &Path, advice: &str) -> Result<(), String> {
     let failed = |path: &Path, error: std::io::Error| format!("{}: {error}", path.display());
     let is_free = match fs::read_dir(folder) {
@@ -44,7 +44,7 @@ pub(crate) fn write_new(files: &Files, folder: &Path, advice: &str) -> Result<()
     Ok(())
 }
 
-/// Writes the files below `folder`, and replaces files that are there.
+/// Writes the files below `folder`, overwriting any existing ones.
 pub fn write_over(files: &Files, folder: &Path) -> Result<(), String> {
     files.iter().try_for_each(|(path, bytes)| {
         let target = folder.join(path);
@@ -53,12 +53,12 @@ pub fn write_over(files: &Files, folder: &Path) -> Result<(), String> {
     })
 }
 
-/// Makes a repository with one commit, so that `git diff` shows what the student has written.
+/// Creates a git repository with one commit, so that `git diff` shows what the student has written.
 fn make_repository(folder: &Path) -> Result<(), String> {
     let commit = ["-c", "user.name=Raftlab", "-c", "user.email=raftlab@localhost", "commit", "--quiet"];
     let steps: [&[&str]; 3] = [
         &["init", "--quiet"],
-        &["add", "--all", "--force"], // Also files that the user's own settings ignore.
+        &["add", "--all", "--force"], // Include files that the user's global git settings ignore.
         &[&commit[..], &["--no-verify", "--no-gpg-sign", "--message", "the starter"]].concat(),
     ];
     for step in steps {
