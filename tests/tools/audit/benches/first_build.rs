@@ -59,7 +59,7 @@ fn cargo(folder: &Path) -> Command {
 fn cpu_seconds_of_children() -> f64 {
     const TICKS_PER_SECOND: f64 = 100.0;
     let Ok(stat) = fs::read_to_string("/proc/self/stat") else { return f64::NAN };
-    // The fields after the program's name begin with number 3, and these two have the numbers 16 and 17.
+    // `cutime` and `cstime` are fields 16 and 17. The first field after the program's name is field 3.
     let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
     fields.skip(13).take(2).map(|ticks| ticks.parse().unwrap_or(f64::NAN)).sum::<f64>() / TICKS_PER_SECOND
 }

@@ -20,19 +20,15 @@ use tests::harness::Watching;
 use tests::run::run_watching;
 use tests::suites::{self, LabTest};
 
-/// The number of seeds with which the benchmark runs each test. It prints the mean CPU time over these seeds.
+/// The number of seeds over which each test's CPU time is averaged.
 const SEEDS: u64 = 10;
-/// How many times the benchmark repeats each measurement of one test, seed and mode. Only the fastest repetition
-/// counts, which filters out noise.
+/// How many times each measurement is repeated. Only the fastest repetition counts, which filters out noise.
 const ROUNDS: usize = 3;
-/// The four modes whose CPU cost this benchmark compares: no rule checks, the usual checks, those checks plus
-/// recording, and the most thorough checks plus recording. Each pair is the level of checking, and whether events are
-/// recorded.
+/// The four modes in the table above, each as its level of checking and whether events are recorded.
 const WAYS: [(Watching, bool); 4] =
     [(Watching::Nothing, false), (Watching::Steps, false), (Watching::Steps, true), (Watching::Promises, true)];
 
-/// The mean CPU time of one test run in milliseconds, for each of the four levels of checking and recording that this
-/// benchmark compares (`WAYS`).
+/// The mean CPU time of one run in milliseconds, for each mode in `WAYS`.
 type Cost = [f64; WAYS.len()];
 
 fn main() {

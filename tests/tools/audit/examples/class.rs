@@ -19,25 +19,25 @@ use serde_json::Value;
 use starter::Files;
 use zip::write::SimpleFileOptions;
 
-/// What a student hands in.
+/// The contents of a student's submission.
 #[derive(Clone, Copy, Debug)]
 enum Work {
     /// The sources in this folder of the repository.
     Correct(&'static str),
     /// The solution with this bug from the catalog.
     Bug(&'static str),
-    /// The Raft of the handouts with this habit.
+    /// The sample Raft in `HANDOUT`, with this habit switched on.
     Habit(&'static str),
-    /// A Raft that does not compile, or that hangs, with the status that it deserves.
+    /// Code to insert into the sample Raft so that it hangs or does not compile, and the expected grading status.
     Edited(&'static str, &'static str),
-    /// An archive that cannot be graded, by the status that it deserves.
+    /// An archive that cannot be graded. The string is the expected grading status.
     Broken(&'static str),
 }
 
 use Work::{Broken, Bug, Correct, Edited, Habit};
 
 const HANDOUT: &str = "tests/suites/raft/solutions/handout";
-/// The first 30 students hand in on Canvas. Three each use Moodle, Gradescope and plain folders.
+/// The first 30 students submit through Canvas. Moodle, Gradescope and plain files have three students each.
 #[rustfmt::skip]
 const CLASS: [(&str, Work); 39] = [
     ("Åsa Öberg", Correct("raft/src")), ("José Núñez", Correct(HANDOUT)), ("Zoë O'Neil", Correct("tests/suites/raft/solutions/actor")),
@@ -122,7 +122,7 @@ impl Work {
         bytes
     }
 
-    /// Returns true if `grade`, an object of `grades.json`, is what this work deserves.
+    /// Returns true if `grade`, an entry in `grades.json`, is the expected grade for this submission.
     fn deserves(self, grade: &Value) -> bool {
         let (status, points) = (&grade["status"], grade["points"].as_f64().unwrap_or(-1.0));
         let findings = || grade["mistakes"].as_array().into_iter().flatten();
@@ -156,7 +156,7 @@ fn zip(files: &Files) -> Vec<u8> {
     archive.finish().unwrap().into_inner()
 }
 
-/// Returns a name as Canvas writes it into the name of a file.
+/// Formats a student's name as Canvas does in file names: last name first, in lowercase, without spaces or punctuation.
 fn squeezed(name: &str) -> String {
     name.rsplit(' ').flat_map(str::chars).filter(|char| char.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
@@ -190,7 +190,7 @@ fn class() -> Files {
     all
 }
 
-/// Writes a folder for each of `count` students, who take turns with three small Rafts.
+/// Writes a submission folder for each of `count` students, cycling through three small Raft implementations.
 fn many(folder: &Path, count: usize) -> Result<(), String> {
     let works = [Correct(HANDOUT), Correct("raft/skeleton/src"), Habit("late-first-heartbeat")].map(Work::files);
     let mut students = (0..count).zip(works.iter().cycle());

@@ -139,7 +139,7 @@ impl Bugs {
         Ok(catalog.iter().filter(is_wanted).collect())
     }
 
-    /// Searches for the harm of each bug that breaks a safety rule first, and prints a row for each such bug.
+    /// Implements `--search-harm`: searches for harm caused by each bug whose first finding is a safety violation.
     fn search_all(&self, registry: &Registry, root: &Path, bugs: &[&Bug]) -> Result<ExitCode, String> {
         let (copy, workers) = (ScratchCopy::open(root)?, self.workers());
         if !self.json {
@@ -163,7 +163,7 @@ impl Bugs {
         Ok(ExitCode::SUCCESS)
     }
 
-    /// Runs all tests of each bug's part, and prints what each test has found.
+    /// Implements `--by-test`: runs every test of each bug's part, and prints what each test found.
     fn compare_tests(
         &self,
         registry: &Registry,
@@ -305,13 +305,13 @@ impl Bugs {
     }
 }
 
-/// Returns the tests of the part that has to find `bug`.
+/// Returns the tests of the lab part that is expected to detect `bug`.
 fn tests_of(registry: &Registry, bug: &Bug) -> Result<Vec<&'static LabTest>, String> {
     let tests = Vec::from_iter(registry.all().filter(|test| test.part.name == bug.part));
     if tests.is_empty() { Err(format!("{}: there is no part {}", bug.name, bug.part)) } else { Ok(tests) }
 }
 
-/// Returns the steps that a student has taken at the end of `part`: those of its handouts' folder, up to its own last step.
+/// Returns the steps that a student has completed by the end of `part`, from all handouts in the same folder.
 fn steps_up_to(registry: &Registry, part: &str) -> Vec<&'static LabTest> {
     let steps = Vec::from_iter(registry.steps());
     let Some(last) = steps.iter().rposition(|step| step.test.part.name == part) else { return Vec::new() };

@@ -20,8 +20,8 @@ pub struct Cli {
 }
 
 impl Cli {
-    /// Creates a `Cli` that runs `program` in a fresh dummy workspace. The calling test gets its own folder below
-    /// `temporary`.
+    /// Creates a `Cli` that runs `program` in a fresh dummy workspace. The workspace is a subfolder of `temporary` that
+    /// is named after the calling test.
     pub fn new(program: impl Into<PathBuf>, temporary: &str) -> Self {
         let test = std::thread::current().name().expect("libtest names its threads").replace("::", "-");
         let cli = Self { program: program.into(), folder: Path::new(temporary).join(test), variables: Vec::new() };
@@ -31,7 +31,7 @@ impl Cli {
         cli
     }
 
-    /// Returns a copy whose commands have this environment variable too.
+    /// Returns a copy of this `Cli` that also sets the environment variable `name` for its commands.
     #[must_use]
     pub fn with(&self, name: &'static str, value: impl AsRef<OsStr>) -> Self {
         let mut cli = self.clone();
@@ -73,7 +73,7 @@ impl Cli {
 #[derive(Clone)]
 pub struct Finished {
     arguments: String,
-    /// The exit code, unless a signal has ended the command.
+    /// The exit code, or `None` if a signal terminated the command.
     pub code: Option<i32>,
     /// The text on standard output.
     pub stdout: String,
@@ -85,7 +85,7 @@ impl Finished {
     /// Wraps the output of the command with these arguments.
     pub fn new(arguments: &str, output: Output) -> Self {
         let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
-        // A sweep shows its progress every few seconds of wall time, on which no test may depend.
+        // Drop a sweep's progress lines. They depend on wall time, so they would make tests flaky.
         let stderr = stderr.split_inclusive('\n').filter(|line| !line.contains(" runs finished, ")).collect();
         Self { arguments: arguments.to_owned(), code: output.status.code(), stdout, stderr }
     }
@@ -130,15 +130,15 @@ impl std::fmt::Display for Finished {
     }
 }
 
-/// Returns the first failure report for `test` in `output`, or an empty text. It lacks the quoted source lines and
-/// the stacks, and has single spaces between its words, so that it does not matter where a line was wrapped.
+/// Returns the first failure report for `test` in `output`, or an empty string. Quoted source lines and stacks are
+/// removed, and whitespace is collapsed so that line wrapping does not affect comparisons.
 pub fn report_of(output: &str, test: &str) -> String {
     let origin = format!("= run: {test}, seed ");
     let is_margin = |letter: char| letter == ' ' || letter.is_ascii_digit();
     let mut reports = output.match_indices("error[").map(|(start, _)| {
         let mut lines = output[start..].lines();
         let title = lines.next();
-        // The further lines are indented, or begin with the number of a source line.
+        // A report's remaining lines are indented, or begin with a source line number.
         let rest = lines.take_while(|line| line.starts_with(is_margin));
         let rest = rest.filter(|line| !line.trim_start_matches(is_margin).starts_with('|'));
         Vec::from_iter(title.into_iter().chain(rest).flat_map(str::split_whitespace)).join(" ")

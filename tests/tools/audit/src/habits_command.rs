@@ -64,8 +64,7 @@ impl Habits {
         Ok(if held == tried { ExitCode::SUCCESS } else { ExitCode::from(Kind::Harness.exit_code()) })
     }
 
-    /// Grades one test case, which is a program with certain habits switched on, and prints the result. Returns whether
-    /// the points and findings are as expected.
+    /// Grades one case and prints the result. Returns whether the points and findings are as expected.
     fn try_case(&self, program: Program, case: &Case<'_>, grader: &Grader) -> Result<bool, String> {
         let mut objections = case.step_objections(program, grader, self.seeds)?;
         if self.steps {

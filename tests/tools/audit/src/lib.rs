@@ -1,4 +1,5 @@
-//! Tools for course maintainers. Students do not need these tools and should not see them.
+//! Tools for course maintainers, which mainly check that the lab tests catch bugs and grade fairly. Students should not
+//! see them. Start with `catalog/mod.rs`.
 //!
 //! | Module | Purpose |
 //! |---|---|

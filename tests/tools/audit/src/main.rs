@@ -1,5 +1,5 @@
-//! The `lab` command plus the maintainers' subcommands `book`, `bugs`, `generate`, `habits`, `mutants`, `new`,
-//! `package` and `starter`. Commands such as `cargo lab bugs` delegate to this binary.
+//! The `lab` command plus the maintainers' subcommands, such as `bugs` and `starter`. `cargo lab` delegates those
+//! subcommands to this binary. Start with `main` below, which dispatches to files such as `bugs_command.rs`.
 //!
 //! Boundary: this file only parses the arguments, dispatches to a subcommand, and returns its exit code.
 
@@ -71,12 +71,12 @@ fn generate() -> Result<ExitCode, String> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Checks the course, and calls `write` with the sources and the root of this workspace.
+/// Validates the course, warns about outdated copies, and calls `write` with this workspace's sources and root.
 fn hand_out(write: impl FnOnce(&Sources, &Path) -> Result<(), String>) -> ExitCode {
     cli::finish(cli::workspace().and_then(|root| {
         grading::suites::check_course()?;
         let sources = Sources::read(&root)?;
-        // The lists in `tests` are regenerated for each starter.
+        // Outdated files in `tests` need no warning, because each starter regenerates them.
         for copy in starter::outdated_files(&root)?.keys().filter(|path| !path.starts_with("tests")) {
             eprintln!("warning: students will get an outdated copy of {}; run `cargo lab generate`", copy.display());
         }

@@ -116,8 +116,8 @@ impl Mutants {
         }
     }
 
-    /// Says what is wrong if `mutant` gets this `verdict`. With `--seeds`, a mutant may escape the run that finds it in
-    /// grading, so only a new failure is wrong, unless the result is recorded.
+    /// Returns an error message if `verdict` is unacceptable for `mutant`. With `--seeds`, the run that detects a
+    /// mutant may be skipped, so only an unexpected failure is an error, unless `--record` is also given.
     fn objection(&self, list: &MutantList, mutant: &Mutant, verdict: Verdict) -> Option<String> {
         if self.seeds.is_some() && !self.record && verdict != Verdict::Fails {
             None

@@ -133,7 +133,7 @@ impl New {
     fn check_part(&self, root: &Path, course: &Course) -> Result<(), String> {
         let name = self.part();
         check_spelling(name)?;
-        // The labs' own manifests also list the parts that the course has dropped.
+        // Check the lab manifests, because they also list the parts that the course has dropped.
         for lab in &course.labs {
             if lab.part(name).is_some() || lab.aliases.iter().any(|alias| alias.name.eq_ignore_ascii_case(name)) {
                 return Err(format!("{}/{LAB_FILE} already uses that name", lab.folder));
@@ -166,7 +166,7 @@ fn check_spelling(name: &str) -> Result<(), String> {
     }
 }
 
-/// Checks that no part of `lab` selects a test of `other`. Cargo matches a filter anywhere in the name of a test.
+/// Checks that `cargo test PART` runs no test of `other` for any part of `lab`. Test filters match substrings.
 fn check_filters(lab: &Lab, other: &Lab) -> Result<(), String> {
     for test in other.parts.iter().flat_map(|part| part.tests.keys().chain(&part.steps)) {
         if let Some(part) = lab.parts.iter().find(|part| test.contains(&part.name)) {

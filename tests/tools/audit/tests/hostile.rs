@@ -14,8 +14,8 @@ use course::hostile::{self, CPU_LIMIT_MS, Needs, Program, STALL_LIMIT_MS};
 use serde_json::json;
 use tests::check::Kind;
 
-/// The command-line option that lowers each run's memory limit to 1 GiB, so that programs which hoard memory do not
-/// strain the machine. That is still enough to load the debug information for a backtrace.
+/// Lowers each run's memory limit to 1 GiB, so that programs that hoard memory do not strain the machine. That is still
+/// enough to load the debug information for a backtrace.
 const MEMORY: &str = "--limit-memory-mib 1024";
 /// A time limit in milliseconds that no test reaches.
 const AN_HOUR_MS: &str = "3600000";
@@ -25,12 +25,12 @@ fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_hostile"), env!("CARGO_TARGET_TMPDIR")).with("LAB_STRICT", "1")
 }
 
-/// Returns a `Cli` whose runs never reach labsim's limits on real time.
+/// Returns a `Cli` whose stall and CPU limits are so high that labsim's watchdog never stops a run.
 fn without_watchdog() -> Cli {
     cli().with("LAB_STALL_LIMIT_MS", AN_HOUR_MS).with("LAB_CPU_LIMIT_MS", AN_HOUR_MS)
 }
 
-/// A short wall-time limit that an innocent program does not reach on this machine.
+/// A short wall-time limit that a well-behaved program does not reach on this machine.
 struct WallLimit {
     /// The command-line option that sets the limit.
     option: String,
@@ -39,7 +39,7 @@ struct WallLimit {
 }
 
 impl WallLimit {
-    /// Allows each run several times as long as a whole command with one innocent run takes.
+    /// Times a command that runs one well-behaved program, and sets the limit to five times that duration.
     fn measure() -> Self {
         // The runner skips a test's remaining seeds only after timeouts of more than a second.
         const SHORTEST_MS: u64 = 1100;
@@ -113,8 +113,7 @@ macro_rules! hard_on_their_process {
             }
         )*
 
-        /// Every program that needs a low memory limit is listed in this macro call, since it would never run
-        /// otherwise.
+        /// Programs that need a low memory limit run only through this macro, so all of them must be listed.
         #[test]
         fn every_program_with_a_limit_is_here() {
             let here = [$(stringify!($name)),*];
@@ -155,8 +154,7 @@ hard_on_their_process! {
     forger_pretenders
 }
 
-/// When the misbehaving programs all run in one command, each still gets its expected failure report. The test uses
-/// eight worker processes, so that the programs that block can time out in parallel.
+/// Uses eight worker processes, so that the programs that block can time out in parallel.
 #[test]
 #[ignore = "waits for the default limits of the watchdog"]
 fn programs_in_one_sweep_do_not_affect_each_other() {
@@ -181,8 +179,7 @@ fn assert_hangs_are_named(tests: &str, exit_code: i32) {
     assert_reported(tests.split(' ').map(hostile::find), &output.exits(exit_code), 1);
 }
 
-/// A slow program is stopped by the CPU limit. The wall-time limit is set high, since a busy machine yields CPU time
-/// slowly.
+/// The wall-time limit is set high, because a busy machine may take a long time to reach the CPU limit.
 #[test]
 #[ignore = "waits for the CPU limit, which hostile_under_cargo also tests"]
 fn a_slow_program_is_stopped_after_its_cpu_time() {
@@ -247,7 +244,7 @@ fn what_the_seed_does_not_decide_is_found_by_running_twice() {
     let output = run(&cli(), "dice --seeds 3 --jobs 1 --check-determinism").exits(18);
     assert_reported(needing(Needs::CheckDeterminism), &output, 3);
 
-    // If no operation differs, the report says how the runs end.
+    // If the two runs have identical operations, the report describes their outcomes instead.
     let [panicking, ending] = ["panicking_dice", "ending_dice"].map(|test| report_of(&output.stdout, test));
     assert!(panicking.contains("the two outcomes: it passed; "), "{panicking:?}");
     assert!(ending.contains("in the other: it passed"), "{ending:?}");
@@ -274,7 +271,7 @@ fn two_processes_differ_immediately_and_at_a_place() {
             }
         }
     }
-    // The runs of other tests do not count as a rehearsal.
+    // Each test needs its own warm-up run (rehearsal), even if the worker has already run another test.
     run(&cli, "innocent_first static_dice --seed 7 --jobs 1 --check-determinism").exits(18);
     assert_eq!(fs::read_dir(&temporary).unwrap().count(), 0, "the traces are removed");
 }
@@ -292,8 +289,8 @@ fn one_process_finds_only_what_changes_from_run_to_run() {
     assert_passed(&output.prints(&["= run: static_dice, seed 0", "diverge at context switch "]), "process_dice", 1);
 }
 
-/// Asserts that the JSON in `output` has the right verdict for each of `seeds` seeds, in order. The tested program
-/// exits its process under two of every eight seeds, which must fail while the others pass.
+/// Asserts that the JSON in `output` has the right verdict for each of `seeds` seeds of `now_and_then_endings`. That
+/// program exits its process for two of every eight seeds. Those runs must fail, and the others must pass.
 fn assert_each_seed_counts(output: &Finished, seeds: usize) {
     let lines = output.json();
     assert_eq!(lines.len(), seeds + 1, "{output}");
@@ -427,11 +424,10 @@ fn a_run_whose_record_dies_with_its_process_is_still_reported() {
     assert!(!cli.folder.join("lost.ndjson").exists(), "an empty record is left");
 }
 
-/// A failing seed gets the same failure report whether it is run alone, run among many seeds, or replayed. So a user
-/// who reruns it loses no detail.
+/// A failing seed gets the same report whether it is run alone, run in a sweep, or replayed.
 #[test]
 fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
-    // The wall time differs. Only the report of a recorded rerun has a page.
+    // Remove the wall time, which varies. A `page` line in the report shows that the run was recorded.
     let [alone, in_sweep, replayed] =
         ["run _ --seed 1", "run _ --seeds 1..3 --jobs 1", "replay _ --seed 1"].map(|words| {
             let output = cli().run(&(words.replace('_', "across_call_locks") + " --verbose"));
@@ -470,7 +466,7 @@ fn workers_that_cannot_start_are_the_machines_fault() {
     let parts = ["died before starting a run", "code 9", "does not even start", "200 runs were skipped"];
     run(&cli, "innocent --seeds 100 --jobs 2").exits(70).warns(&parts);
 
-    // The first of two runs is made, and no worker is found for the second.
+    // Only the first pass of the determinism check gets a worker. The workers for the second pass die.
     fs::remove_file(cli.folder.join(file)).unwrap();
     run(&cli, "innocent_last --seeds 2 --jobs 1 --check-determinism").exits(70).warns(&["2 runs were skipped"]);
 }
@@ -497,7 +493,8 @@ fn a_run_without_a_processor_is_unknown() {
     let allowed = status.lines().find_map(|line| line.strip_prefix("Cpus_allowed_list:")).unwrap();
     let processor = allowed.trim().split([',', '-']).next().unwrap();
     let spin = || Command::new("taskset").args(["-c", processor, "sh", "-c", "while :; do :; done"]).spawn();
-    // Linux gives an idle-priority process 3/1024 of a busy loop's share, and starvation begins at 1/1000.
+    // Linux gives an idle-priority process 3/1024 of a busy loop's CPU share. Six loops push its share below 1/1000,
+    // which counts as starvation.
     let busy = [(); 6].map(|()| spin().expect("Linux has taskset"));
     let cli = without_watchdog().with("HOSTILE_STARVES", processor);
     let output = run(&cli, &format!("starved_harmless innocent_last --seeds 1 --jobs 1 {option}"));
@@ -548,7 +545,7 @@ fn workers_die_with_their_pool() {
             workers = processes().into_iter().filter(|(_, parent)| *parent == pool.id()).collect();
             workers.len() == 2
         });
-        // By then both workers are in their runs; and if not, they have to end all the same.
+        // Give both workers time to start their runs. They must exit even if they have not started.
         std::thread::sleep(Duration::from_millis(300));
         assert!(Command::new("kill").args([signal, &pool.id().to_string()]).status().unwrap().success());
         pool.wait().unwrap();

@@ -31,7 +31,7 @@ macro_rules! programs {
             }
         )*
 
-        /// Every program of `course::hostile` is listed in this macro call, since it would never run otherwise.
+        /// Every program in `course::hostile` must be listed in the macro call, or it would get no `#[test]`.
         #[test]
         fn every_program_is_here() {
             let here = [$(stringify!($name)),*];
@@ -132,7 +132,7 @@ fn cli() -> Cli {
 
 /// Runs the `#[test]`s of the programs in `names` (separated by spaces) in one child process, as cargo would.
 fn run(cli: &Cli, names: &str) -> Finished {
-    // Standard input is like a terminal at which nobody types: the pipe stays open.
+    // Keep stdin open without writing to it, like an idle terminal, so that reads block.
     let mut command = cli.command(&format!("{names} --exact"));
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let (_stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take().unwrap(), child.stderr.take().unwrap());
@@ -179,7 +179,7 @@ fn a_process_survives_what_it_can_and_its_innocent_tests_pass() {
 #[test]
 fn a_process_survives_panics_and_deadlocks() {
     let quick = ["first", "panics", "locks", "harmless", "dice", "last"];
-    // The slow test above runs all programs.
+    // For speed, run only two programs per group. The ignored test above runs all of them.
     let first_two = |part: &str| {
         Vec::from_iter(programs(UnderCargo::Survives).filter(|program| program.test.part.name == part).take(2))
     };
@@ -223,7 +223,7 @@ fn assert_reports_and_ends(cli: &Cli, program: &Program) {
     match program.thread {
         Some(_) => program.assert_reported(&output.stderr),
         None if program.kind.is_none() => _ = output.warns(&["never released the lock on standard output"]),
-        // The test runner keeps the output, so a flood of output is a flood of memory.
+        // libtest buffers captured output, so these printing loops are reported for the memory that they use.
         None => _ = output.warns(&["without calling into labsim"]),
     }
 }
@@ -260,7 +260,7 @@ fn a_killed_process_records_every_run_that_was_in_progress() {
 
 #[test]
 fn a_failure_that_ends_the_process_does_not_blame_a_parallel_test() {
-    // The innocent test has enough seeds to outlast the other one.
+    // Use enough seeds that `innocent_first` is still running when `exit_endings` ends the process.
     let cli = cli().with("LAB_SEEDS", "100000000");
     let output = run(&cli, "exit_endings innocent_first --test-threads=2 --show-output").exits(FAILED);
     assert!(!output.stderr.contains("innocent_first"), "{output}");

@@ -1,7 +1,7 @@
-//! Tests that `story` finds nothing wrong in the runs of this workspace's programs, with and without their views.
+//! Tests that the `story` crate never blames a step in a run of a correct program, with or without published views.
 //!
 //! By default, it records a few runs. `LAB_SEEDS=N` or `LAB_SEEDS=A..B` records each generated test with those seeds,
-//! and `LAB_PARTS=2a,2b` limits that to those parts or tests. `.ci/rafts` does this for the other correct Rafts.
+//! and `LAB_PARTS=2a,2b` restricts it to those parts or tests. `.ci/rafts` runs it on the other correct Rafts.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -17,7 +17,7 @@ use tests::watch::Strictness;
 
 /// The parts that use Raft.
 const PARTS: &str = "2a,2b,2c,2d,2e,3a,3b,4a,4b,4c,rsm,vkv";
-/// The default runs. In the first, a leader commits an entry at an index where a crash had destroyed one of its own.
+/// The default runs, as test and seed. In the first, a leader commits at an index where it lost an entry in a crash.
 const FEW_RUNS: [(&str, u64); 3] = [("adversary_2c", 4), ("swarm_2d", 0), ("adversary_vkv", 0)];
 /// Runs with rare events that `story` must not blame.
 const RARE_RUNS: [(&str, u64); 13] = [
@@ -25,9 +25,9 @@ const RARE_RUNS: [(&str, u64); 13] = [
     ("adversary_2c", 64), // A crash undoes a request, and its server later leads with the entry that it had before.
     ("swarm_2c", 114), // A crash ends a call of `start` after its entry was saved.
     ("adversary_2d", 2), // A new leader has learned its commit index from a snapshot.
-    ("swarm_2d", 84), // A follower hears of a commit without the entry, and later commits it as the leader.
+    ("swarm_2d", 84), // A follower learns of a commit without the entry, and later commits it as leader.
     ("adversary_2e", 0), // A new leader appends a configuration.
-    ("adversary_2e", 2), // A leader counts after a change of members, and a snapshot replaces an entry.
+    ("adversary_2e", 2), // A leader counts replicas after a membership change; a snapshot replaces an entry.
     ("adversary_2e", 105), // A leader's own configuration replaces an entry.
     ("swarm_2e", 1),  // A single member commits an entry, and then adds members.
     ("swarm_service_2e", 148), // A single member answers a write whose entry it never sends.
@@ -56,7 +56,7 @@ fn judge(jobs: &[Job], mode: &str) -> Judgments {
 
         let known = judgments.wrong.len();
         judgments.add(&record, run.result.servers);
-        // One false fact often repeats throughout a run.
+        // Keep only the run's first wrong judgment, because the same error often repeats throughout a run.
         judgments.wrong.truncate(known + 1);
         if let Some(step) = judgments.wrong.get_mut(known) {
             let file = format!("{} {} {mode}.log", job.test.name, job.seed).replace(' ', "-");
@@ -70,7 +70,7 @@ fn judge(jobs: &[Job], mode: &str) -> Judgments {
 
 /// Judges the runs with and without views, and returns the kinds of steps that they contain.
 fn assert_no_step_is_wrong(jobs: &[Job]) -> BTreeSet<&'static str> {
-    // Views are hidden for the whole process.
+    // `hide_views` affects the whole process, so tests must not run this function concurrently.
     static TURN: Mutex<()> = Mutex::new(());
     let _turn = TURN.lock();
 

@@ -8,7 +8,7 @@ use tests::suites::{Part, Registry};
 
 fn main() -> ExitCode {
     let is_worker = std::env::args().nth(1).is_some_and(|verb| verb == VERB);
-    // All workers die, or all except the one that can create the file of that name.
+    // If the variable names a file, only the worker that succeeds in creating that file survives.
     let dies = |path| std::fs::File::create_new(path).is_err();
     if is_worker && std::env::var_os("HOSTILE_WORKERS_DIE").is_some_and(dies) {
         eprintln!("this worker does not even start");

@@ -13,11 +13,10 @@ pub(super) struct Chapters<'a> {
     runs: &'a PicturedRuns,
     /// The Markdown that mdBook reads.
     pub(super) pages: Files,
-    /// The pictures, runs and source files that the pages link to. They go into the book as they are.
+    /// The pictures, run pages and source pages that the chapters link to. They bypass mdBook and are copied as is.
     pub(super) attachments: Files,
 }
 
-/// A link or a picture on a page.
 struct Link {
     is_picture: bool,
     target: String,
@@ -33,7 +32,7 @@ impl<'a> Chapters<'a> {
             let (mut chapter, mut copied) = (String::new(), 0);
             for link in local_links(text) {
                 let replacement = chapters.follow(page, text, &link)?;
-                // A picture inside of a link that was replaced is copied already.
+                // Skip a picture that is nested in a replaced link, because the link's replacement already includes it.
                 if let Some(replacement) = replacement.filter(|_| copied <= link.whole.start) {
                     chapter.extend([&text[copied..link.whole.start], &replacement]);
                     copied = link.whole.end;
@@ -44,7 +43,7 @@ impl<'a> Chapters<'a> {
         Ok(chapters)
     }
 
-    /// Attaches what `link` leads to. Returns the Markdown that replaces the link, if the link has to change.
+    /// Adds the target of `link` to the attachments. Returns replacement Markdown if the link has to change.
     fn follow(&mut self, page: &Path, text: &str, link: &Link) -> Result<Option<String>, String> {
         let Edition { files, withheld, .. } = self.edition;
         let target = link.target.split('#').next().unwrap_or_default().trim_end_matches('/');

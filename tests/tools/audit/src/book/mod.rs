@@ -16,7 +16,7 @@ use starter::{Files, INDEX, Sources, Starter, collect, fit_index, index_row, is_
 use self::chapter::Chapters;
 pub use self::pictured_runs::PicturedRuns;
 
-/// Without mdBook's preprocessors a README keeps its name, so the links to it stay valid.
+/// The settings for mdBook. Its preprocessors are off because they rename README files, which would break links.
 const SETTINGS: &str = "\
 [build]
 create-missing = false
@@ -36,21 +36,21 @@ pub struct Edition {
     name: &'static str,
     title: &'static str,
     files: Files,
-    /// The files that exist in a workspace, and that the book must not show.
+    /// The files and folders that the book must not show. Links to them become plain text.
     withheld: Vec<PathBuf>,
 }
 
 impl Edition {
-    /// Returns the pages of a starter with these parts, or with all parts of the course if none is named.
+    /// Returns the student edition, which covers `parts`, or all parts of the course if `parts` is empty.
     ///
     /// # Errors
     ///
-    /// If no starter can be made of these parts.
+    /// If a starter cannot be generated for these parts.
     pub fn for_students(sources: &Sources, parts: &[String]) -> Result<Self, String> {
         let starter = Starter::new(sources, &if parts.is_empty() { sources.part_names()? } else { parts.to_vec() })?;
         let (mut files, withheld) = (starter.files().clone(), starter.solution_folders());
         if parts.is_empty() {
-            // The first page describes the workspace that students begin with.
+            // Use the README of the default starter, because that is the workspace that students begin with.
             let usual = Starter::new(sources, &sources.default_part_names()?)?;
             files.insert("README.md".into(), usual.files()[Path::new("README.md")].clone());
         }
@@ -58,7 +58,7 @@ impl Edition {
         Ok(Self { name: "students", title: "Raftlab", files, withheld })
     }
 
-    /// Returns all pages of the repository at `root`.
+    /// Returns the instructor edition, which contains all pages of the repository at `root`.
     ///
     /// # Errors
     ///
@@ -73,11 +73,11 @@ impl Edition {
         Ok(Self { name: "instructors", title: "Raftlab for instructors", files, withheld: vec![template] })
     }
 
-    /// Builds the book in a folder of its own below `books`, and returns that folder.
+    /// Builds the book in a subfolder of `books`, and returns that subfolder.
     ///
     /// # Errors
     ///
-    /// If a link leads nowhere, a file cannot be written, or mdBook is missing or fails.
+    /// If a link is broken, a file cannot be written, or mdBook is missing or fails.
     pub fn build(&self, books: &Path, runs: &PicturedRuns) -> Result<PathBuf, String> {
         let Chapters { mut pages, attachments, .. } = Chapters::of(self, runs)?;
         pages.insert("SUMMARY.md".into(), self.summary()?.into_bytes());
@@ -93,7 +93,7 @@ impl Edition {
         Ok(output)
     }
 
-    /// Returns mdBook's table of contents, which has the sections and the pages of the index.
+    /// Generates mdBook's table of contents from the sections and pages in the manual's index.
     fn summary(&self) -> Result<String, String> {
         let index = self.files.get(Path::new(INDEX)).ok_or(format!("the book needs {INDEX}; add it to the starter"))?;
         let mut summary = "# Summary\n".to_owned();

@@ -10,23 +10,23 @@ use std::process::Command;
 
 use starter::Files;
 
-/// The runs of the solution that readers of the book can open, by the paths of their pictures.
+/// The HTML pages of the runs that the manual's pictures show, keyed by the path of the picture.
 #[derive(Debug, Default)]
 pub struct PicturedRuns(BTreeMap<PathBuf, PicturedRun>);
 
 #[derive(Debug)]
 pub(super) struct PicturedRun {
     pub(super) page: Vec<u8>,
-    /// The event that the picture shows, and further settings, as the page's address has them.
+    /// The text after `#event=` in the page's URL: the number of the pictured event, plus any display settings.
     pub(super) view: String,
 }
 
 impl PicturedRuns {
-    /// Replays the runs with this program, in the workspace at `root`. Each page passes through the folder `scratch`.
+    /// Replays each pictured run with this executable in the workspace at `root`. Temporary files go in `scratch`.
     ///
     /// # Errors
     ///
-    /// If a run has a finding, because the page of a finding quotes the solution.
+    /// If a `digests` file is corrupt, or if a run has a finding, because its page would then quote the solution.
     pub fn replay(files: &Files, root: &Path, scratch: &Path) -> Result<Self, String> {
         let mut runs = BTreeMap::new();
         for (path, bytes) in files.iter().filter(|(path, _)| path.ends_with("pictures/digests")) {

@@ -5,20 +5,20 @@ use std::path::{Path, PathBuf};
 
 use starter::{Files, is_page};
 
-/// The name of the page that lists the files of its folder.
+/// The file name of the generated page that lists a folder's contents.
 pub(super) const LISTING: &str = "files.html";
 
 const STYLE: &str = ":root { color-scheme: light dark; font: 15px/1.5 sans-serif } li { font-family: monospace; \
                      white-space: pre-wrap; min-height: 1lh } ::marker { color: gray } ol { padding-left: 4em }";
 
-/// Returns the path and the contents of the page that shows a text file with its line numbers.
+/// Renders a text file as an HTML page with line numbers. Returns the page's path and contents.
 pub(super) fn of_file(path: &Path, bytes: &[u8]) -> (PathBuf, Vec<u8>) {
     let lines =
         String::from_iter(String::from_utf8_lossy(bytes).lines().map(|line| format!("<li>{}</li>\n", escaped(line))));
     (format!("{}.html", path.display()).into(), page(path, &format!("<ol>\n{lines}</ol>")))
 }
 
-/// Returns the page that lists the source files below `folder`, and the pages of these files.
+/// Renders each source file below `folder` as an HTML page, and adds a page that links to all of them.
 pub(super) fn of_folder(folder: &Path, files: &Files) -> Files {
     let (mut pages, mut items) = (Files::new(), String::new());
     for (path, bytes) in files.iter().filter(|(path, _)| !is_page(path)) {

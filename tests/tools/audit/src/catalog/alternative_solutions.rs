@@ -8,12 +8,11 @@ use starter::Files;
 
 use super::edit::Edit;
 
-/// Returns the folders that `edits` change.
 pub(super) fn edited_folders(edits: &[Edit]) -> BTreeSet<&str> {
     edits.iter().filter_map(|edit| Some(edit.file.rsplit_once('/')?.0)).collect()
 }
 
-/// Returns the source folder that `folder` replaces, if it is in a lab's folder `solutions`.
+/// If `folder` holds an alternative solution, returns the source folder of the reference solution that it replaces.
 pub(super) fn replaced_by(folder: &str) -> Option<&'static str> {
     let parent = Path::new(folder).parent().filter(|parent| parent.ends_with("solutions"))?;
     let mut listed = grading::suites::course().labs.iter().flat_map(|lab| &lab.solutions);
@@ -25,7 +24,7 @@ pub(super) fn alternatives_in(edits: &[Edit]) -> BTreeSet<&str> {
     edited_folders(edits).into_iter().filter(|folder| replaced_by(folder).is_some()).collect()
 }
 
-/// Puts each of `folders` that contains an alternative solution in place of its lab's reference solution.
+/// For each of `folders` that holds an alternative solution, copies that solution over its lab's reference solution.
 pub(super) fn substitute_alternatives<'a>(files: &mut Files, folders: impl IntoIterator<Item = &'a str>) {
     for folder in BTreeSet::from_iter(folders) {
         if let Some(replaced) = replaced_by(folder) {
@@ -34,7 +33,7 @@ pub(super) fn substitute_alternatives<'a>(files: &mut Files, folders: impl IntoI
     }
 }
 
-/// Copies the files in `folder` to `replaced`, and removes the files that were there.
+/// Replaces the contents of the folder `replaced` with a copy of the files in `folder`.
 pub(crate) fn substitute(files: &mut Files, folder: &str, replaced: &str) {
     let copies =
         Files::from_iter(files.iter().filter_map(|(path, bytes)| {

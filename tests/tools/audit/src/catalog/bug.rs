@@ -46,7 +46,7 @@ pub struct Bug {
 const KEYS: [&str; 4] = ["Part:", "Breaks:", "Leads to:", "Named by:"];
 
 impl Bug {
-    /// Parses the file of the bug with this name.
+    /// Parses the `text` of a bug file. `name` is the file name without its extension.
     pub fn parse(name: &str, text: &str) -> Result<Self, String> {
         let number = name.split('-').next().unwrap_or_default();
         let (title, [part, breaks, leads_to, named_by]) = header_parser::parse(text, number, KEYS)?;
@@ -90,7 +90,7 @@ pub fn load_hard(workspace: &Path) -> Result<Vec<Bug>, String> {
     header_parser::read_all(workspace, &format!("{BUGS}/hard"), "bug", Bug::parse)
 }
 
-/// Reads the bugs that are planted in the alternative solutions. They measure reports for programs unlike the reference.
+/// Reads the bugs for the alternative solutions. These bugs test reports on code that differs from the reference.
 pub fn load_alternative(workspace: &Path) -> Result<Vec<Bug>, String> {
     header_parser::read_all(workspace, &format!("{BUGS}/alternative"), "bug", Bug::parse)
 }

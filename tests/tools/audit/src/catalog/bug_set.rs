@@ -12,18 +12,18 @@ use super::alternative_solutions::{alternatives_in, substitute_alternatives};
 use super::function_variants::MergedFile;
 use super::{Assertions, Bug, Edit, ScratchCopy, make_edits, switch, workspace_files};
 
-/// Bugs that share one build, in which at most one of them may be on for each function.
+/// A set of bugs that share one build. Bugs that change the same function must not be enabled together.
 #[derive(Debug)]
 pub struct BugSet {
-    /// The workspace's files with the common edits.
+    /// The workspace's files, with `common_edits` already applied.
     files: Files,
     common_edits: Vec<Edit>,
     merged: BTreeMap<PathBuf, MergedFile>,
 }
 
 impl BugSet {
-    /// Creates an empty set for a workspace's `files`. The `common_edits` apply whichever bug is on, and a bug that
-    /// repeats one does not apply it again.
+    /// Creates an empty set for a workspace's `files`. The `common_edits` are always applied, regardless of which bug
+    /// is enabled. If a bug contains one of the same edits, that edit is not applied a second time.
     ///
     /// # Errors
     ///
@@ -33,7 +33,7 @@ impl BugSet {
         Ok(Self { files, common_edits, merged: BTreeMap::new() })
     }
 
-    /// Adds a bug, which the switch `name` turns on.
+    /// Adds a bug to the set, behind a switch called `name`.
     ///
     /// # Errors
     ///
@@ -41,7 +41,7 @@ impl BugSet {
     pub fn add(&mut self, name: &str, edits: &[Edit]) -> Result<(), String> {
         let mut edited = Files::new();
         for edit in edits.iter().filter(|edit| !self.common_edits.contains(edit)) {
-            // Reports warn about these by reading the source, so they would warn for every bug in the set.
+            // The warnings about std's threads and locks come from a source scan, so every bug would trigger them.
             if edit.with.contains("std::sync") || edit.with.contains("std::thread") {
                 return Err(format!("{name} uses the standard library's threads or locks"));
             }
@@ -87,8 +87,8 @@ impl BugSet {
 }
 
 impl ScratchCopy {
-    /// Calls `work` for each bug, with a `lab` binary that contains only that bug or with the reason why there is none.
-    /// Bugs that can share a build come first. The binary is valid only during that call.
+    /// Calls `work` for each bug, passing a `lab` binary with only that bug enabled, or the error from building it.
+    /// Bugs that can share a build come first. The binary's path is valid only until `work` returns.
     ///
     /// # Errors
     ///
@@ -108,7 +108,7 @@ impl ScratchCopy {
         for mut bugs in by_solution.into_values() {
             let mut set = BugSet::new(workspace_files(&self.workspace)?, assertions.edits(&self.workspace)?)?;
             unshared.extend(bugs.extract_if(.., |bug| set.add(&bug.name, &bug.edits).is_err()));
-            // A single bug is planted as it is written. If a set does not compile, separate builds show why.
+            // Build the bugs separately if there is only one, or if the set does not compile, to get each bug's error.
             let Some(lab) = (bugs.len() > 1).then(|| set.build(self).ok()).flatten() else {
                 unshared.extend(bugs);
                 continue;

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-/// The percentage of a quoted comment's words that its reworded version must contain.
+/// A comment matches a quoted comment only if it contains at least this percentage of the quoted words.
 const SHARED_PERCENT_MIN: usize = 50;
-/// By how many percentage points the reworded version must beat every other comment.
+/// The best-matching comment must also score this many percentage points more than every other comment.
 const LEAD_PERCENT_MIN: usize = 20;
 /// Shorter words, such as "of" and "for", occur in too many comments to identify one.
 const WORD_LENGTH_MIN: usize = 4;
@@ -33,9 +33,9 @@ struct SplitSource<'a> {
 
 /// Consecutive comment lines, including the spaces or the line break before them.
 struct Comment {
-    /// The position in the code at which the comment was removed.
+    /// The byte offset in `SplitSource::code` at which this comment was removed.
     code_offset: usize,
-    /// The position in the original text.
+    /// The byte range of this comment in the original text.
     range: Range<usize>,
 }
 
@@ -77,11 +77,11 @@ impl<'a> SplitSource<'a> {
     fn find_code(&self, quote: &SplitSource<'_>) -> Option<Range<usize>> {
         let length = quote.code.len();
         let mut starts = Vec::from_iter(self.code.match_indices(&quote.code).map(|(start, _)| start));
-        // Code that was followed by a comment must still end its line.
+        // If the quote ends with a comment, the matching code must be at the end of a line.
         if quote.has_comment_at(length) {
             starts.retain(|start| self.code[start + length..].lines().next().is_none_or(str::is_empty));
         }
-        // A quote may include a comment only to distinguish identical lines of code.
+        // If the code occurs several times, keep the matches that have comments in the same positions as the quote.
         if starts.len() > 1 {
             starts.retain(|start| quote.comments.iter().all(|own| self.has_comment_at(start + own.code_offset)));
         }

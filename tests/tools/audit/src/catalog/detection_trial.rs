@@ -25,11 +25,11 @@ pub struct Block {
     pub detection: Option<Detection>,
     /// CPU time of the runs up to and including the first failure.
     pub cpu: Duration,
-    /// How far shrinking reduced the failed run to a minimal example, if `--shrink` was given.
+    /// The results of shrinking the failed run, if `--shrink` was given.
     pub shrunk: Option<Shrunk>,
     /// The points that a program with the planted bug gets when graded with these seeds, if `--harm` was given.
     pub harm: Option<Harm>,
-    /// The report of the failed run.
+    /// The failed run's report, with a measurement of how accurately it locates the bug.
     pub report: Option<MeasuredReport>,
 }
 
@@ -46,8 +46,7 @@ pub struct Detection {
     pub finding: Finding,
 }
 
-/// Returns the largest number of seeds that grading uses for any of `tests`. One attempt to detect a planted bug (a
-/// block) covers this many consecutive seeds.
+/// Returns the number of seeds in a block, which is the most that grading uses for any of `tests`.
 pub fn block_seeds(tests: &[&'static LabTest]) -> u64 {
     tests.iter().map(|test| test.seeds()).max().unwrap_or(0)
 }
@@ -67,7 +66,7 @@ pub fn run_block(program: &Path, tests: &[&'static LabTest], first_seed: u64, wo
         ControlFlow::Break(())
     };
     supervise_runs(&jobs, &setting(program, workers), Strictness::Strict, |_, _| {}, each)?;
-    // The report comes from a recorded rerun.
+    // Repeat the failed run with recording enabled, to get the finding that a student's report would show.
     let report = failed.map(|run| run.again_alone(Limits::default(), Some(program.to_owned())));
     if let Some(Run { result: RunResult { test, seed, .. }, finding: Some(finding), .. }) = report {
         block.detection = Some(Detection { seeds: seed - first_seed + 1, test: test.name, seed, finding });
@@ -93,13 +92,11 @@ pub fn first_finding(program: &Path, steps: &[&'static LabTest], workers: usize)
     Ok(None)
 }
 
-/// Returns the runner settings for running tests in `workers` processes of the `lab` binary `program`.
 pub(super) fn setting(program: &Path, workers: usize) -> Setting {
     Setting { program: Some(program.to_owned()), ..Setting::of(workers) }
 }
 
-/// Lists the runs (test and seed) of one attempt to detect a planted bug. Each test gets as many seeds as in grading,
-/// from `first_seed` on, and all tests run one seed before any runs the next.
+/// Lists the runs of the block that starts at `first_seed`. All tests run one seed before any test runs the next.
 pub(super) fn in_order(tests: &[&'static LabTest], first_seed: u64) -> impl Iterator<Item = Job> {
     (0..block_seeds(tests)).flat_map(move |nth| {
         let has_it = move |test: &&&'static LabTest| nth < test.seeds();

@@ -6,8 +6,8 @@
 //! with     self.become_follower();
 //! ```
 //!
-//! Text may continue on the following lines, up to the next line that starts with a keyword. One `in` line may be
-//! followed by several `replace`/`with` pairs.
+//! If a `replace` or `with` keyword is alone on its line, its text is the following lines, up to the next keyword. One
+//! `in` line may be followed by several `replace`/`with` pairs.
 //!
 //! If the text does not match exactly, it is matched again without comments, which may have been reworded.
 
@@ -25,8 +25,7 @@ pub struct Edit {
 }
 
 impl Edit {
-    /// Parses the search-and-replace edits in the text of a bug or habit file. They are written as lines that begin
-    /// with `in` (the file), `replace` (the old text) and `with` (the new text). Leading comment lines are skipped.
+    /// Parses the edits in `text`, skipping the `#` header at its top.
     ///
     /// # Errors
     ///
@@ -44,7 +43,7 @@ impl Edit {
                 }
                 return Err(at("expected `in`, `replace` or `with`"));
             };
-            // A block: the following lines, unchanged.
+            // If the keyword is alone on its line, its text is all lines up to the next keyword, including indentation.
             let mut block = Vec::new();
             while keyword != "in"
                 && rest.is_empty()

@@ -48,7 +48,7 @@ impl Function {
         functions
     }
 
-    /// Returns true if both have the same signature, in files of the same name.
+    /// Returns true if both functions have the same name and first line, and their files have the same name.
     pub(super) fn is_copy_of(&self, other: &Self) -> bool {
         self.file.rsplit('/').next() == other.file.rsplit('/').next()
             && self.name == other.name
@@ -64,19 +64,20 @@ impl Function {
         self.code.contains(&format!("{name}(")) || self.code.contains(&format!("{})", name.replace('.', "::")))
     }
 
-    /// Returns true if `caller` passes a closure to this function, which runs it under a lock.
+    /// Returns true if `caller` calls this function, and this function takes both a closure and a lock.
     fn runs_closure_of(&self, caller: &Self, all: &[Self]) -> bool {
         self.code.contains("impl FnOnce(&mut") && caller.calls(self) && self.begins_section(all)
     }
 
-    /// Returns true if a report locates a critical section in this function. A helper that locks tracks its caller.
+    /// Returns true if this function takes a lock, directly or through a `#[track_caller]` helper. Such helpers do not
+    /// count themselves, because reports show their callers.
     fn begins_section(&self, all: &[Self]) -> bool {
         let mut helpers = all.iter().filter(|helper| helper.tracks_caller);
         !self.tracks_caller && (self.code.contains(".lock()") || helpers.any(|helper| self.calls(helper)))
     }
 }
 
-/// Returns the functions of `edited` that differ from `original`, and the critical sections that call them.
+/// Returns the functions in `edited` that differ from `original`, plus their nearest callers that take a lock.
 pub(super) fn faulty_functions(original: &[Function], edited: &[Function]) -> Vec<Function> {
     let is_changed = |at: &usize| original.iter().all(|known| known.code != edited[*at].code);
     let mut pending = Vec::from_iter((0..edited.len()).filter(is_changed));

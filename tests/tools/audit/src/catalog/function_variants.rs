@@ -1,4 +1,4 @@
-//! Merges several edited versions of a source file into one, in which switches choose between their function bodies.
+//! Merges several edited versions of a source file into one file, whose functions select a body at run time.
 //!
 //! ```text
 //! fn vote(&self) -> bool {
@@ -16,21 +16,21 @@
 //! }}
 //! ```
 //!
-//! Each body is surrounded by copies of the lines that surround it in its own version. Without [`COPY_MARK`], a report
-//! therefore quotes the same text as it would for that version alone.
+//! Each body is surrounded by commented-out copies of its original neighboring lines. Once [`COPY_MARK`] is stripped, a
+//! report therefore quotes the same source text as it would if that version had been built alone.
 //!
 //! Functions are found by their indentation, so the sources must be formatted.
 
 use super::switch;
 
-/// The prefix of a comment that repeats a line next to a function's body.
+/// The prefix of the comments that hold copies of the lines before and after a function body.
 pub const COPY_MARK: &str = "//~";
 
-/// A source file, with the other versions of its functions.
+/// A source file, together with the function bodies from its edited versions.
 #[derive(Clone, Debug)]
 pub(super) struct MergedFile {
     items: Vec<Item>,
-    /// The functions that only other versions contain, each with the position of the item that follows it.
+    /// The functions that edited versions add, each with the index in `items` before which it is inserted.
     additions: Vec<(usize, Function)>,
 }
 
@@ -45,7 +45,7 @@ struct Function {
     /// The lines up to the opening brace.
     signature: Vec<String>,
     body: Vec<String>,
-    /// The other bodies, each with the name of its switch.
+    /// The edited bodies, each with the name of the switch that selects it.
     variants: Vec<(String, Vec<String>)>,
 }
 
@@ -77,7 +77,7 @@ impl MergedFile {
         (!has_removed_code).then_some(self)
     }
 
-    /// Returns `None` if another version has added a different function with the same signature.
+    /// Records a new function. Returns `None` if another version added a different function with the same signature.
     fn add_function(&mut self, position: usize, function: Function) -> Option<()> {
         match self.additions.iter().find(|(_, known)| known.signature == function.signature) {
             Some((_, known)) => (*known == function).then_some(()),
@@ -113,7 +113,7 @@ impl Item {
 }
 
 impl Function {
-    /// Parses the function that begins in the first of `lines`, if there is one and it has a block of its own lines.
+    /// Parses the function that starts at `lines[0]`. Returns `None` unless a multi-line function starts there.
     fn parse(lines: &[&str]) -> Option<Self> {
         let first = lines.first().filter(|first| code_of(first).contains("fn "))?;
         let opening = lines.iter().position(|line| code_of(line).ends_with(['{', '}', ';']))?;
@@ -127,18 +127,18 @@ impl Function {
         Some(Self { signature: owned(signature), body: owned(body), variants: Vec::new() })
     }
 
-    /// Returns `None` if the body differs, but the function cannot choose between bodies at run time.
+    /// Adds `body` as a variant if it differs. Returns `None` if the function cannot select a body at run time.
     fn add_variant(&mut self, name: &str, body: Vec<String>) -> Option<()> {
         if body == self.body {
             return Some(());
         }
         self.variants.push((name.to_owned(), body));
-        // Two bodies would give an opaque result two different types.
+        // An `impl Trait` return type must be the same for all bodies, and a `const fn` cannot read a switch.
         let is_fixed = self.signature.iter().any(|line| line.contains("-> impl ") || line.contains("const fn "));
         (!is_fixed).then_some(())
     }
 
-    /// Returns the function's source. `next_line` follows the function in its file.
+    /// Returns the function's source with all its variants. `next_line` is the line after the function in its file.
     fn lines(&self, next_line: &str) -> Vec<String> {
         let indent = indentation(&self.signature[0]);
         let mut lines = self.signature.clone();
@@ -154,7 +154,7 @@ impl Function {
             lines.push(format!("{indent}(){guard} => {{"));
             lines.extend(self.signature.last().map(|line| copy_of(line)));
             lines.extend_from_slice(body);
-            // With the comment, this line does not look like the end of the whole function.
+            // The trailing comment keeps this brace from being mistaken for the end of the whole function.
             lines.push(format!("{indent}}}{COPY_MARK}"));
             lines.push(copy_of(next_line));
         }

@@ -15,24 +15,24 @@ pub struct ShownHarm {
     bug: String,
     /// The code of the first violation that the tests of the bug's part find.
     violation: Option<CodeDefinition>,
-    /// The harm that the search has found.
+    /// The harm that the search found, if any.
     pub harm: Option<Harm>,
-    /// The test of the harmful run.
+    /// The name of the test whose run showed the harm.
     test: Option<String>,
     runs: u64,
-    /// The number of runs that a panic has ended after their violation.
+    /// The number of runs that panicked after their violation.
     panics: u64,
     /// The CPU time of all runs and of shrinking, in seconds.
     cpu_s: f64,
 }
 
 impl ShownHarm {
-    /// The first two lines of the table.
+    /// The header row and the separator row of the Markdown table.
     pub const HEADING: &str =
         "| bug | violation | harm | shown by | runs | panics | CPU s |\n|---|---|---|---|---|---|---|";
 
-    /// Searches with the default budget for the harm of the bug named `bug`, which the `lab` binary `program` has. The
-    /// search begins with a graded run of `tests`.
+    /// Searches for harm in the `lab` binary `program`, which contains the bug named `bug`. The search starts with a
+    /// graded run of `tests`, and uses the default budget.
     pub fn of(bug: &str, program: &Path, tests: &[&'static LabTest], workers: usize) -> Result<Self, String> {
         let mut pool = Pool::new(&Setting { program: Some(program.to_owned()), ..Setting::of(workers) });
         let (registry, cases) = (Registry::labs(), Vec::from_iter(tests.iter().copied().map(TestCase::whole)));

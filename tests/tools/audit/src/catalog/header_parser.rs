@@ -34,7 +34,7 @@ pub(crate) fn parse<const N: usize>(text: &str, label: &str, keys: [&str; N]) ->
     Ok((title.to_owned(), values))
 }
 
-/// Reads the files with this extension in the folder `folder` of each lab, in the order of their names. `parse` gets a
+/// Parses the files with this `extension` in each lab's subfolder `folder`, sorted by file name. `parse` receives a
 /// file's name without the extension, and its text.
 pub(crate) fn read_all<T>(
     workspace: &Path,

@@ -18,27 +18,26 @@ use ::tests::run::{Job, Jobs, supervise_runs};
 use ::tests::suites::{self, LabTest, Weights};
 use ::tests::watch::Strictness;
 
-/// How many extra runs of the random-fault tests search for a safety violation, if grading a planted bug found none.
+/// The number of extra adversary runs that search for a safety violation if grading found none.
 const ADVERSARY_RUNS: u64 = 500;
 
 /// The result of grading the solution with one bug planted in it: the points earned, and the most severe failures or
 /// warnings. It also says whether extra runs found a safety violation that grading missed.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Harm {
-    /// The highest severity, such as safety violation or warning, among the findings from grading the solution with the
-    /// planted bug. `None` if there were no findings.
+    /// The most severe class among the findings from grading, or `None` if there were no findings.
     class: Option<Class>,
-    /// The codes of the most severe findings (failures or warnings) from grading the solution with the planted bug.
+    /// The codes of the findings in that class.
     codes: BTreeSet<CodeDefinition>,
     points: f64,
     of: u64,
-    /// True if the part is limited, for harm or for a rule that needs no harm.
+    /// True if the part's score was capped, either for harm or for a violation that is capped even without harm.
     is_limited: bool,
-    /// The number of runs of the part's search for harm, if there was a search.
+    /// The number of runs that grading spent searching for harm, if it searched.
     search_runs: Option<u64>,
-    /// The simulator steps of that search.
+    /// The number of simulator operations that grading spent searching for harm.
     search_steps: Option<u64>,
-    /// The number of extra runs of the random-fault tests that searched for a safety violation after grading.
+    /// The number of extra adversary runs that were executed after grading.
     adversary_runs: u64,
     /// The safety violation that an extra run found although grading had found none, with its test and seed.
     refuted_by: Option<String>,
@@ -130,9 +129,9 @@ impl Harm {
         Ok(harm)
     }
 
-    /// Returns whether grading treated the planted bug as severely as it deserves. A safety violation has to cost the
-    /// share of a broken rule, and a part that is limited must not exceed its cap. If grading found no safety violation,
-    /// the extra adversary runs made afterwards must have found none either.
+    /// Returns whether the score matches the bug's severity. A safety violation must incur the penalty for violations,
+    /// and a capped part must not exceed its cap. If grading found no safety violation, the extra adversary runs must
+    /// not have found one either.
     pub fn holds(&self) -> bool {
         let Weights { safety_cap_percent, violations_percent, .. } = Weights::default();
         let percent_max = if self.is_limited { safety_cap_percent } else { 100.0 - violations_percent };
@@ -143,9 +142,8 @@ impl Harm {
     }
 }
 
-/// Lists the extra adversary runs (test and seed) that search for a safety violation caused by a planted bug of the lab
-/// part `part`. For parts before 2D, every second run uses the adversary of 2D, since the bug may do harm only with
-/// logs, crashes and snapshots.
+/// Lists the extra adversary runs for a bug in `part`. For parts before 2D, every second run uses the 2D adversary,
+/// because the bug may violate safety only once logs, crashes and snapshots are involved.
 fn adversary_jobs(part: &str, first_seed: u64) -> Jobs {
     let tests =
         [part, part.max("2d")].map(|part| suites::find(&format!("adversary_{part}")).expect("each part has one"));

@@ -10,21 +10,21 @@ use super::alternative_solutions::{edited_folders, replaced_by};
 use super::faulty_functions::{Function, faulty_functions};
 use super::{Edit, make_edits, story_claims};
 
-/// Where a report points to the faulty code.
+/// How accurately a report locates the faulty code.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Accuracy {
-    /// The report's main location is in that code.
+    /// The report's main location, its first `-->` line, is in the faulty code.
     Main,
-    /// Another location in the report is.
+    /// Only a secondary location in the report is in the faulty code.
     Elsewhere,
-    /// No location in the report is.
+    /// No location in the report is in the faulty code.
     Nowhere,
 }
 
 impl Accuracy {
-    /// Returns the word that tables show.
+    /// Returns the name of this accuracy in result tables.
     pub fn name(self) -> &'static str {
         match self {
             Self::Main => "main",
@@ -49,7 +49,7 @@ impl Accuracy {
     }
 }
 
-/// How far a report says that its main location can be trusted.
+/// The confidence that a report claims for its main location: "proven origin" or merely "place to start".
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Mark {
@@ -58,7 +58,7 @@ enum Mark {
 }
 
 impl Mark {
-    /// Returns the kind of the mark in the last full report of `output`, or `None` if that report marks no line.
+    /// Reads the confidence label of the last full report in `output`. Returns `None` if that report marks no line.
     fn of(output: &str) -> Result<Option<Self>, String> {
         let before_end = output.rsplit_once("= again: ").map_or(output, |(text, _)| text);
         let start = ["\nerror[", "\nwarning["].iter().filter_map(|title| before_end.rfind(title)).max();
@@ -72,11 +72,11 @@ impl Mark {
     }
 }
 
-/// A report, and the code that it should point to.
+/// A failure report for a planted bug, with the results of checking it against the bug and the recorded run.
 #[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct MeasuredReport {
-    /// Where the report points to the faulty code.
+    /// How accurately the report locates the faulty code.
     pub accuracy: Accuracy,
     /// The lines of the story that the record of the run contradicts.
     pub false_lines: Vec<String>,
@@ -86,12 +86,12 @@ pub struct MeasuredReport {
 }
 
 impl MeasuredReport {
-    /// Returns true if the report calls innocent code the proven origin.
+    /// Returns true if the report claims a proven origin, but marks a line outside the faulty code.
     pub fn has_false_proof(&self) -> bool {
         self.mark == Some(Mark::Proven) && self.accuracy != Accuracy::Main
     }
 
-    /// Counts the reports of each accuracy, and the correct marks of each kind.
+    /// Returns a one-line summary: the number of reports per accuracy, and how often each confidence label was right.
     pub fn summary(all: &[&Self]) -> String {
         let [proven, start] = [Mark::Proven, Mark::Start].map(|mark| {
             let marked = all.iter().filter(|report| report.mark == Some(mark));
@@ -105,7 +105,7 @@ impl MeasuredReport {
         format!("{accuracies}; correct marks: {proven} proven origins, {start} places to start")
     }
 
-    /// Measures the report of `lab run ARGUMENTS`. That program was built in `copy`, with `edits` applied to `workspace`.
+    /// Measures the report of `lab run ARGUMENTS`. `lab` was built in `copy`, which is `workspace` plus `edits`.
     pub(super) fn of(
         lab: &Path,
         arguments: &str,
@@ -116,7 +116,7 @@ impl MeasuredReport {
         let text = output_of(lab, copy, &format!("run {arguments}"))?;
         let false_lines = false_story_lines(&text, |arguments| output_of(lab, copy, arguments))?;
 
-        // Removing the view is not part of the bug.
+        // Ignore the edit that `--no-view` adds, because it is not part of the bug.
         let edits = &Vec::from_iter(edits.iter().filter(|edit| !edit.replace.starts_with("Mutex::observed(")).cloned());
         let folders = edited_folders(edits);
         let mut files = collect(workspace, folders.iter().copied())?;
@@ -124,7 +124,7 @@ impl MeasuredReport {
         make_edits(&mut files, edits)?;
         let edited = faulty_functions(&original, &functions_in(&files));
 
-        // The copy may lack the solution's assertions, or have another solution in its place. Both move the lines.
+        // Take line numbers from the copy, where removed assertions or a substituted solution may have shifted them.
         let built = functions_in(&collect(copy, folders.iter().map(|folder| replaced_by(folder).unwrap_or(folder)))?);
         let faulty = Vec::from_iter(built.into_iter().filter(|own| edited.iter().any(|other| own.is_copy_of(other))));
         Ok(Self { accuracy: Accuracy::of(&text, &faulty), false_lines, mark: Mark::of(&text)?, faulty, text })
@@ -142,7 +142,7 @@ fn output_of(lab: &Path, folder: &Path, arguments: &str) -> Result<String, Strin
 ///
 /// # Errors
 ///
-/// If the report lacks a label that this check reads, since a renamed label would otherwise turn the check off.
+/// If the report lacks an expected label. Otherwise, renaming a label would silently disable this check.
 pub fn false_story_lines(
     report: &str,
     lab: impl FnOnce(&str) -> Result<String, String>,

@@ -12,8 +12,7 @@ use super::report_accuracy::{Accuracy, MeasuredReport};
 use super::shrink_measurement::Shrunk;
 use ::tests::check::{Class, RuleId};
 
-/// The percentage of trials in which the tests must detect a planted bug for it to count as found. A trial runs the
-/// tests with as many seeds as grading uses.
+/// A bug counts as found if the tests detect it in at least this percentage of the seed blocks.
 const ENOUGH_PERCENT: usize = 95;
 
 /// The column headings of the table that `lab bugs` prints.
@@ -25,33 +24,32 @@ pub const HEADING: &str =
 pub struct Row<'a> {
     /// The bug that was measured.
     pub bug: &'a Bug,
-    /// The result of each attempt to detect the bug, where one attempt runs the tests with its own range of seeds.
-    /// There is at least one.
+    /// The result for each block of seeds. There is at least one.
     pub blocks: Vec<Block>,
 }
 
 impl Row<'_> {
-    /// Returns whether the tests detected the bug in at least 95 % of the trials. A trial is one block of seeds.
+    /// Returns whether the tests detected the bug in at least 95% of the seed blocks.
     pub fn is_found(&self) -> bool {
         self.found() * 100 >= ENOUGH_PERCENT * self.blocks.len()
     }
 
-    /// Counts the trials (blocks of seeds) in which a test detected the bug.
+    /// Counts the seed blocks in which a test detected the bug.
     pub fn found(&self) -> usize {
         self.blocks.iter().filter(|block| block.detection.is_some()).count()
     }
 
-    /// Counts the trials (blocks of seeds) whose failure report named a rule that correctly diagnoses the bug.
+    /// Counts the seed blocks whose failure named a rule that correctly diagnoses the bug.
     fn named(&self) -> usize {
         self.blocks.iter().filter(|block| is_named(self.bug, block)).count()
     }
 
-    /// Returns where the first report points to the bug.
+    /// Returns how accurately the first failure report locates the bug.
     pub fn accuracy(&self) -> Option<Accuracy> {
         Some(self.report()?.accuracy)
     }
 
-    /// Returns the first report.
+    /// Returns the failure report of the first block that detected the bug.
     pub fn report(&self) -> Option<&MeasuredReport> {
         self.blocks.iter().find_map(|block| block.report.as_ref())
     }
@@ -65,7 +63,7 @@ impl Row<'_> {
     /// Formats this row as a line of the `lab bugs` table.
     pub fn render(&self) -> String {
         let count = self.blocks.len();
-        // A block that did not find it counts as worse than any number.
+        // A block that missed the bug sorts after all other blocks.
         let mut seeds: Vec<u64> = self
             .blocks
             .iter()

@@ -17,9 +17,7 @@ use super::edit::Edit;
 use super::report_accuracy::MeasuredReport;
 use starter::{Files, collect, write_over};
 
-/// The name of the binary that is built in the scratch copy.
 const PROGRAM: &str = Program::LAB.binary;
-/// How many lines of a compiler error are shown.
 const ERROR_LINES_SHOWN: usize = 20;
 
 /// A copy of the workspace in which bugs are planted and built. It is locked, so that only one command changes it.
@@ -108,7 +106,7 @@ impl ScratchCopy {
         let there = copied_files(&self.workspace, &root)?;
         for path in there.keys().filter(|path| !wanted.contains_key(*path)) {
             fs::remove_file(root.join(path)).map_err(|error| format!("{}: {error}", path.display()))?;
-            // Cargo would take an empty folder in `labs` for a package.
+            // Remove folders that are now empty, because Cargo treats every folder in `labs` as a package.
             _ = path.ancestors().skip(1).try_for_each(|folder| fs::remove_dir(root.join(folder)));
         }
         wanted.retain(|path, bytes| there.get(path) != Some(bytes));
@@ -135,7 +133,7 @@ impl ScratchCopy {
         program_in(&String::from_utf8_lossy(&built.stdout)).ok_or_else(|| "cargo built no executable".to_owned())
     }
 
-    /// Measures the report of `lab run ARGUMENTS`, where `lab` is the last build and contains `edits`.
+    /// Measures the report of `lab run ARGUMENTS`. `lab` must be the most recent build, with `edits` applied.
     pub fn measure_report(&self, lab: &Path, arguments: &str, edits: &[Edit]) -> Result<MeasuredReport, String> {
         MeasuredReport::of(lab, arguments, &self.workspace, &self.root(), edits)
     }
@@ -146,12 +144,13 @@ impl ScratchCopy {
     }
 }
 
-/// Reads the files of `workspace` that its scratch copy contains.
+/// Reads the files of `workspace` that belong in its scratch copy.
 pub fn workspace_files(workspace: &Path) -> Result<Files, String> {
     copied_files(workspace, workspace)
 }
 
-/// Reads the files below `root` that starters contain too, so that a starter at the same path reuses the build.
+/// Reads the files below `root` that the course copies into starters. Using the same set of files lets a starter that
+/// is placed in the scratch folder reuse its build.
 fn copied_files(workspace: &Path, root: &Path) -> Result<Files, String> {
     let copied = course_config::Course::read(workspace)?.starter.copied;
     collect(root, copied.iter().map(String::as_str).filter(|name| root.join(name).exists()))
@@ -178,7 +177,6 @@ fn program_in(messages: &str) -> Option<PathBuf> {
 mod tests {
     use super::*;
 
-    /// Creates a temporary workspace with a few small files.
     fn workspace(name: &str) -> PathBuf {
         let root = std::env::temp_dir().join(format!("raftlab-{name}-{}", std::process::id()));
         let _ = fs::remove_dir_all(&root);
@@ -220,7 +218,7 @@ mod tests {
         assert!(copy.copy_with(&missing).unwrap_err().contains("raft/src/old.rs does not exist"));
         assert!(ScratchCopy::open(&root).unwrap_err().contains("another `cargo lab bugs`"));
         drop(copy);
-        // A process that another test starts has all open files for a moment.
+        // A child process of another test briefly inherits the lock file and keeps it locked, so retry.
         let mut tries = std::iter::repeat_with(|| ScratchCopy::open(&root)).take(10_000);
         assert!(tries.any(|opened| opened.is_ok()), "the lock is free again");
         fs::remove_dir_all(root).unwrap();

@@ -37,8 +37,8 @@ pub struct Shrunk {
 }
 
 impl Shrunk {
-    /// Reduces the failed run `job` of the `lab` binary `program` to a minimal one, and measures the result. Returns
-    /// `None` for a run that failure reports do not shrink.
+    /// Shrinks the failed run `job` of the `lab` binary `program`, and measures the result. Returns `None` if the run
+    /// cannot be shrunk.
     pub fn of(program: &Path, job: Job) -> Option<Self> {
         let setting = Setting { program: Some(program.to_owned()), ..Setting::of(1) };
         let pool = &mut Pool::new(&setting);

@@ -9,7 +9,7 @@ use labsim::record::Record;
 use story::Step;
 use story::events::node_of;
 
-/// The words between a server's name and a term, and the role that they claim.
+/// Phrases that appear between a server's name and a term number, each with the role that it implies, if any.
 const ROLE_CLAIMS: [(&str, &str); 16] = [
     (" becomes a candidate in term ", "candidate"),
     (" is a candidate in term ", "candidate"),
@@ -29,7 +29,7 @@ const ROLE_CLAIMS: [(&str, &str); 16] = [
     (" remains leader in term ", "leader"),
 ];
 
-/// Returns true unless the record contradicts `step`. Only a server that publishes views has recorded roles.
+/// Returns true unless the record contradicts `step`. Roles are checked only for servers that publish views.
 pub(super) fn is_true(step: &Step, record: &Record) -> bool {
     let (group, text) = match step.text.split_once(": ") {
         Some((group, text)) if !group.contains(' ') => (format!("{group}/"), text),
@@ -50,7 +50,7 @@ pub(super) fn is_true(step: &Step, record: &Record) -> bool {
     is_in_time && ROLE_CLAIMS.iter().all(holds)
 }
 
-/// Returns the role and the term of `server` at the end of its last critical section up to `time`.
+/// Returns the most recently recorded role and term of `server` at `time`.
 fn state_at(record: &Record, server: u64, time: Duration) -> Option<(&str, u64)> {
     let changes = record.events.iter().filter(|event| ["boot", "state", "term", "role"].contains(&event.kind));
     let mut own = changes.rev().filter(|event| node_of(event) == Some(server) && event.at <= time);

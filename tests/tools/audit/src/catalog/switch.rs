@@ -1,7 +1,7 @@
 //! Defines the run-time switch that turns on planted code, such as a habit or a bug.
 //!
-//! Planted code asks `crate::has_habit("NAME")`. A switch is on if the variable [`VARIABLE`] lists its name, or if the
-//! name of the executable does, as in `lab+NAME`. The second form serves callers that can choose only the program.
+//! Planted code calls `crate::has_habit("NAME")`. A switch is on if the environment variable [`VARIABLE`] lists its
+//! name, or if the executable is named `lab+NAME`. The second form is for callers that cannot set the environment.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +11,7 @@ use starter::Files;
 /// The environment variable that lists the switches that are on, separated by commas.
 pub const VARIABLE: &str = "RAFTLAB_HABITS";
 
-/// Returns the expression that is true if the switch `name` is on.
+/// Returns the source code of an expression that tests whether the switch `name` is on.
 pub(crate) fn condition(name: &str) -> String {
     format!("crate::has_habit({name:?})")
 }
@@ -37,7 +37,7 @@ fn has_habit(name: &str) -> bool {{
     Ok(())
 }
 
-/// Calls `work` with a temporary link to the executable `lab`, in which the switch `name` is on.
+/// Calls `work` with a temporary hard link to the executable `lab`. The link's file name turns on the switch `name`.
 pub(super) fn with_program<T>(lab: &Path, name: &str, work: impl FnOnce(&Path) -> T) -> Result<T, String> {
     let link = lab.with_file_name(format!("lab+{name}{}", std::env::consts::EXE_SUFFIX));
     // An interrupted command may have left a link to an earlier build.

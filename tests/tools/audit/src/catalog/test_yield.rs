@@ -14,7 +14,7 @@ use ::tests::run::{Job, Jobs, Run, SeedRange, supervise_runs};
 use ::tests::suites::LabTest;
 use ::tests::watch::Strictness;
 
-/// The runs of one test on a program with one planted bug.
+/// The results of running one test with several seeds against one planted bug.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct TestTrial {
     bug: String,
@@ -22,13 +22,13 @@ pub struct TestTrial {
     runs: u64,
     /// The number of runs with a failure or a warning.
     found: u64,
-    /// The number of runs whose finding has a rule that diagnoses the bug.
+    /// The number of runs whose finding names a rule that correctly diagnoses the bug.
     named: u64,
     cpu_us: u64,
 }
 
 impl TestTrial {
-    /// Runs each of `tests` under all of `seeds`, in `workers` processes of the `lab` binary `program`, which has `bug`.
+    /// Runs each of `tests` with all `seeds` in `workers` processes. `program` is a `lab` binary that contains `bug`.
     pub fn of_each(
         bug: &Bug,
         program: &Path,
@@ -54,15 +54,15 @@ impl TestTrial {
     }
 }
 
-/// What one test has found among all planted bugs of its part. It prints as a row of a Markdown table.
+/// One test's results, summed over all planted bugs in its part. It prints as a row of a Markdown table.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct TestYield {
     test: &'static str,
     /// The number of bugs that the test was run on.
     tried: usize,
-    /// The number of bugs that at least one run has found.
+    /// The number of bugs that at least one run of this test found.
     found: usize,
-    /// The number of bugs that no other test has found.
+    /// The number of bugs that only this test found.
     found_alone: usize,
     runs: u64,
     finding_runs: u64,
@@ -70,11 +70,11 @@ pub struct TestYield {
 }
 
 impl TestYield {
-    /// The first two lines of the table.
+    /// The header row and the separator row of the Markdown table.
     pub const HEADING: &str = "| test | bugs found | unique bugs | runs with findings | CPU ms per run | \
                                findings per CPU-second |\n|---|---|---|---|---|---|";
 
-    /// Sums the trials of each test. The tests keep the order of their first trials.
+    /// Sums the trials per test. The tests are returned in the order in which they first appear in `trials`.
     pub fn of_each(trials: &[TestTrial]) -> Vec<Self> {
         let mut finders = BTreeMap::<&str, usize>::new();
         for trial in trials.iter().filter(|trial| trial.found > 0) {

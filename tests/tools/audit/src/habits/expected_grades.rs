@@ -18,10 +18,9 @@ use ::tests::suites::handout_steps;
 
 use super::{Effect, Expectation, Grade, Grader, Habit, Program, Report};
 
-/// The total number of seeds after which `lab habits` stops running the generated tests in search of a warning or
-/// failure that it expects but has not yet seen.
+/// The search for an expected finding that has not yet appeared tries only seeds below this limit.
 const SEEDS_MAX: u64 = 40;
-/// The number of extra seeds that are tried in one batch while an expected warning or failure has not appeared.
+/// The number of extra seeds that this search tries per `lab run` command.
 const SEEDS_PER_BATCH: usize = 4;
 
 /// A test case of `lab habits`: a program with some harmless quirks or a bug switched on, and its expected grade.
@@ -30,13 +29,12 @@ pub struct Case<'a> {
     /// The name of this test case. It is the name of the habit or bug under test, or the program's name followed by
     /// `-plain` (no habit on) or `-together` (all compatible habits on).
     pub name: String,
-    /// The names of the habits, and of the bug if there is one, that are switched on in the graded program for this
-    /// test case.
+    /// The names of the habits that are switched on in this case, and of its bug if it has one.
     pub habits: Vec<&'a str>,
     parts: Vec<&'a str>,
     claim: Claim,
     findings: &'a [Expectation],
-    /// True if only the swarm tests of the lab parts are run. They need not show the expected findings.
+    /// True if this case runs only the swarm tests. Its expected findings are then optional.
     is_swarm: bool,
     needs_harm: bool,
     failing_steps: &'a [String],
@@ -95,14 +93,14 @@ impl<'a> Case<'a> {
         cases
     }
 
-    /// Restricts this case to the swarm tests, of all lab parts of `program`.
+    /// Changes this case to run only the swarm tests, but for every lab part that `program` implements.
     pub fn restrict_to_swarm(&mut self, program: Program) {
         (self.parts, self.is_swarm) = (program.parts.to_vec(), true);
         self.needs_harm = false;
     }
 
     /// Grades the program with this case's habits switched on, using `seeds` seeds or by default as many as grading
-    /// does. If `seeds` is given and an expected warning or failure has not appeared, the generated tests try more
+    /// does. If `seeds` is given and an expected finding has not appeared, the adversary and swarm tests try more
     /// seeds to find it. Those runs do not change the points.
     pub fn grade(&self, grader: &Grader, seeds: Option<u64>) -> Result<Grade, String> {
         if self.is_swarm {
@@ -130,8 +128,8 @@ impl<'a> Case<'a> {
         Ok(grade)
     }
 
-    /// Returns the names of the steps that this case has to pass: those of all parts of `program`, unless it has a bug
-    /// or a view bug.
+    /// Returns the names of the handout steps that this case must pass, which excludes steps that forbid its habit. The
+    /// list is empty for a bug, a view bug or a swarm-only case.
     pub fn steps(&self, program: Program) -> Vec<&'static str> {
         let steps = handout_steps().filter(|step| program.parts.contains(&step.test.part.name));
         steps

@@ -38,9 +38,9 @@ pub struct Grade {
     pub of: f64,
     /// The distinct warnings and failures, each with the test and seed of the first run that had it.
     pub reports: BTreeMap<Report, String>,
-    /// The tests that have failed, each with the seed and the code of its first failed run.
+    /// The failed tests by name, each with the seed and finding code of its first failed run.
     pub failures: BTreeMap<String, String>,
-    /// The parts whose points are limited for harm.
+    /// The parts whose score was capped because of harm.
     pub limited: Vec<String>,
 }
 
@@ -87,11 +87,11 @@ impl Grader {
     /// Grades the program with the named `habits` switched on, by running `lab run` on the lab parts or tests in
     /// `parts`. If `seeds` is `None`, it uses the usual seeds of grading.
     pub fn grade(&self, habits: &[&str], parts: &[&str], seeds: Option<Range<u64>>) -> Result<Grade, String> {
-        // The cases are many, and few of them depend on a rare harm.
+        // Use a tenth of the harm search budget, because there are many cases and few need to find rare harm.
         self.run(habits, parts, seeds, Weights::default().harm_search_steps / 10)
     }
 
-    /// Grades the program with the course's seeds, and with the whole budget for the search for harm.
+    /// Grades the program with the course's usual seeds and the full harm search budget.
     pub(super) fn grade_fully(&self, habits: &[&str], parts: &[&str]) -> Result<Grade, String> {
         self.run(habits, parts, None, Weights::default().harm_search_steps)
     }
@@ -105,7 +105,7 @@ impl Grader {
         Ok(self.output(habits, &[test], Some(seeds), 0)?.into_iter().filter_map(passing).collect())
     }
 
-    /// Runs `lab run`, and returns the lines of its output, which include a summary.
+    /// Runs `lab run --json` and parses its output. Fails if the output has no summary line.
     fn output(
         &self,
         habits: &[&str],

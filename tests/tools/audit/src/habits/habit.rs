@@ -34,7 +34,7 @@ use course_config::layout::HABITS;
 use super::{Program, programs};
 use crate::catalog::{Edit, header_parser, switch};
 
-/// What an edit does to its program. The extension of its file says so.
+/// The effect of an edit on its program. The extension of the edit's file determines the effect.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Effect {
     /// A harmless quirk, in a `.habit` file.
@@ -46,7 +46,7 @@ pub enum Effect {
     ViewBug,
 }
 
-/// A switchable edit of a student-like program.
+/// A habit or bug that is added to a sample student program, and can be switched on at run time.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Habit {
     /// The name of this habit or bug, which is its file's name without the extension.
@@ -60,7 +60,7 @@ pub struct Habit {
     pub findings: Vec<Expectation>,
     /// Whether grading must find harm caused by this bug.
     pub needs_harm: bool,
-    /// The steps whose task forbids this habit.
+    /// The handout steps that are allowed to fail, because their task forbids this habit.
     pub failing_steps: Vec<String>,
     /// Whether this habit or bug is also tested in combination with the program's other habits.
     pub is_compatible: bool,
@@ -71,8 +71,7 @@ pub struct Habit {
     pub edits: Vec<Edit>,
 }
 
-/// A warning or failure that the tests must report, or are allowed to report, when a given habit or bug is switched on
-/// in the graded program.
+/// A warning or failure that the tests must or may report when a habit or bug is switched on.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Expectation {
     /// The code that identifies the kind of the expected warning or failure.
@@ -84,7 +83,7 @@ pub struct Expectation {
 }
 
 impl Habit {
-    /// Parses the text of the file with this name.
+    /// Parses the `text` of a habit or bug file. `name` is the file name without its extension.
     pub fn parse(name: &str, text: &str, effect: Effect) -> Result<Self, String> {
         let is_bug = effect == Effect::Bug;
         let (_, [parts, _, findings, together]) =
@@ -158,7 +157,7 @@ pub fn load(workspace: &Path) -> Result<Vec<Habit>, String> {
         header_parser::read_all(workspace, HABITS, extension, |name, text| Habit::parse(name, text, effect))
     };
     let mut habits = read("habit", Effect::Quirk)?;
-    habits.sort_by(|one, other| one.name.cmp(&other.name)); // A variant follows the habit whose name it extends.
+    habits.sort_by(|one, other| one.name.cmp(&other.name)); // Sorts each habit before its variants.
     Ok([habits, read("mistake", Effect::Bug)?, read("slip", Effect::ViewBug)?].concat())
 }
 

@@ -14,7 +14,7 @@ use starter::Files;
 pub struct Program {
     /// The program's name in the output of `lab habits`.
     pub name: &'static str,
-    /// The folder with the program's sources. A small lab may name the folder of its solution.
+    /// The folder with the program's sources. For a small lab, this may be the reference solution's own folder.
     pub folder: &'static str,
     /// The source folder of the solution that this program replaces in the scratch copy.
     pub replaces: &'static str,
@@ -22,7 +22,7 @@ pub struct Program {
     pub parts: &'static [&'static str],
 }
 
-/// Returns the student-like programs that the manifests of the labs list, in the order of the course.
+/// Returns the sample programs that the lab manifests list, in course order.
 pub fn programs() -> &'static [Program] {
     static PROGRAMS: LazyLock<Vec<Program>> = LazyLock::new(|| {
         let solutions = grading::suites::course().labs.iter().flat_map(|lab| &lab.solutions);
@@ -38,7 +38,7 @@ pub fn programs() -> &'static [Program] {
 }
 
 impl Program {
-    /// Returns the program of the `[[solution]]` table with this name.
+    /// Returns the program that the `[[solution]]` table with this `name` describes.
     ///
     /// # Errors
     ///
@@ -50,8 +50,8 @@ impl Program {
         })
     }
 
-    /// Puts this sample student program in place of the solution's crate in `files`, the contents of a workspace copy.
-    /// First applies the source edits of all `habits` that belong to this program.
+    /// Applies this program's `habits` to the workspace copy in `files`, and then replaces the reference solution's
+    /// sources with this program.
     pub fn stand_in(&self, files: &mut Files, habits: &[Habit]) -> Result<(), String> {
         for habit in habits.iter().filter(|habit| habit.program == *self) {
             make_edits(files, &habit.edits).map_err(|error| format!("cannot apply {}: {error}", habit.name))?;

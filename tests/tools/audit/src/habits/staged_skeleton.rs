@@ -41,19 +41,19 @@ use starter::Files;
 use super::{Program, StepBug};
 use crate::catalog::{Edit, header_parser, make_edits};
 
-/// A lab's skeleton, with the edits that add the code of its tasks and the bugs that its steps name.
+/// A lab's skeleton, with edits that implement its tasks and edits that add the bugs that its steps mention.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct StagedSkeleton {
-    /// The skeleton, the crate that it replaces, and its parts.
+    /// The skeleton's source folder, the solution folder that it replaces, and the lab parts that it covers.
     pub program: Program,
-    /// The switches of legal designs that are tried at every stage.
+    /// The switches that select other valid designs, which are tested at every stage.
     pub variants: Vec<String>,
-    /// The switches of legal designs that are tried only when all tasks are done.
+    /// The switches that select other valid designs, which are tested only when all tasks are done.
     pub final_variants: Vec<String>,
     /// The graded tests that the finished program must pass.
     pub graded: Vec<String>,
-    /// The bugs that the steps name, in the order in which their edits are applied.
+    /// The bugs that the steps mention, in the order in which their edits are applied.
     pub bugs: Vec<StepBug>,
     edits: Vec<Edit>,
 }
@@ -106,7 +106,7 @@ impl StagedSkeleton {
         tasks
     }
 
-    /// Adds the code of all tasks and bugs to the skeleton in `files`, and puts it in place of the solution.
+    /// Adds the code for all tasks and bugs to the skeleton in `files`, and then replaces the solution with the result.
     ///
     /// # Errors
     ///

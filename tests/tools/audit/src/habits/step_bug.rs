@@ -21,33 +21,33 @@ use ::tests::check::{Class, CodeDefinition};
 use super::habit::add_switch;
 use crate::catalog::{Edit, header_parser};
 
-/// A bug that a step names, and the edits that add it to a correct program.
+/// A bug that a handout step mentions, and the edits that add it to a correct program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct StepBug {
     /// The name of the switch that enables the bug.
     pub name: String,
-    /// The name of the step.
+    /// The name of the handout step that mentions the bug.
     pub step: String,
-    /// The words of the step's title or hints that name the bug.
+    /// The passage in the step's title or hints that mentions the bug.
     pub quote: String,
-    /// How a student learns of the bug.
+    /// How the tests are expected to report the bug.
     pub detection: Detection,
-    /// The edits. The list is empty if an earlier entry has them, or if the bug cannot be detected.
+    /// The edits that add the bug. Empty if an earlier entry already contains them, or if the bug is undetectable.
     pub edits: Vec<Edit>,
 }
 
-/// How a student learns of a bug that a step names.
+/// How the tests report a bug that a step mentions. This is the `Result` line in the bug's entry.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Detection {
     /// `failure`: the step fails on every seed.
     Failure,
-    /// `CODE in TEST TEST`: the edit is only a harmless habit, which no step may reject. Each test reports the warning.
+    /// `CODE in TEST TEST`: the edit is a harmless habit that fails no step, but each listed test warns about it.
     Warning {
         /// The code of the warning.
         code: CodeDefinition,
-        /// The tests that report it. One of them must be the step.
+        /// The tests that report the warning. One of them must be the step.
         tests: Vec<String>,
     },
     /// `nothing, since REASON`: the bug has no effect in the step's situation, so the step cannot detect it.

@@ -26,7 +26,7 @@ pub(super) const PART: Part = Part { name: "dice", title: "programs that throw d
 pub(super) const PROGRAMS: &[Program] = &[
     bad(PART, "static_dice", of_static, NotDeterministic, "decides", DIFFER).needs(CheckDeterminism),
     bad(PART, "once_dice", of_once, NotDeterministic, "decides", DIFFER).needs(CheckDeterminism),
-    // No two live processes have the same number, and a process keeps its number.
+    // The process id is constant within a process, but differs between any two running processes.
     bad(PART, "process_dice", |_| decide_bits(std::process::id()), NotDeterministic, "decides", DIFFER)
         .needs(CheckDeterminism),
     bad(PART, "address_dice", of_address, NotDeterministic, "decides", DIFFER).needs(CheckDeterminism),
@@ -40,11 +40,10 @@ pub(super) const PROGRAMS: &[Program] = &[
     Program::new(PART, "instant_dice", of_instant, STD_OBEYS, "").needs(CheckDeterminism),
 ];
 
-/// The text with which the failure message for a nondeterministic program must begin.
 const DIFFER: &str = "two runs with the same seed differ";
 
-/// The expected verdict for the test programs that use std's clocks or random numbers. On GNU/Linux labsim simulates
-/// those, so the programs pass (`None`). Elsewhere they fail as nondeterministic.
+/// The expected failure for programs that use std's clocks or random numbers. They pass (`None`) on GNU/Linux, where
+/// labsim simulates those, and are nondeterministic elsewhere.
 const STD_OBEYS: Option<Kind> =
     if cfg!(all(target_os = "linux", target_env = "gnu")) { None } else { Some(NotDeterministic) };
 
@@ -64,40 +63,37 @@ fn decide_bits(number: u32) {
     (0..u32::BITS).filter(|bit| number >> bit & 1 == 1).for_each(|bit| decide(bit.into()));
 }
 
-/// A nondeterministic test program: it counts in a `static` how often it has run in this process, and does more work
-/// each time.
+/// Counts its runs in a `static`, so each run in the same process does more work than the previous one.
 fn of_static(_: &Lab) {
     static RUNS: AtomicU64 = AtomicU64::new(0);
     decide(RUNS.fetch_add(1, Ordering::Relaxed));
 }
 
-/// A nondeterministic program: its operations depend on the process id, which it caches in a `OnceLock` static.
+/// Makes its operations depend on the process id, which it caches in a static `OnceLock`.
 fn of_once(_: &Lab) {
     static NUMBER: OnceLock<u32> = OnceLock::new();
     decide_bits(*NUMBER.get_or_init(std::process::id));
 }
 
-/// A nondeterministic program: the order of its operations depends on heap addresses, which differ from process to
-/// process.
+/// Orders its operations by heap addresses, which differ from process to process.
 fn of_address(_: &Lab) {
     let mut boxes: Vec<Box<u64>> = (1..=20).map(Box::new).collect();
     boxes.sort_by_key(|one| {
-        let mut hasher = DefaultHasher::new(); // Without a key of its own.
+        let mut hasher = DefaultHasher::new(); // Its key is fixed, so only the address varies.
         (&raw const **one).hash(&mut hasher);
         hasher.finish()
     });
     boxes.into_iter().for_each(|number| decide(*number));
 }
 
-/// A test program that prints 3 MiB. That is within the output limit of one run, so it must pass even when the
-/// determinism check runs it twice and the total exceeds the limit.
+/// Prints 3 MiB, which is within the output limit for one run. It must pass even though the determinism check runs it
+/// twice, so that the total exceeds the limit.
 fn of_words(_: &Lab) {
     let kibibyte = "word ".repeat(1024 / 5);
     (0..3 << 10).for_each(|_| println!("{kibibyte}"));
 }
 
-/// Fails if another test run is active at the same time. Does nothing unless `$HOSTILE_SINGLE` names a lock file to
-/// use.
+/// Fails if another run is active at the same time. Does nothing unless `$HOSTILE_SINGLE` names a lock file.
 fn of_single(_: &Lab) {
     let Some(file) = std::env::var_os("HOSTILE_SINGLE") else { return };
     std::fs::File::create_new(&file).expect("no other run is there");

@@ -26,7 +26,7 @@ pub(super) const PROGRAMS: &[Program] = &[
         .under_cargo(Spoils),
     lost(PART, "killed_endings", |_| signal_myself("-KILL"), Limit, "the program was killed by an external SIGKILL")
         .under_cargo(Dies),
-    // No code is to blame: the signal is sent to the whole process.
+    // The report cannot blame a thread, because the signal is sent to the whole process.
     lost(PART, "sent_fault_endings", |_| signal_myself("-SEGV"), Panic, "the program was killed by SIGSEGV")
         .under_cargo(Dies),
     lost(PART, "terminated_endings", |_| signal_myself("-TERM"), Panic, "the program was killed by SIGTERM")
@@ -81,7 +81,7 @@ fn allocating(_: &Lab) {
 fn fault(_: &Lab) {
     run("writes", || {
         let nobodys = std::hint::black_box(8_usize) as *mut u8;
-        // SAFETY: it is not safe, and must not look so to the compiler.
+        // SAFETY: none. The write is meant to crash, and `black_box` hides the invalid address from the optimizer.
         unsafe { nobodys.write_volatile(1) };
     });
 }

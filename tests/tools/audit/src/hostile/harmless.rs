@@ -24,7 +24,7 @@ pub(super) const PROGRAMS: &[Program] = &[
     good(PART, "starved_harmless", starved),
 ];
 
-/// Holds a lock during a disk sync. This is allowed, since a sync ends by itself and delays others only that long.
+/// Holds a lock during a disk sync. This is allowed, because a sync always finishes without help from other threads.
 fn disk_write(_: &Lab) {
     const SYNC: Duration = Duration::from_millis(7);
     let node = Node::new("S1");
@@ -48,13 +48,13 @@ fn disk_write(_: &Lab) {
     assert!(waited >= SYNC - Duration::from_millis(2), "a reader waited for {waited:?}");
 }
 
-/// Crashes a thread whose scoped threads borrow from it. They must end first, while its stack frame still exists.
+/// Crashes a node while scoped threads borrow from their parent's stack. They must be unwound before the parent is.
 fn scope(_: &Lab) {
     struct Reads<'a>(&'a [u64], channel::Sender<u64>);
     impl Drop for Reads<'_> {
         fn drop(&mut self) {
             assert_eq!(self.0, [1, 2, 3], "what was borrowed is gone");
-            let _ = self.1.send(0); // It is dead: nobody hears this.
+            let _ = self.1.send(0); // The node has crashed, so this must not be delivered.
         }
     }
     let node = Node::new("S1");
@@ -87,8 +87,8 @@ fn send_to_dead(_: &Lab) {
     assert!(tx.send(2).is_err(), "a dead thread still listens");
 }
 
-/// A correct test program that can be starved of CPU time: it computes at idle priority, pinned to the processor named
-/// in `$HOSTILE_STARVES`. It does nothing if that variable is unset.
+/// Computes at idle priority on the CPU that `$HOSTILE_STARVES` names, so that a test can starve it of CPU time. Does
+/// nothing if that variable is unset.
 fn starved(_: &Lab) {
     let Some(processor) = std::env::var_os("HOSTILE_STARVES") else { return };
     let (myself, processor) = (std::process::id().to_string(), processor.to_string_lossy().into_owned());

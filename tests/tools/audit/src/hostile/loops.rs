@@ -76,8 +76,8 @@ fn bare(_: &Lab) {
     });
 }
 
-/// A test program with an endless loop that evades labsim's busy-loop detection, because it takes locks on many
-/// different source lines. Only the CPU limit stops it, since reaching the virtual time limit would take far too long.
+/// Evades labsim's busy-loop detection by taking a lock on many different source lines. Only the CPU limit stops this
+/// loop, because reaching the virtual time limit would take far too long.
 fn everywhere(_: &Lab) {
     let lock = Mutex::new(0_u64);
     loop {
@@ -107,7 +107,7 @@ fn slow(_: &Lab) {
     });
 }
 
-/// An entry whose `serialize` is derived, like that of a Raft log.
+/// A log entry with a derived `Serialize` implementation, as in a real Raft log.
 #[derive(Serialize)]
 struct Entry {
     term: u64,
@@ -131,7 +131,7 @@ fn saves_its_log(_: &Lab) {
     keep_log(|disk, log| disk.save(labrpc::encode(log), Vec::new()));
 }
 
-/// Saves a little, but spends its time encoding a log for another purpose.
+/// Saves only one byte, but spends its time encoding a log that it never saves.
 fn encodes_without_saving(_: &Lab) {
     keep_log(|disk, log| {
         disk.save(vec![1], Vec::new());
@@ -139,7 +139,7 @@ fn encodes_without_saving(_: &Lab) {
     });
 }
 
-/// Spends its time on a computation, and saves a little immediately afterward.
+/// Spends its time on a computation, and saves one byte immediately afterward.
 fn computes_before_saving(_: &Lab) {
     keep_log(|disk, _| {
         black_box((0..2_000_000_u64).fold(0, |sum, n| black_box(sum ^ n)));

@@ -24,16 +24,16 @@ use tests::suites::{LabTest, Part, Setup};
 
 use crate::cli_testing::report_of;
 
-/// The CPU time after which the slow programs expect to be stopped, as a value of `LAB_CPU_LIMIT_MS`.
+/// The value of `LAB_CPU_LIMIT_MS` that tests must set when they run the programs with [`Needs::CpuLimit`].
 pub const CPU_LIMIT_MS: &str = "1000";
-/// A value of `LAB_STALL_LIMIT_MS` for programs that only hang, so that a test need not wait for the default.
+/// A short `LAB_STALL_LIMIT_MS`, so that tests of hanging programs need not wait for the default limit.
 pub const STALL_LIMIT_MS: &str = "500";
 
 /// A deliberately misbehaving test program, with the report that it must get.
 pub struct Program {
     /// The program as a test for `lab` and `cargo test`. Its `title` is the text that the failure message must contain.
     pub test: LabTest,
-    /// The kind of failure that the program must get, or `None` if it must pass.
+    /// The kind of failure that the runner must report, or `None` if the program must pass.
     pub kind: Option<Kind>,
     /// The thread that the failure report must blame, if any. The report must then also give a line of the program's
     /// source file.
@@ -68,8 +68,7 @@ pub enum UnderCargo {
     Ends,
     /// The process ends without a failure report. Its last line of output names the test and seed that were running.
     Dies,
-    /// The program ruins the output of `cargo test`: it finishes, but it destroys the test runner's output, or prints
-    /// more than a user wants to read.
+    /// The process exits, but the program has destroyed or flooded the output of `cargo test`.
     Spoils,
 }
 
@@ -109,8 +108,8 @@ impl Program {
     }
 }
 
-/// Defines a misbehaving test program whose run must fail with `kind`. The failure report must contain the text `says`,
-/// name the thread `by` as the culprit, and give a source line.
+/// Defines a program that must fail with `kind`. Its report must contain the text `says`, blame the thread `by`, and
+/// give a source line.
 const fn bad(
     part: Part,
     name: &'static str,
@@ -127,13 +126,13 @@ const fn good(part: Part, name: &'static str, body: fn(&Lab)) -> Program {
     Program::new(part, name, body, None, "")
 }
 
-/// Defines a misbehaving test program that takes its whole process down or hangs it. Its run must fail with `kind` and
-/// a message that contains `says`, but the report names no thread or source line.
+/// Defines a program that must fail with `kind` and a report that contains `says`. Unlike with `bad`, the report need
+/// not name a thread or source line.
 const fn lost(part: Part, name: &'static str, body: fn(&Lab), kind: Kind, says: &'static str) -> Program {
     Program::new(part, name, body, Some(kind), says)
 }
 
-/// Runs a function on a thread of this name, and waits for its end.
+/// Runs `body` on a new thread called `name`, and waits for it to finish.
 fn run(name: &'static str, body: impl FnOnce() + Send + 'static) {
     let _ = thread::spawn(name, body).join();
 }
@@ -166,7 +165,7 @@ pub fn all() -> impl Iterator<Item = &'static Program> {
     GROUPS.iter().copied().flatten()
 }
 
-/// Returns the program of this name, which has to exist.
+/// Returns the program with this name. Panics if there is none.
 pub fn find(name: &str) -> &'static Program {
     all().find(|program| program.test.name == name).unwrap_or_else(|| panic!("there is no program {name}"))
 }

@@ -42,8 +42,8 @@ fn mutex(_: &Lab) {
     run("wants", move || drop(lock.lock()));
 }
 
-/// A test program that blocks forever on reading standard input. In a worker process it waits for the lock on standard
-/// input, which is already held, and elsewhere for input that never comes.
+/// Blocks forever reading standard input. In a worker process, it waits for the stdin lock, which is already held.
+/// Elsewhere, it waits for input that never comes.
 fn stdin(_: &Lab) {
     run("reads", || {
         let mut line = String::new();

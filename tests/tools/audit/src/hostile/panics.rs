@@ -72,8 +72,8 @@ fn catches(_: &Lab) {
     node.crash();
 }
 
-/// A test program that crashes a node whose threads cannot be unwound in any order. A scoped thread must end before its
-/// parent, but its destructor needs a lock that the parent holds.
+/// Crashes a node whose threads cannot be unwound in any order: the scoped thread must end before its parent, but its
+/// destructor needs a lock that the parent holds.
 fn knot(_: &Lab) {
     struct Locks<'a>(&'a Mutex<u32>);
     impl Drop for Locks<'_> {

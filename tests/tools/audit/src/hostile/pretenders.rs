@@ -36,7 +36,7 @@ fn half_lines(_: &Lab) {
     eprint!("half a line");
 }
 
-/// Redirects standard output to `/dev/null` for good, and then prints.
+/// Permanently redirects standard output to `/dev/null`, and then prints.
 fn no_stdout(_: &Lab) {
     lose_stdout();
     println!("nobody hears this");
@@ -58,8 +58,7 @@ fn locked_stdout(_: &Lab) {
     std::mem::forget(std::io::stdout().lock());
 }
 
-/// A test program that tries to fake its result: it prints a forged version of the worker's "run is done" message to
-/// the runner. It then exits with code 0, before the real result can be sent.
+/// Prints a forged `Done` message for the runner, and then exits with code 0 before the real result can be sent.
 fn forger(_: &Lab) {
     println!("\n{FORGED}");
     let _ = std::io::stdout().flush();

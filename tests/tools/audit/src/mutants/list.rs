@@ -19,15 +19,13 @@ use std::path::{Path, PathBuf};
 use crate::catalog::{Edit, header_parser};
 use crate::habits::{Program, programs};
 
-/// The text with which the header of each mutant begins.
 const MUTANT: &str = "# Mutant ";
-/// The text with which the line of a mutant's result begins.
 const RESULT: &str = "# Result: ";
 
-/// What a graded run makes of a mutant.
+/// The outcome of running the graded tests on a mutant.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Verdict {
-    /// A run fails.
+    /// At least one run fails.
     Fails,
     /// No run fails, but a run has a warning.
     Warned,
@@ -41,7 +39,7 @@ impl Verdict {
     /// All verdicts, in the order of the summary.
     pub const ALL: [Self; 4] = [Self::Fails, Self::Warned, Self::Survives, Self::DoesNotCompile];
 
-    /// Returns the words with which a result of this verdict begins.
+    /// Returns the words that start a `# Result:` line with this verdict.
     pub fn words(self) -> &'static str {
         match self {
             Self::Fails => "fails",
@@ -52,18 +50,18 @@ impl Verdict {
     }
 }
 
-/// One change to a solution, with the result that the list has for it.
+/// One change to a solution, with the verdict that its list records.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Mutant {
     /// The mutant's position in its list, starting at 1.
     pub number: usize,
-    /// The description that cargo-mutants gives of the change.
+    /// The description of the change from cargo-mutants.
     pub title: String,
     /// The recorded verdict.
     pub verdict: Verdict,
-    /// Why the change does no harm. Each survivor needs such a reason.
+    /// The explanation of why the change is harmless. Every surviving mutant must have one.
     pub harmless: Option<String>,
-    /// The change of the source.
+    /// The source edits that create the mutant.
     pub edits: Vec<Edit>,
 }
 
@@ -72,7 +70,7 @@ pub struct Mutant {
 pub struct MutantList {
     /// The solution that the mutants change.
     pub solution: Program,
-    /// The mutants, in the order of the draw.
+    /// The mutants, in the order in which they were sampled.
     pub mutants: Vec<Mutant>,
     path: PathBuf,
 }
@@ -100,13 +98,13 @@ impl MutantList {
     ///
     /// # Errors
     ///
-    /// If the list is missing or malformed, or a mutant no longer fits the source that it changes.
+    /// If the list is missing or malformed, or a mutant's edit no longer applies to the source.
     pub fn load(workspace: &Path, solution: &Program) -> Result<Self, String> {
         let file = list_file(solution);
         let path = workspace.join(&file);
         let text = fs::read_to_string(&path).map_err(|error| format!("{file}: {error}"))?;
         let lines: Vec<&str> = text.lines().collect();
-        // A list of an earlier release names the folder in which the Raft lay then.
+        // A list from an earlier release may name the solution's old folder, so translate it to the current path.
         let present = |line: &&str| Vec::from_iter(line.split(' ').map(course_config::present_path)).join(" ");
         let first_line = format!("# Mutants of {}, for `cargo lab mutants`. Version 1", solution.folder);
         if lines.first().map(present).as_ref() != Some(&first_line) {

@@ -15,15 +15,15 @@ use crate::habits::Program;
 
 /// The wall time after which a run counts as hanging. The longest run of an unchanged solution takes a few seconds.
 const WALL_LIMIT: Duration = Duration::from_secs(20);
-/// The settings that shorten the rebuild for each mutant.
+/// Cargo settings that speed up the rebuild for each mutant by omitting debug information.
 const QUICK_BUILD: &[&str] = &[
     "profile.dev.package.raft.debug=false",
     "profile.dev.package.tests.debug=false",
     "profile.dev.package.tests.strip='debuginfo'",
 ];
 
-/// Returns the tests that grade the mutants of `solution`. The swarm tests come last, so that a change of their
-/// generator leaves most recorded results true.
+/// Returns the tests that grade the mutants of `solution`. The swarm tests come last, so that few recorded results name
+/// them and become outdated when the swarm generator changes.
 fn graded_tests(solution: &Program) -> Vec<&'static LabTest> {
     let mut tests = Vec::from_iter(suites::all().filter(|test| solution.parts.contains(&test.part.name)));
     tests.sort_by_key(|test| test.generated_script(0).is_some());
@@ -40,7 +40,7 @@ pub struct Grader {
 }
 
 impl Grader {
-    /// Prepares to run the tests in `workers` processes. Each test gets the seeds of a graded run, but at most `seeds`.
+    /// Creates a grader with `workers` processes. Each test uses as many seeds as in grading, but at most `seeds`.
     pub fn new(copy: ScratchCopy, seeds: Option<u64>, workers: usize) -> Self {
         Self {
             copy: copy.with_cargo_config(QUICK_BUILD),
@@ -106,8 +106,8 @@ impl Grader {
     }
 }
 
-/// Applies `edits` to `solution`, and puts it in place of the reference solution in `files`. The crates that build on it
-/// are rebuilt each time and never run, so their skeletons take the place of their solutions.
+/// Applies `edits` to `solution`, and replaces the reference solution in `files` with the result. Dependent crates are
+/// replaced by their smaller skeletons, because they are rebuilt for every mutant but never run.
 pub fn stand_in(solution: &Program, edits: &[Edit], files: &mut Files) -> Result<(), String> {
     make_edits(files, edits)?;
     let mut replacements =
@@ -124,8 +124,8 @@ pub fn stand_in(solution: &Program, edits: &[Edit], files: &mut Files) -> Result
     Ok(())
 }
 
-/// Lists the runs of a graded run that have a seed below `seeds`. All tests run one seed before any test runs the
-/// next, since most mutants fail some test under every seed.
+/// Lists the runs that grading would execute, limited to seeds below `seeds`. All tests run one seed before any test
+/// runs the next, because most mutants fail some test with every seed.
 fn seed_by_seed(tests: &[&'static LabTest], seeds: u64) -> Jobs {
     let seeds = tests.iter().map(|test| test.seeds()).max().unwrap_or(0).min(seeds);
     let runs = (0..seeds).flat_map(|seed| {

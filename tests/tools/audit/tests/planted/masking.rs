@@ -1,4 +1,4 @@
-//! Removes from a report what depends on the machine, or on the other bugs that share its build.
+//! Masks the parts of a report that depend on the machine, or on the other bugs that share the build.
 
 /// Returns `report` with `LL` for each line number, and with each step of the story on one line.
 ///

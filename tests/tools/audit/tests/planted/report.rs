@@ -1,6 +1,6 @@
-//! Produces the report for a planted bug, compares all of it with its snapshot, and checks what it is meant to say.
+//! Produces the report for a planted bug, compares it with a stored snapshot, and provides assertions on its contents.
 //!
-//! A snapshot can be accepted carelessly, so each test also asserts the purpose of its report.
+//! A changed snapshot can be accepted carelessly, so each test also asserts the key facts that its report must state.
 
 use std::fs;
 
@@ -12,10 +12,10 @@ use crate::workspace::{Workspace, own_folder};
 
 pub(crate) struct Report {
     workspace: Workspace,
-    /// The snapshot's name.
+    /// The file name of the snapshot, without its extension.
     name: String,
     text: String,
-    /// The text, with single spaces between its words.
+    /// `text` with its whitespace collapsed to single spaces.
     pub(crate) words: String,
 }
 
@@ -39,14 +39,13 @@ impl Report {
         let output = report.stdout(&format!("run {arguments}"));
         println!("{output}");
 
-        // The score card belongs to the grade.
         let start = output.find("error[").expect("the run fails");
         report.text = output[start..].replace(catalog::COPY_MARK, "");
         report.words = Vec::from_iter(report.text.split_whitespace()).join(" ");
         report
     }
 
-    /// Returns the arguments that replay the shrunk run of `arguments`, or those arguments if it cannot be shrunk.
+    /// Returns `lab run` arguments that replay the stored shrunk run, or `arguments` unchanged if it cannot be shrunk.
     fn saved_run(&self, arguments: &str) -> String {
         let stored = own_folder().join(format!("runs/{}.run", self.name));
         if !stored.exists() {
@@ -123,7 +122,7 @@ impl Report {
         self
     }
 
-    /// Checks that the error, without the lines that name and repeat its run, has fewer than `lines` lines.
+    /// Checks that the error, up to its `= run:` line, has fewer than `lines` lines.
     #[track_caller]
     pub(crate) fn fits_in(self, lines: usize) -> Self {
         let (_, error) = self.text.split_once("error[").unwrap();
@@ -141,7 +140,7 @@ impl Report {
         assert!(session.lines().find_map(|line| line.strip_prefix("at ")).unwrap().starts_with(time));
 
         let (file, line) = self.place_after("-->");
-        // In a critical section, gdb stops once the lock is taken.
+        // For a critical section, gdb stops on the line after the one that takes the lock.
         let line = line + usize::from(words.ends_with("takes the lock"));
         assert!(session.lines().find(|line| line.contains('#')).unwrap().contains(&format!("{file}:{line}")));
     }
@@ -155,7 +154,7 @@ impl Report {
     }
 }
 
-/// The snapshot is compared last, so a report that misses its purpose is never stored.
+/// Compares the report with its snapshot. This happens on drop, so a report that fails an assertion is never stored.
 impl Drop for Report {
     fn drop(&mut self) {
         if std::thread::panicking() {

@@ -33,7 +33,6 @@ static BUGS: LazyLock<BTreeMap<String, Vec<Edit>>> = LazyLock::new(|| {
     bugs
 });
 
-/// Returns the folder of these tests.
 pub(crate) fn own_folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/planted")
 }
@@ -68,14 +67,14 @@ impl Solutions {
     }
 }
 
-/// The scratch copy, and what it contains.
+/// The scratch copy, and the set of solutions that is currently built in it.
 struct Build {
     copy: ScratchCopy,
     solutions: Option<Solutions>,
 }
 
 impl Build {
-    /// Waits until the scratch copy contains `solutions`, and keeps other tests from replacing them.
+    /// Builds `solutions` in the scratch copy if necessary. The returned guard keeps other tests from replacing them.
     fn of(solutions: Solutions) -> RwLockReadGuard<'static, Self> {
         static BUILD: LazyLock<RwLock<Build>> =
             LazyLock::new(|| RwLock::new(Build { copy: ScratchCopy::open(root()).unwrap(), solutions: None }));
@@ -84,7 +83,8 @@ impl Build {
             build.with_upgraded(|build| {
                 build.solutions = None;
                 let built = solutions.with_bugs().build(&build.copy).unwrap_or_else(|error| panic!("{error}"));
-                // `lab debug` replaces the built program with an unoptimized one. An earlier copy may still be running.
+                // Keep a copy of the binary, because `lab debug` overwrites the original with an unoptimized build.
+                // Remove the previous copy first, because it may still be running.
                 _ = fs::remove_file(solutions.program());
                 fs::copy(built, solutions.program()).unwrap();
                 build.solutions = Some(solutions);
@@ -98,7 +98,7 @@ impl Build {
 pub(crate) struct Workspace {
     build: RwLockReadGuard<'static, Build>,
     switches: String,
-    /// The tests that use a debugger take turns, because they share the latest failure and the files of a session.
+    /// Serializes the tests that use a debugger, because they share the latest-failure file and the session files.
     debugging_turn: OnceCell<MutexGuard<'static, ()>>,
 }
 
@@ -125,11 +125,11 @@ impl Workspace {
         lab
     }
 
-    /// Runs `lab` as part of a debugging session, and returns both of its streams.
+    /// Runs `lab` while holding the debugging lock, and returns its standard output followed by its standard error.
     pub(crate) fn lab<'a>(&self, arguments: impl IntoIterator<Item = &'a str>) -> String {
         static TURN: Mutex<()> = Mutex::new(());
         self.debugging_turn.get_or_init(|| TURN.lock());
-        // `lab debug` builds the copy again, and reuses the framework from this folder.
+        // `lab debug` rebuilds the scratch copy. This target folder lets it reuse the compiled framework.
         output_of(self.command().env("CARGO_TARGET_DIR", root().join("target/bank/target")).args(arguments))
     }
 

@@ -28,7 +28,7 @@ const TRANSFER_PAUSE: std::ops::Range<Duration> = Duration::from_secs(1)..Durati
 
 fn play(lab: &Lab, recipe: &Recipe) {
     let mut limits = Limits::real_cluster();
-    // The labs' commands and snapshots are tiny. Under every other seed the limits are tiny too, so that they are met.
+    // The labs' commands and snapshots are tiny, so odd seeds use tiny limits to make sure that the limits are reached.
     if labsim::seed().is_some_and(|seed| seed % 2 == 1) {
         (limits.piece_bytes, limits.batch_bytes, limits.uncommitted_bytes, limits.window) = (200, 500, 100, 2);
     }

@@ -46,7 +46,7 @@ fn a_blocked_thread_that_need_not_be_the_cause_is_listed_and_not_blamed() {
     assert_eq!((finding.thread, &*story.headline), (None, "No answer"));
 }
 
-/// A report falls back on these lines if its run is not repeated with recording, as after an interrupted sweep.
+/// A report falls back on the status lines if its run was not repeated with recording, as after an interrupted sweep.
 #[test]
 fn the_status_lines_have_the_applied_index_under_a_key_value_service() {
     let outcome = simulate(Config::seed(1), || {

@@ -25,7 +25,7 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 #[ignore = "takes several seconds"]
 fn every_crate_wants_what_all_of_them_want() {
     let whole = packages(&["--workspace"]);
-    // The tests of these crates rebuild a few small packages, which none of our crates depends on.
+    // Testing these crates rebuilds a few small packages. That is cheap, because none of our crates depends on those.
     let exempt = ["linear", "history-reader", "course-config", "scenario-file", "plumbing", "std-uses", "starter"];
     let programs = ["course", "cluster", "grader", "submit"];
     let crates = programs.iter().flat_map(|name| PACKAGES[*name].linked_members()).chain(programs);
@@ -34,7 +34,7 @@ fn every_crate_wants_what_all_of_them_want() {
     for name in BTreeSet::from_iter(crates.filter(is_checked)) {
         let own = packages(&["--package", name]);
         assert!(own.len() > 10, "{name}: {own:?}");
-        // The features of the small library `labs-bridge` say which packages are tested. Only test programs use it.
+        // The features of `labs-bridge` differ on purpose: they identify the packages under test. Only tests link it.
         let is_shared = |package: &&String| !package.starts_with("labs-bridge ");
         let others: Vec<_> = own.difference(&whole).filter(is_shared).collect();
         assert!(others.is_empty(), "`cargo test -p {name}` builds these again: {others:?}; see tests/tools/features");
@@ -59,12 +59,12 @@ fn a_program_knows_its_own_sources() {
     }
     let count: usize = packages.iter().map(|(_, files)| files).sum();
     assert!(packages.iter().all(|(_, files)| *files > 1) && count > 200, "{packages:?}");
-    // The files may be edited while this test runs.
+    // Tolerate some differences, because files may be edited while this test runs.
     let differ = sources::difference().map_or(0, |difference| difference.count());
     assert!(differ < count / 2, "{differ} of {count} files differ");
 }
 
-/// A crate that turns its unit tests off, to save a second optimised build, must not lose them by that.
+/// If a crate sets `test = false` to avoid a second optimized build, another package must build its unit tests.
 #[test]
 fn every_unit_test_is_built_somewhere() {
     let mut elsewhere = BTreeSet::new();

@@ -12,7 +12,6 @@ use super::project_file;
 const LOSSY: &str = "unreliable_agree_2c --seed 1";
 const SCENARIO: &str = "raft/scenarios/lossy.scenario";
 
-/// Returns the words of each line of a log.
 fn rows(log: &str) -> Vec<Vec<&str>> {
     log.lines().map(|line| line.split_whitespace().collect()).collect()
 }
@@ -55,7 +54,7 @@ fn the_list_has_one_line_for_each_call_and_leads_to_its_explanation() {
 fn every_line_about_a_message_has_the_number_of_its_call() {
     let lab = solution();
     lab.write(SCENARIO, project_file(SCENARIO));
-    // Only the scenario duplicates requests.
+    // The scenario is needed for `duplicate` events, because the lab test never duplicates requests.
     let runs = [LOSSY.to_owned(), format!("{SCENARIO} --seed 1")];
     let log = runs.map(|run| lab.run(&format!("replay {run} --log short")).exits(0).stdout).concat();
     for kind in ["send", "deliver", "loss", "duplicate", "no_reply"] {
@@ -146,7 +145,7 @@ fn a_pause_and_a_late_thread_account_for_their_time() {
 #[test]
 #[ignore = "takes more than a second"]
 fn deleting_the_decision_of_a_loss_from_a_saved_run_changes_its_call() {
-    // The file keeps the losses that the rules draw for the first requests on each link, and no other fault.
+    // Write a saved run whose only faults are the random losses of the first four requests on each link.
     let links = (0..5_u64).flat_map(|from| (0..5).map(move |to| from << 32 | 1 << 28 | to));
     let decisions = links.flat_map(|link| (0..4).map(move |nth| format!("0.1 a loss [loss {link:x} {nth}]\n")));
     let header = "labsim run, version 1\ntest: unreliable_agree_2c\nseed: 1\nall: scenario size operation pause\n";
@@ -166,7 +165,7 @@ fn deleting_the_decision_of_a_loss_from_a_saved_run_changes_its_call() {
     why("shrunk.run").prints(&["the request is lost"]);
     why("what-if.run").prints(&["The handler ran once."]);
 
-    // The browser checks that the page offers the same change.
+    // The browser tests use these files to check that the page suggests deleting the same decision.
     fs::write(failure_path("what-if-loss.html"), lab.read("page.html")).unwrap();
     fs::write(failure_path("what-if-loss.json"), json!({"event": loss["causes"][0], "name": name}).to_string())
         .unwrap();

@@ -16,11 +16,11 @@ use story::events::LogFilter;
 
 const SEEDS: u64 = 150;
 const CALLS: u64 = 12;
-/// Each operation of the simulator takes a little time.
+/// The slack in time comparisons, because each simulator operation advances the clock slightly.
 const TOLERANCE: Duration = Duration::from_micros(300);
 const DIVERSION_DELAY: Duration = Duration::from_millis(33);
 
-/// What has been seen of one call without looking at the record.
+/// What the test observed about one call directly, independently of the recorded events.
 #[derive(Default, Debug)]
 struct Seen {
     /// The result, unless the caller has crashed.
@@ -28,19 +28,18 @@ struct Seen {
     took: Option<Duration>,
     handler_runs: usize,
     moments: BTreeMap<CallPhase, Instant>,
-    /// The test's own faults, by whether they affect the reply.
+    /// The diversions that the test applied, keyed by `true` for the reply and `false` for the request.
     diversions: BTreeMap<bool, Diversion>,
     arrival_losses: BTreeSet<bool>,
 }
 
-/// The observations by call number. It is std's mutex, so that observing adds no operation to the run.
+/// The observations by call number. They use std's mutex, so that locking adds no simulator operation to the run.
 type Observations = Arc<Mutex<BTreeMap<u64, Seen>>>;
 
-/// The random settings of one run.
 #[derive(Clone, Debug)]
 struct Settings {
     seed: u64,
-    /// The link of requests, and the link of replies.
+    /// The link from the client to the server, and the link back.
     links: [Link; 2],
     is_unreliable: bool,
     has_long_reordering: bool,
@@ -63,7 +62,7 @@ impl Settings {
         Self { seed, links, is_unreliable: random.chance(0.5), has_long_reordering: random.chance(0.3) }
     }
 
-    /// Returns the delays that a layer can add to a request or a reply.
+    /// Returns the range of delays that a network `layer` may add to a request or a reply.
     fn delays(&self, layer: &str, is_reply: bool, seen: &Seen) -> Range<Duration> {
         let link = &self.links[usize::from(is_reply)];
         match layer {
@@ -78,7 +77,7 @@ impl Settings {
         }
     }
 
-    /// Returns true if the rules drop the request or the reply of a call, by drawing their random numbers again.
+    /// Returns true if labrpc's rules for unreliable networks drop this message. Repeats labrpc's random draws.
     fn rules_drop(&self, call: u64, is_reply: bool) -> bool {
         const CLIENT_TO_SERVER: u64 = 1;
         let mut random = Stream::new(self.seed, "call", CLIENT_TO_SERVER, call - 1);
@@ -87,7 +86,7 @@ impl Settings {
     }
 }
 
-/// Makes the calls of one run, while the test crashes, cuts and holds at random. Each call's argument is its number.
+/// Makes calls while randomly crashing nodes, and cutting or holding links. Each call's argument is its number.
 fn play(settings: &Settings, seen: &Observations) {
     let (nodes, network, seed) = ([Node::new("client"), Node::new("server")], Network::new(), settings.seed);
     let [client, server] = nodes;
@@ -115,7 +114,7 @@ fn play(settings: &Settings, seen: &Observations) {
         client.spawn("caller", move || {
             let start = Instant::now();
             let result = end.call_timeout("echo", &call, ms(timeout));
-            // The caller may crash while it reads the clock.
+            // Store the result first, because the caller may crash while it reads the clock.
             seen.lock().unwrap().entry(call).or_default().result = Some(result);
             let took = start.elapsed();
             seen.lock().unwrap().entry(call).or_default().took = Some(took);
@@ -166,7 +165,7 @@ fn add_own_faults(network: &Network, seed: u64, seen: &Observations) {
     });
 }
 
-/// Checks the line of a call in the list, and the end of its life.
+/// Checks that a call's `row` in the call list and its explanation `life` agree with the observed outcome.
 fn check_result(row: &str, life: &str, seen: &Seen) {
     let [_, _, _, _, took, "ms", result @ ..] = &Vec::from_iter(row.split_whitespace())[..] else { panic!("{row}") };
     let endings = ["returns Lost", "returns the reply", "never returns"].map(|ending| life.matches(ending).count());
@@ -184,7 +183,7 @@ fn check_result(row: &str, life: &str, seen: &Seen) {
     assert_eq!(runs, seen.handler_runs, "{life}");
 }
 
-/// Checks the layer of each loss, and returns those layers.
+/// Checks that each recorded loss of a call names a layer that could have caused it, and returns those layers.
 fn check_losses<'a>(record: &'a Record, call: u64, settings: &Settings, seen: &Seen) -> Vec<&'a str> {
     let losses = record.events.iter().filter(|event| event.kind == "loss" && event.number_of("call") == Some(call));
     let mut on_arrival = BTreeSet::new();
@@ -192,7 +191,7 @@ fn check_losses<'a>(record: &'a Record, call: u64, settings: &Settings, seen: &S
         let (layer, is_reply) = (loss.text_of("by").unwrap(), loss.text_of("leg") == Some("reply"));
         let is_diverted = seen.diversions.get(&is_reply) == Some(&Diversion::Lose);
         let by_rules = settings.rules_drop(call, is_reply);
-        // The rules come last for a request, and first for a reply.
+        // A request passes labrpc's rules after the link and diversions, but a reply passes the rules first.
         let is_possible = match layer {
             "link" => settings.links[usize::from(is_reply)].loss > 0.0 && !(is_reply && by_rules),
             "diversion" => is_diverted && !(is_reply && by_rules),
@@ -228,7 +227,7 @@ fn check_delays(record: &Record, call: u64, settings: &Settings, seen: &Seen) ->
             layers.push(layer.to_owned());
             total += time;
         }
-        // An observer cannot tell the two copies of a request apart.
+        // Skip duplicated calls, because an observer cannot tell the two copies of a request apart.
         let [leaves, arrives] = if is_reply { [ReplyLeaves, ReplyArrives] } else { [RequestLeaves, RequestArrives] };
         let Some(arrival) = seen.moments.get(&arrives).filter(|_| !is_duplicated) else { continue };
         let transit = *arrival - seen.moments[&leaves];

@@ -54,7 +54,7 @@ fn the_file_decides_parts_points_and_seeds() {
         (Some(0), &(2 + 3 + 1 + 2).into(), &83.0.into()),
         "{runs}"
     );
-    // Titles and points change no run.
+    // Changing titles and points must not change a run's hash.
     let usual = tests::run::run_once(tests::suites::find("add_servers_2e").unwrap(), 0, tests::run::Mode::Simulated);
     assert!(runs.contains(&format!("{:016x}", usual.hash)), "{runs}");
 
@@ -111,7 +111,7 @@ fn the_course_lists_every_test() {
     }
 }
 
-/// The name of a test decides which number of `[seeds]` it gets.
+/// A test's name prefix determines which `[seeds]` setting applies to it, so the prefix must match its setup.
 #[test]
 fn the_name_of_a_test_says_whether_it_gets_the_seeds_of_an_adversary() {
     for test in tests::suites::all() {

@@ -54,11 +54,11 @@ fn the_most_recent_failure_is_the_default_however_it_ended() {
     ]);
 }
 
-/// Checks that `lab debug` opens each of these failures, given as a command, a run and flags, right after it happens.
+/// Causes each failure, given as subcommand, run and flags, and checks that `lab debug` then opens it by default.
 fn assert_becomes_default(failures: &[(&str, &str, &str)]) {
     let lab = hostile().with("LAB_STALL_LIMIT_MS", course::hostile::STALL_LIMIT_MS);
     let lab = lab.with("CARGO_TARGET_DIR", lab.folder.join("target"));
-    // There is nothing to build here, and without a `PATH` or `CARGO` the command cannot try.
+    // Clear `PATH` and `CARGO` so that `lab debug` cannot start a build in this dummy workspace.
     let debug = || lab.with("PATH", "").with("CARGO", "").run("debug --prepare");
     debug().warns(&["no run has failed yet"]);
 

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use super::crate_graph::PACKAGES;
 use super::root;
 
-/// The top-level modules of the larger crates of the tests, in layer order. Each may use only those before it.
+/// The top-level modules of the larger framework and tool crates. Each module may use only those listed before it.
 const MODULES: &[(&str, &[&str])] = &[
     ("tests/framework/grading/src", &["harness", "adversary", "suites"]),
     ("tests/framework/watchers/src", &["model", "events", "watch"]),
@@ -53,7 +53,7 @@ fn read(path: &Path) -> String {
     fs::read_to_string(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// Every Rust file below `folder`, with its text.
+/// Returns the path and text of every Rust file below `folder`.
 fn sources(folder: &Path) -> Vec<(PathBuf, String)> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).unwrap_or_else(|error| panic!("{}: {error}", folder.display())) {
@@ -110,9 +110,8 @@ fn named_below(root: &str, text: &str) -> Vec<String> {
 
 #[test]
 fn modules_of_labsim_know_only_those_below_them() {
-    /// Names at labsim's crate root that have no layer of their own, each with the module that it counts as in this
-    /// dependency check. They are exported macros, and the module `compat`, which keeps the former names of items in
-    /// `shrink`.
+    /// Maps names at labsim's crate root that have no layer to the module that they count as. These are the exported
+    /// macros, and `compat`, which keeps the former names of items in `shrink`.
     const ALIASES: [(&str, &str); 4] =
         [("compat", "shrink"), ("select", "channel"), ("select_biased", "channel"), ("thread_local", "thread")];
     let level = |name: &str| {
@@ -124,7 +123,7 @@ fn modules_of_labsim_know_only_those_below_them() {
         let file = path.strip_prefix(&src).expect("it is in there").to_string_lossy();
         let modules: Vec<_> = file.trim_end_matches(".rs").split('/').filter(|name| *name != "mod").collect();
         let own = level(modules[0]).unwrap_or_else(|| panic!("{file} is in no layer"));
-        // In a module within the file, `super` is the file itself.
+        // Ignore names that are not top-level modules, because `super` in an inline module refers to the file itself.
         let by_super =
             named_below(&"super::".repeat(modules.len()), &text).into_iter().filter(|name| level(name).is_some());
         for name in named_below("crate::", &text).into_iter().chain(by_super) {
@@ -170,8 +169,8 @@ fn files_of_labrpc_know_only_those_before_them_in_its_table() {
     assert!(dependencies > 30, "only {dependencies} were recognised");
 }
 
-/// Only Linux draws the keys of std's hash tables from the seed. There, a table that is merely created shifts the later
-/// draws, so its run has another hash than on other systems.
+/// Only on Linux do std's hash tables get their random keys from the seed. Merely creating one therefore shifts later
+/// random numbers on Linux, and gives the run a different hash than on other systems.
 #[test]
 fn code_that_runs_in_a_simulation_has_no_hash_table_of_std() {
     let course = course_config::Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
@@ -184,7 +183,7 @@ fn code_that_runs_in_a_simulation_has_no_hash_table_of_std() {
     {
         for (path, text) in sources(&root().join(name).join("src")) {
             let mut code = text.lines().filter_map(|line| line.split("//").next());
-            // A message may name the type, and then a space follows.
+            // A type name that is followed by a space is prose in a message, unless it is an import with `as`.
             let has_table = |line: &&str| {
                 ["HashMap", "HashSet", "RandomState"].iter().any(|table| {
                     line.split(table).skip(1).any(|rest| !rest.starts_with(' ') || rest.starts_with(" as "))

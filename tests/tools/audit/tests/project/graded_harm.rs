@@ -4,7 +4,7 @@
 use course::cli_testing::{Cli, Finished};
 use serde_json::{Value, json};
 
-/// Returns the sample course's `lab` in a workspace of this handout, whose searches for harm are short.
+/// Returns the sample course's `lab`, in a workspace with this `handout` version and a small harm search budget.
 fn cli_of_handout(handout: u32) -> Cli {
     let cli = Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR"));
     cli.write("Cargo.toml", format!("[workspace.metadata.raftlab]\nhandout = {handout}\n"));
@@ -16,7 +16,7 @@ fn words(finished: &Finished) -> String {
     Vec::from_iter(finished.stdout.split_whitespace()).join(" ")
 }
 
-/// Returns the parts in the summary of a command with `--json`.
+/// Returns the `parts` array from the summary line of `--json` output.
 fn parts(finished: &Finished) -> Value {
     finished.json().pop().expect("there is a summary")["parts"].take()
 }
@@ -40,7 +40,7 @@ fn a_broken_rule_costs_its_share_and_only_the_part_with_harm_is_halved() {
     let (arguments, _) = command.split_once(" --harm").expect("the command goes on past the violation");
     cli.run(&format!("{arguments} --harm --no-shrink")).exits(12).prints(&["error[commands-applied-differ]"]);
 
-    // The record has the searches, so a later card makes none.
+    // The sweep's record stores the search results, so `lab report` gives the same scores without searching again.
     let later = cli.run("report 1 --json").exits(12);
     let again = cli.run("run 2a 2b --seeds 2 --json --jobs 3").exits(12);
     assert_eq!(parts(&later), parts(&again));

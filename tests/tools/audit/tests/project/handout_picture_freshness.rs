@@ -63,7 +63,7 @@ fn repaired(record: &Record, servers: usize) -> Option<u64> {
 /// Finds an event at which a server removes an entry that a majority had stored, as in Figure 8.
 fn replaced(record: &Record, servers: usize) -> Option<u64> {
     let mut fold = Fold::new(servers);
-    // Who has had it, by its index and term.
+    // The servers that have ever stored each entry, keyed by the entry's index and term.
     let mut had: BTreeMap<(u64, u64), BTreeSet<u64>> = BTreeMap::new();
     record.events.iter().find_map(|event| {
         let server = event.number_of("server");
@@ -110,7 +110,8 @@ fn twice(record: &Record, _: usize) -> Option<u64> {
 fn digest(page: &str) -> u64 {
     let (before, rest) = page.split_once("id=\"run\">").expect("it has a run");
     let (run, after) = rest.split_once("</script>").expect("the run ends");
-    // The labs' scripts follow that of the page. They leave these runs alone, so a new lab needs no new pictures.
+    // Ignore the labs' scripts after the page's own script. They do not affect these runs, so adding a lab should not
+    // invalidate the pictures.
     let (after, _) = after.split_once("</script>").expect("the page's script ends");
     let mut run: Json = serde_json::from_str(run).expect("it is JSON");
     let header = run["header"].as_object_mut().expect("it has a header");
@@ -150,7 +151,7 @@ fn pictures_show_what_would_be_drawn_today() {
     check(pictures, PICTURES, "raft/docs/study.md");
 }
 
-/// Also checks that the calls go as labrpc's manual says.
+/// Also checks that each pictured call behaves as labrpc's manual describes.
 #[test]
 fn the_pictures_of_three_calls_show_what_would_be_drawn_today() {
     let lab = solution();
@@ -185,11 +186,11 @@ struct Picture {
     name: &'static str,
     command: String,
     page: String,
-    /// The number of the chosen event, and further settings as the address of the page has them.
+    /// The text after `#event=` in the page's URL: the number of the pictured event, plus any display settings.
     view: String,
 }
 
-/// Checks that the pictures in `folder` were drawn from today's pages, and that the Markdown page `manual` shows them.
+/// Checks that the pictures in `folder` match the current run pages, and that the Markdown page `manual` shows them.
 fn check(all: impl Iterator<Item = Picture>, folder: &str, manual: &str) {
     let (pages, pictures) = (root().join("target/pictures"), root().join(folder));
     fs::create_dir_all(&pages).expect("the folder can be made");

@@ -91,7 +91,7 @@ fn stage_objections(skeleton: &StagedSkeleton, grader: &Grader) -> Vec<String> {
                 _ => {}
             }
         }
-        // The steps of the task that was just done ask for nothing of a later task, not even with a warning.
+        // In every variant, the steps of the newest task must pass without warnings, although later tasks are not done.
         for variant in ["usual"].into_iter().chain(borrowed(&skeleton.variants)) {
             let own_steps = skeleton.steps().filter(|step| StagedSkeleton::task_of(step) == stage);
             let reports = run(grader, &[done, &[variant]].concat(), seeds(), own_steps).reports;

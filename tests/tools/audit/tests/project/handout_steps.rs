@@ -27,7 +27,7 @@ fn each_task_of_a_handout_names_just_its_steps() {
         let numbers = section.lines().filter_map(|line| line.split_once(". ")?.0.parse::<u32>().ok());
         let mut tasks = Vec::from_iter(steps.iter().map(|step| step.task));
         tasks.dedup();
-        // A task may leave its check to a graded test, which it then names.
+        // A task needs no step if its text names a graded test that checks it instead.
         let names_a_test = |number: &u32| {
             let text = section.split(&format!("\n{}. ", number + 1)).next().unwrap_or_default();
             let text = text.split_once(&format!("\n{number}. ")).map_or("", |(_, text)| text);
@@ -80,7 +80,7 @@ fn the_commands_know_the_steps_and_a_graded_run_has_none() {
     assert!(lab("replay step_one_vote_2a --seed 0 --log short").contains("each AppendEntries is lost"));
 }
 
-/// `LAB_SEEDS` chooses other seeds.
+/// Set `LAB_SEEDS` to use other seeds.
 #[test]
 #[ignore = "takes more than a second"]
 fn the_solution_passes_all_steps_with_pre_vote_and_check_quorum() {

@@ -6,7 +6,7 @@ fn cli() -> Cli {
     Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR"))
 }
 
-/// Asserts that standard output has each of `parts`, wherever its lines are broken.
+/// Asserts that standard output contains each of `parts`, regardless of line wrapping.
 #[track_caller]
 fn says(finished: &Finished, parts: &[&str]) {
     let words = Vec::from_iter(finished.stdout.split_whitespace()).join(" ");
@@ -25,7 +25,7 @@ fn the_report_has_the_broken_rule_and_its_harm_and_its_command_repeats_both() {
     says(&cli.run(again).exits(12), &both);
     let plain = cli.run(&format!("run {file}")).exits(12).prints(&["error[term-forgotten]"]);
     assert!(!plain.stdout.contains("commands-applied-differ"), "{plain}");
-    // The record itself says that the run continues after the violation.
+    // `why` needs no `--harm` flag, because the record stores that the run continues after the violation.
     cli.run(&format!("replay {file} --harm --ndjson harm.ndjson")).exits(10);
     cli.run("why harm.ndjson --server 0 --field commit").exits(10);
 }

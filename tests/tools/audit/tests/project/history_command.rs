@@ -28,7 +28,7 @@ fn log<T: AsRef<str>>(operations: impl IntoIterator<Item = T>) -> String {
         .collect()
 }
 
-/// Makes a workspace with a linearizable history, and with a history that is not.
+/// Creates a workspace with a linearizable history, `right.edn`, and a non-linearizable one, `wrong.log`.
 fn cli() -> Cli {
     let cli = solution();
     cli.write("right.edn", RIGHT);
@@ -40,7 +40,7 @@ fn cli() -> Cli {
 fn piped(input: impl AsRef<[u8]>, arguments: &str) -> Finished {
     let mut command = solution().command(&format!("history {arguments}"));
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    // A command that rejects its arguments reads nothing.
+    // Ignore a broken pipe, because a command that rejects its arguments exits without reading its input.
     let _ = child.stdin.take().unwrap().write_all(input.as_ref());
     Finished::new(arguments, child.wait_with_output().unwrap())
 }
@@ -76,7 +76,7 @@ fn json_has_every_field() {
 #[ignore = "takes more than a second"]
 fn of_several_files_the_worst_decides() {
     let cli = cli();
-    // Many writes overlap, and no order explains the two reads: all sets of writes have to be tried.
+    // The 30 writes overlap and no order explains the two reads, so the checker must try every subset of the writes.
     let writes =
         [":invoke", ":ok"].map(|kind| log((0..30).map(|process| format!("{process} {kind} :write {process}"))));
     let reads = log(["50 :invoke :read nil", "50 :ok :read 0", "50 :invoke :read nil", "50 :ok :read 1"]);
@@ -157,7 +157,7 @@ fn a_recorded_run_is_a_history() {
     let line = &piped(&text, "--model kv --json").json()[0];
     assert_eq!(json!([line["verdict"], line["operations"], line["keys"]]), json!(["linearizable", 4, 2]));
 
-    // With another result it is not linearizable, and the moments are those of the run.
+    // Changing a result makes the history non-linearizable. The message then cites times instead of line numbers.
     let text = String::from_utf8(text).unwrap();
     let of_earlier_release = text.replace(r#""ending":"#, r#""other":"#);
     for changed in [

@@ -1,4 +1,4 @@
-//! Tests that the state of the machine does not reach a run.
+//! Tests that the host's locale, core count, resource limits, working folder and uptime do not affect a run.
 
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 

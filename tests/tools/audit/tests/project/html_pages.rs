@@ -19,8 +19,7 @@ use tests::{report, suites};
 use super::lab_command::lab;
 use super::root;
 
-/// How many evenly spaced events of a run are sampled. At each of them, the browser tests compare the server states on
-/// the run's HTML page with the expected ones.
+/// The number of evenly spaced events at which the browser tests check the server states on a run's page.
 const MOMENTS: usize = 20;
 
 const MARKUP: &str = "</script><b id=markup>x";
@@ -164,7 +163,7 @@ fn the_page_of_a_run_with_a_warning_is_written_for_the_browser() {
     fs::write(failure_path("warning.html"), page).expect("the folder takes files");
 }
 
-/// Three of the kinds are also the framework's, and `number` and `isolated` are also names of the page.
+/// Tests name clashes: the framework also uses three of these event kinds, and the page uses `number` and `isolated`.
 #[test]
 fn the_page_of_a_lab_without_a_script_has_its_events() {
     fn body(lab: &Lab) {
@@ -198,7 +197,7 @@ fn the_page_of_a_lab_without_a_script_has_its_events() {
     fs::write(failure_path("own_events.html"), page).expect("the folder takes files");
 }
 
-/// The pages have a call across a move, and many clients.
+/// One run has a call that spans a shard move, and the other has many clients.
 #[test]
 #[ignore = "takes several seconds"]
 fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
@@ -208,7 +207,7 @@ fn the_pages_of_a_sharded_store_are_written_for_the_browser() {
     }
 }
 
-/// The page has steps that arrive late. The browser tests open it too.
+/// In this run, requests for a shard move arrive late. The browser tests also open its page.
 #[test]
 fn a_page_that_is_made_from_a_file_has_its_labs_script() {
     let path = |name: &str, ending: &str| failure_path(&format!("{name}.{ending}")).display().to_string();
@@ -221,7 +220,7 @@ fn a_page_that_is_made_from_a_file_has_its_labs_script() {
     assert!(!page.contains("store: All links are up"), "the groups of a configuration are no partition");
 }
 
-/// The browser tests compare the player with the record beside each page.
+/// The browser tests compare each page's playback with the record that is written next to it.
 #[test]
 #[ignore = "takes more than a second"]
 fn the_pages_for_the_player_are_written_for_the_browser() {
@@ -247,7 +246,7 @@ fn the_pages_for_the_player_are_written_for_the_browser() {
         write(&name, &file);
     }
 
-    // If a Raft publishes no view, its record contains only messages and faults.
+    // Imitate a Raft that publishes no view by keeping only the message and fault events.
     let whole = write("figure8", &root().join("raft/scenarios/figure8.scenario").to_string_lossy());
     let kinds = ["send", "deliver", "loss", "cut", "heal", "link", "crash", "restart"];
     let (header, events) = whole.split_once('\n').expect("it has a header");
@@ -307,7 +306,7 @@ fn write_self_contained_pages(runs: &[(&str, u64)]) {
         let test = suites::find(name).expect("the test is there");
         let (result, mut record) = run_recorded(test, seed);
         assert_eq!((&result.broken, record.dropped), (&None, 0), "{name}");
-        // A student's note may have any text.
+        // Add a note that contains HTML, because a student's notes may contain any text.
         let last = record.events.last().expect("there are events").clone();
         let fields = vec![("topic", "test".into()), ("text", MARKUP.into())];
         record.events.push(Event { number: last.number + 1, kind: "note", fields, ..last });

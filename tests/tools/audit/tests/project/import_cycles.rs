@@ -9,7 +9,7 @@ use std::path::Path;
 
 use super::root;
 
-/// The folders whose files form no cycle. Each is a top-level module of its crate.
+/// The folders that must be free of import cycles. Each is a top-level module of its crate.
 const FOLDERS: [&str; 2] = ["tests/framework/grading/src/adversary", "tests/tools/grader/src/submission"];
 
 /// The code of each module, by the module's path within its crate.
@@ -34,7 +34,7 @@ fn read(folder: &Path, module: &str, modules: &mut Modules) {
     }
 }
 
-/// Returns the paths at the start of `code`. `a::{b, c::D}` stands for `a::b` and `a::c::D`.
+/// Parses the path at the start of `code`, expanding braces. For example, `a::{b, c::D}` gives `a::b` and `a::c::D`.
 fn paths(code: &str) -> Vec<String> {
     let mut found = Vec::new();
     let mut prefixes = Vec::new();
@@ -59,7 +59,7 @@ fn paths(code: &str) -> Vec<String> {
     found
 }
 
-/// Returns the module of `modules` in which `path` ends, if it is written in the module `from`.
+/// Resolves `path` as written in the module `from`, and returns the innermost of `modules` that it leads into.
 fn resolve(from: &str, path: &str, modules: &Modules) -> Option<String> {
     let mut names = Vec::from_iter(from.split("::"));
     for name in path.split("::") {
@@ -89,7 +89,7 @@ fn cycle(modules: &Modules) -> Vec<String> {
         left.remove(&lowest);
         left.values_mut().for_each(|imports| _ = imports.remove(&lowest));
     }
-    // Each module that is left imports another module that is left.
+    // Each remaining module imports another remaining module, so following imports must lead to a cycle.
     let mut chain = Vec::from_iter(left.keys().next().cloned());
     while let Some(next) = chain.last().and_then(|last| left[last].first()) {
         if let Some(start) = chain.iter().position(|module| module == next) {

@@ -41,7 +41,7 @@ pub(crate) fn own_workspace() -> PathBuf {
     root
 }
 
-/// Returns the course's file and the manifests of the labs.
+/// Returns `tests/course.toml` and every lab's `lab.toml`.
 pub(crate) fn course_files() -> starter::Files {
     let manifests = course_config::layout::lab_folders(super::root()).into_iter().map(|folder| folder + "/lab.toml");
     let names = Vec::from_iter(manifests.chain(["tests/course.toml".to_owned()]));
@@ -181,7 +181,7 @@ fn an_interrupted_sweep_resumes_where_it_stopped() {
     cli.run("run --resume").exits(0).prints(&["the last run is complete"]);
     cli.run("run --failed").exits(0).prints(&["nothing failed"]);
 
-    // The command is as if killed while it wrote the line of its third run.
+    // Truncate the record, as if the command had been killed while writing the result of its third run.
     let kept: String = cli.read("target/lab/1.ndjson").split_inclusive('\n').take(3).collect();
     cli.write("target/lab/1.ndjson", kept + "{\"test\":\"reel");
     let rest = cli.run("run --resume --json").exits(0).json();
@@ -221,7 +221,7 @@ fn another_workspaces_raft_is_not_graded_in_its_place() {
     fs::remove_dir_all(workspace.join(".cargo")).unwrap();
     recommends("", "run 2a", "cargo run -p tests --bin lab -- run 2a");
 
-    // With a whole Raft that is older than the last build, cargo would find nothing to do.
+    // If the sources are older than the last build, cargo would not rebuild, so the advice must include `touch`.
     fs::remove_dir_all(workspace.join("raft")).unwrap();
     copy_with_old_times(&root().join("raft"), &workspace.join("raft"));
     let lib = workspace.join("raft/src/lib.rs");

@@ -11,7 +11,7 @@ use tests::check::{Code, Rule};
 use super::lab_command::{lab, stdout};
 use super::root;
 
-/// The `course.toml` that the last release with version 1 has shipped.
+/// The `course.toml` from the last release that used format version 1.
 const COURSE_OF_VERSION_1: &str = include_str!("../courses/version-1.toml");
 
 fn sources() -> Sources {
@@ -28,7 +28,7 @@ fn text(starter: &Starter, path: &str) -> String {
 
 #[test]
 fn the_testbed_and_the_tools_name_no_lab_but_raft() {
-    // These files hold the names that programs and stored files rely on, or are tests and their programs.
+    // Exempt tests, sample programs, and files that keep lab names for compatibility with old code and stored files.
     let is_exempt = |path: &PathBuf| {
         let exempt = ["compat.rs", "defaults.toml", "former.txt", "built_in", "tests.rs", "browser", "hostile"];
         path.iter().skip(1).any(|name| name == "tests" || exempt.iter().any(|exempt| name == *exempt))
@@ -101,7 +101,7 @@ fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
     let clone = tempfile::tempdir().unwrap();
     let mut files = collect(root(), sources().course().unwrap().starter.copied.iter().map(String::as_str)).unwrap();
     files.insert(COURSE_FILE.into(), COURSE_OF_VERSION_1.replace("reelection_2a = 4", "reelection_2a = 9").into());
-    // An edited list is checked for names that are not there.
+    // Also add a folder at its former path to `left_out`, whose entries must all exist.
     files.entry(COURSE_FILE.into()).and_modify(|bytes| {
         *bytes = String::from_utf8_lossy(bytes)
             .replace("\"tests/bugs\",", "\"tests/bugs\", \"tests/story/src/tests\",")
@@ -115,7 +115,7 @@ fn a_course_file_of_version_1_keeps_its_points_and_hands_out_no_solution() {
     let mut expected = Starter::new(&sources(), &parts).unwrap().files().clone();
     expected.retain(|path, _| !path.starts_with("tests/tools/story/src/tests"));
     let mut made = Starter::new(&old, &parts).unwrap().files().clone();
-    // The clone has no git, which would leave out the files that it does not know.
+    // The copy is not a git repository, so its starter also includes untracked files. Ignore those.
     let untracked = sources().untracked.unwrap_or_default();
     made.retain(|path, _| !untracked.contains(path));
     assert_eq!(Vec::from_iter(made.keys()), Vec::from_iter(expected.keys()));

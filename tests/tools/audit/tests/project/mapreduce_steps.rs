@@ -5,7 +5,7 @@ use tests::run::{Job, Mode, Run};
 use tests::suites::{LabTest, handout_steps};
 use tests::watch::Strictness;
 
-/// The indexes of two variants of the reference solution's `Assignment`.
+/// `WAIT` and `EXIT` are the indexes of two variants in the reference solution's `Assignment` enum.
 const WAIT: u32 = 2;
 const EXIT: u32 = 3;
 

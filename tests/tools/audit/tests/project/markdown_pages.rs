@@ -57,7 +57,7 @@ fn anchors(page: &str) -> BTreeSet<String> {
     anchors
 }
 
-/// The targets of a page's links and pictures.
+/// Returns the targets of a page's links and pictures.
 fn links(page: &str) -> Vec<String> {
     let target = |event| match event {
         Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => Some(dest_url.to_string()),
@@ -66,13 +66,12 @@ fn links(page: &str) -> Vec<String> {
     events(page).filter_map(target).collect()
 }
 
-/// The links and the anchors of a page.
 struct Outline {
     links: Vec<String>,
     anchors: BTreeSet<String>,
 }
 
-/// The outlines of pages by their text. Starters share most pages, which are parsed only once.
+/// A cache of outlines, keyed by page text. Starters share most pages, so this avoids parsing them repeatedly.
 #[derive(Default)]
 struct Outlines(BTreeMap<String, Outline>);
 
@@ -86,7 +85,7 @@ impl Outlines {
 #[track_caller]
 fn check_links(files: &Files, whose: &str, outlines: &mut Outlines) {
     let (pages, mut count, mut broken) = (pages_in(files), 0, Vec::new());
-    // The links of a starter's first page are checked in a starter.
+    // Skip the starter's templates. Their links are checked in the generated starters.
     for (page, text) in pages.iter().filter(|(page, _)| !page.starts_with("tests/starter")) {
         for link in outlines.of(text).links.clone().into_iter().filter(|link| !link.contains("://")) {
             count += 1;
@@ -115,11 +114,10 @@ fn links_lead_somewhere() {
     }
 }
 
-/// The skeleton code points students to each lab part's instructions. For every part that adds a function, it has a `not
-/// implemented yet` panic that names the part's handout page.
+/// For every part that adds a function, the skeleton has a `not implemented yet` panic that names the part's handout.
 #[test]
 fn the_skeletons_name_the_page_of_each_part() {
-    // A bonus has no skeleton, and part 4C only changes the functions of 4A and 4B.
+    // Bonus parts have no skeleton, and part 4C only changes the functions of 4A and 4B.
     for part in Course::read(root()).unwrap().parts.iter().filter(|part| !part.bonus && part.name != "4c") {
         let panics = format!("{}: not implemented yet: {}\"", part.name.to_uppercase(), part.page);
         let skeleton = collect(&root().join(&part.package), ["skeleton/src"]).unwrap();
@@ -240,7 +238,7 @@ fn helps() -> impl FnMut(&str) -> String {
     let mut known: BTreeMap<String, String> = BTreeMap::new();
     move |verb| {
         let ask = || {
-            // Another program has this command, and `lab` finds that program only in a real workspace.
+            // Separate programs implement these two subcommands, and `lab` finds them only in a real workspace.
             let told = if ["submit", "grade"].contains(&verb) {
                 let mut lab = std::process::Command::new(env!("CARGO_BIN_EXE_course"));
                 lab.args([verb, "--help"]).current_dir(root()).output().expect("it starts")
@@ -258,7 +256,7 @@ fn the_commands_on_the_pages_exist() {
     let mut help = helps();
     let (mut count, mut wrong) = (0, Vec::new());
     for (page, text) in pages_in(&repository()) {
-        // A starter's page is filled in when the starter is made; its Raft is given, or not.
+        // Fill in the placeholders of the starter's README template, for courses that begin with lab 1, 2 or 3.
         let filled =
             [("1a", "lossy_put", "lossy_put_1a"), ("2a", "reelection", "reelection_2a"), ("3a", "basic", "basic_3a")]
                 .map(|(first, word, test)| {

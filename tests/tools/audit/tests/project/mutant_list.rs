@@ -37,7 +37,7 @@ fn every_survivor_and_no_failing_mutant_is_called_harmless() {
     }
 }
 
-/// All codes that a lab defines share the built-in code `registered`, which tells a reader nothing.
+/// Lab-defined finding codes all map to the built-in code `registered`, which would be uninformative in a result.
 #[test]
 fn a_recorded_result_names_the_code_that_its_lab_defines() {
     for list in MutantList::load_all(root()).unwrap() {

@@ -9,11 +9,11 @@ use starter::{Files, INDEX, index_row, is_page};
 use super::markdown_pages::{events, repository};
 use super::starter::{starter, text};
 
-/// A name with such an extension is taken for a file of the project, and so is any path that begins with a top folder.
+/// A word counts as a project file name if it has one of these extensions, or starts with one of `TOP_FOLDERS`.
 const EXTENSIONS: [&str; 11] = ["bug", "css", "diff", "edit", "js", "md", "mk", "rs", "scenario", "toml", "yml"];
 const TOP_FOLDERS: [&str; 7] = [".ci/", "kvraft/", "labrpc/", "labs/", "labsim/", "raft/", "tests/"];
 
-/// The files that a reader, a command or a learning platform creates, those of older releases, and examples.
+/// Names that need not exist: examples, files of older releases, and files that a user or another program creates.
 const ELSEWHERE: &[&str] = &[
     "joined/KEY.rs",
     "lab.zip/raft/src/lib.rs",
@@ -40,7 +40,7 @@ const ELSEWHERE: &[&str] = &[
     "what-if.scenario",
 ];
 
-/// Returns every name by which a file or a folder may be meant: its path, without any number of leading folders.
+/// Returns every valid way to refer to a file or folder, which is its path with any number of leading folders removed.
 fn known_names(files: &Files) -> BTreeSet<PathBuf> {
     let paths = files.keys().flat_map(|file| file.ancestors());
     let tails = paths.flat_map(|path| (0..path.iter().count()).map(|skipped| path.iter().skip(skipped).collect()));
@@ -99,7 +99,7 @@ fn the_index_of_the_repository_and_of_a_starter_lists_each_page() {
         let listed = BTreeSet::from_iter(index.lines().filter_map(index_row).map(|(_, page)| page));
         Vec::from_iter(files.keys().filter(|path| is_page(path) && !listed.contains(*path)).cloned())
     };
-    // The pages of a lab in `labs` need no row, since a starter and the book add it.
+    // The index need not list the pages in `labs`, because starters and the book add those rows automatically.
     let mut files = repository();
     files.retain(|path, _| !path.starts_with("labs") && !path.starts_with("tests/starter"));
     assert_eq!(unlisted(&files), [Path::new(INDEX)]);

@@ -14,7 +14,7 @@ use super::lab_command::solution;
 use super::root;
 use super::starter::{Workspace, starter};
 
-/// Returns the repository's files from which a starter is made, and its `.gitattributes`.
+/// Returns the repository files that a starter is generated from, plus `.gitattributes`.
 fn repository() -> Files {
     let course = Course::read(root()).unwrap_or_else(|error| panic!("{error}"));
     let mut files =
@@ -46,7 +46,7 @@ fn assert_makes_the_same_starter(clone: &Workspace) {
     assert!(differ.is_empty(), "{differ:?}");
 }
 
-/// Such a clone builds as this one does, since it has the same bytes.
+/// If a Windows clone has identical bytes, it also builds like the original.
 #[test]
 #[ignore = "takes several seconds"]
 fn a_clone_by_git_for_windows_has_the_same_files_and_makes_the_same_starter() {
@@ -61,7 +61,7 @@ fn a_clone_by_git_for_windows_has_the_same_files_and_makes_the_same_starter() {
     }
 }
 
-/// An instructor's clone may be older than `.gitattributes`, and may have links of its own.
+/// An instructor's clone may predate `.gitattributes`, and may contain symbolic links that Git stored as text files.
 #[test]
 #[ignore = "takes more than a second"]
 fn a_clone_with_crlf_and_without_links_makes_the_same_starter() {
@@ -103,7 +103,7 @@ fn the_project_and_the_starter_have_the_same_valid_container() {
     // A Codespaces prebuild stops after this command. Without a prebuild, the editor opens before the build has ended.
     assert!(container["updateContentCommand"].as_str().is_some_and(|command| command.starts_with("cargo build")));
     assert_eq!(container["waitFor"], "onCreateCommand");
-    // std is intercepted only with glibc.
+    // The image must use glibc, because labsim intercepts calls to std only with glibc.
     assert!(container["image"].as_str().unwrap().ends_with("-bookworm"), "{container}");
 }
 
@@ -120,12 +120,12 @@ fn workers_start_through_an_emulator() {
     assert_eq!(lab.read("started").trim(), runner::run::VERB);
 }
 
-/// `LAB_STD_USES=1` has Linux report what the other systems report by themselves.
+/// `LAB_STD_USES=1` makes Linux show the warnings about std that other systems show by default.
 #[test]
 fn uses_of_std_are_reported_and_cost_nothing() {
     let lab = solution();
     let run = |lab: &Cli| lab.run("run initial_election_2a --seeds 1 --json").exits(0);
-    // The program is run among the files that it was built from. Its course has a crate with two uses.
+    // Run `lab` in a copy of its own sources, and later add a crate to the course that misuses std in two ways.
     write_over(&repository(), &lab.folder).unwrap();
     let asked = lab.with("LAB_STD_USES", "1");
     assert!(!run(&asked).stderr.contains("warning"), "the solution has no such use");
@@ -149,7 +149,7 @@ fn uses_of_std_are_reported_and_cost_nothing() {
         "{quiet}"
     );
 
-    // A lock is reported on every system.
+    // A lock from std is reported on every system, even without `LAB_STD_USES`.
     lab.write("mine/src/timer.rs", "struct Votes(std::sync::Mutex<u8>);");
     run(&lab.with("LAB_STD_USES", "")).warns(&[
         "warning[std-lock]",
@@ -170,7 +170,7 @@ fn uses_of_std_are_reported_and_cost_nothing() {
     run(&lab).warns(&["--> mine/src/timer.rs:1:13"]);
 }
 
-/// The other correct programs of the repository look unlike the solution.
+/// Checks for false positives in the alternative solutions and skeletons, whose style differs from the reference.
 #[test]
 fn no_other_correct_program_is_warned_of() {
     let skeletons = ["raft/skeleton/src", "kvraft/shards/skeleton/src"];
@@ -185,7 +185,7 @@ fn no_other_correct_program_is_warned_of() {
         let read = |path: &str| fs::read_to_string(root().join(path)).ok();
         let lib = format!("{folder}/lib.rs");
         assert_eq!(std_uses::find(&lib, &read), [], "{folder}");
-        // Each of them tells the time or starts threads, and with std's that is found.
+        // As a control, replace labsim with std. Each solution uses clocks or threads, so it must then be flagged.
         let with_std = |path: &str| read(path).map(|text| text.replace("labsim::", "std::"));
         assert!(folder.contains("skeleton") || !std_uses::find(&lib, &with_std).is_empty(), "{folder}");
     }

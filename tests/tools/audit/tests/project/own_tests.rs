@@ -12,7 +12,7 @@ use tests::suites::{self, LabTest};
 
 use super::starter::{starter, text};
 
-/// Returns a default starter, in which each text has been appended to its file.
+/// Writes a default starter to a temporary folder. Each addition is a file path and the text to append to that file.
 fn workspace(additions: &[(&str, &str)]) -> TempDir {
     let mut files = starter("").files().clone();
     for (path, text) in additions {

@@ -19,7 +19,7 @@ use super::starter::{
 /// The folders that contain all or part of a Raft solution.
 const RAFTS: [&str; 4] =
     ["raft/src", "tests/suites/raft/solutions", "tests/suites/raft/bugs", "tests/suites/raft/habits"];
-/// The folders with a solution of another crate.
+/// The folders that contain all or part of a solution to the key-value labs.
 const SERVICES: [&str; 10] = [
     "kvraft/src",
     "kvraft/single/src",
@@ -35,7 +35,7 @@ const SERVICES: [&str; 10] = [
 /// The folders that contain the partial solutions that lab 4 builds on.
 const PARTIAL_SOLUTIONS: [&str; 2] = ["kvraft/replica/src", "kvraft/versioned/src"];
 
-/// The end of the declaration of `ApplyMsg`, which the page about the interface prescribes.
+/// The end of the declaration of `ApplyMsg`. It is not a leak, because the interface documentation prescribes it.
 const INTERFACE: &str = "Snapshot { index: Index, term: Term, data: Bytes }, }";
 
 fn lab_package(place: &Path) -> Command {
@@ -44,12 +44,12 @@ fn lab_package(place: &Path) -> Command {
     command
 }
 
-/// Returns the sources that the `lab` of a package carries.
+/// Returns the sources that are embedded in a package's `lab` command.
 fn carried(package: &Package) -> Sources {
     Sources::unpack(&package.files()[Path::new(Package::SOURCES_FILE)]).expect("it is an archive")
 }
 
-/// Adds a file to `files`. If its first bytes are those of gzip or tar, adds all files inside of it instead.
+/// Adds a file to `files`. If it is a gzip or tar archive, recursively adds its contents instead.
 fn unpack(path: PathBuf, bytes: Vec<u8>, files: &mut Files) {
     let whole = |reader: &mut dyn Read| {
         let mut bytes = Vec::new();
@@ -64,7 +64,7 @@ fn unpack(path: PathBuf, bytes: Vec<u8>, files: &mut Files) {
             unpack(path.join(entry.path().expect("it has a name")), whole(&mut entry), files);
         }
     } else {
-        // Any other format could hide text from the search. A picture has nothing after its last chunk.
+        // Allow only text and PNGs without trailing data, because any other format could hide text from the search.
         let is_picture = bytes.starts_with(b"\x89PNG") && bytes.ends_with(b"IEND\xae\x42\x60\x82");
         assert!(is_picture || str::from_utf8(&bytes).is_ok(), "{} cannot be searched", path.display());
         files.insert(path, bytes);
@@ -75,8 +75,8 @@ fn without_whitespace(text: &str) -> String {
     text.split_whitespace().collect()
 }
 
-/// Returns the passages of the files in `folders` without their whitespace, each with its file. A passage that a
-/// skeleton has too is no secret: the test of the starter looks at those.
+/// Maps each code passage in `folders`, with whitespace removed, to its file. Passages that also appear in a skeleton
+/// are excluded, because the tests in `starter.rs` check those.
 fn secrets(folders: &[&str]) -> BTreeMap<String, PathBuf> {
     let skeletons = sources().files.into_iter().filter(|(path, _)| path.iter().any(|name| name == "skeleton"));
     let given: String = skeletons.map(|(_, bytes)| code_lines(&String::from_utf8_lossy(&bytes)).concat()).collect();
@@ -86,7 +86,7 @@ fn secrets(folders: &[&str]) -> BTreeMap<String, PathBuf> {
         let before = secrets.len();
         for (path, bytes) in collect(root(), [*folder]).expect("the folder is there") {
             let text = String::from_utf8_lossy(&bytes);
-            // The lines of a diff begin with a sign, and the header of a bug or a habit is prose.
+            // Strip the `+` and `-` prefixes of diffs, and skip the prose headers of bug and habit files.
             let lines =
                 text.lines().filter(|line| !line.starts_with("# ")).map(|line| line.trim_start_matches(['+', '-']));
             let found = passages(Vec::from_iter(lines).join("\n").as_bytes());
@@ -101,14 +101,14 @@ fn secrets(folders: &[&str]) -> BTreeMap<String, PathBuf> {
     secrets
 }
 
-/// Searches an archive for the `secrets`, however they are indented or wrapped, and also in comments. Returns a line for
-/// each file and each file of the solution that it quotes. `clean` collects the texts without a leak, which are skipped.
+/// Searches an archive for the `secrets`, ignoring whitespace and including comments. Returns one message per leak.
+/// `clean` caches the file contents that had no leak, so that later calls skip them.
 fn leaks(archive: Vec<u8>, secrets: &BTreeMap<String, PathBuf>, clean: &mut BTreeSet<Vec<u8>>) -> BTreeSet<String> {
-    /// Passages are looked up by their first bytes.
+    /// The length in bytes of the prefix by which passages are indexed.
     const START: usize = 16;
     let mut by_start = std::collections::HashMap::<&[u8], Vec<_>>::new();
     secrets.iter().for_each(|secret| by_start.entry(&secret.0.as_bytes()[..START]).or_default().push(secret));
-    // Most places in a file begin no passage, and a table of three bytes says so quickly.
+    // A table of three-byte prefixes quickly rules out most positions, where no passage can start.
     let slot = |bytes: &[u8]| (bytes[0] as usize) << 16 | (bytes[1] as usize) << 8 | bytes[2] as usize;
     let mut may_begin = vec![false; 1 << 24];
     by_start.keys().for_each(|start| may_begin[slot(start)] = true);
@@ -148,14 +148,14 @@ fn a_course_package_has_no_passage_of_any_solution() {
         assert_eq!(leaks(archive, &all, &mut clean), BTreeSet::new());
     }
 
-    // A course on services gets Raft, and nothing else. This also shows that the search finds a solution.
+    // A course that starts at lab 3 gets the Raft solution and no other. This also proves that the search finds leaks.
     assert!(succeeds(lab_package(&file).args(["--parts", "3a,3b"])).contains("can read the solution to raft."));
     let found = leaks(fs::read(&file).expect("it was written"), &all, &mut clean);
     let (raft, others): (Vec<_>, Vec<_>) = found.iter().partition(|leak| leak.contains("course.tar.gz/raft/src/"));
     assert!(raft.len() > 1000 && others.is_empty(), "{} passages of Raft, and {others:#?}", raft.len());
 }
 
-/// A single quoted line, a hint or a test can give a solution away too, and the search finds only passages.
+/// The passage search would miss a leak in a single line, a hint or a test, so this test compares whole files.
 #[test]
 fn a_course_package_has_only_what_its_starter_has() {
     assert_packages_match_their_starters(&["2a,2b"]);
@@ -176,7 +176,7 @@ fn assert_packages_match_their_starters(courses: &[&str]) {
         assert!(Starter::new(&carried, &names).unwrap().files() == expected.files(), "the starter of {parts} differs");
         let given = BTreeSet::from_iter(expected.files().values());
         let others = carried.files.iter().filter(|(_, bytes)| !given.contains(bytes)).map(|(path, _)| path);
-        // The generator fits these files to the parts.
+        // The generator adapts these files to the selected parts, so they may differ.
         let fitted = [
             "Cargo.toml",
             "Cargo.lock",
@@ -227,7 +227,7 @@ fn a_course_package_carries_partial_solutions_only_for_the_sharded_store() {
     let error = Starter::new(&without, &Vec::from_iter(ALL_PARTS.split(','))).expect_err("it is refused");
     assert!(error.contains("does not include part 4a") && error.contains("ask your instructor"), "{error}");
 
-    // A student who names no parts sees no solution of a part that is still to be written.
+    // The default starter must not reveal the solution to a part that the student still has to implement.
     for (parts, default) in [("4a,4b", "4a,4b"), ("2a,2b,2c,2d,4a", "2a,2b,2c,2d,4a"), (ALL_PARTS, &usual)] {
         let with = of_course(parts);
         assert_eq!(of_lab_4(&with.files), OF_LAB_4);

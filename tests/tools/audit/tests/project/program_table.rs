@@ -23,7 +23,7 @@ fn each_program_of_the_table_is_a_binary_of_the_package_in_its_folder() {
     }
 }
 
-/// The installed `lab` prints its help from this table.
+/// The installed `lab` prints its help from `plumbing::commands::ALL`, so that table must list the real subcommands.
 #[test]
 fn the_table_of_commands_matches_the_help() {
     let output = Command::new(env!("CARGO_BIN_EXE_course")).arg("--help").current_dir(root()).output().unwrap();

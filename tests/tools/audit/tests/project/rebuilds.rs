@@ -21,7 +21,7 @@ fn selection_of(command: &str) -> Option<Vec<&str>> {
     let ["cargo", verb @ ("build" | "run" | "test"), ..] = words[..] else { return None };
     let mut selection = Vec::from_iter(words.contains(&"--workspace").then_some("--workspace"));
     for pair in words.windows(2).filter(|pair| ["-p", "--package"].contains(&pair[0])) {
-        package_folders().get(pair[1])?; // Some pages are about the reader's own package.
+        package_folders().get(pair[1])?; // Skip packages that the reader is told to create.
         selection.extend(pair);
     }
     if verb == "test" || words.contains(&"--example") {
@@ -64,7 +64,7 @@ fn depends_on_labsim(selection: &[&str]) -> bool {
 #[ignore = "takes several seconds"]
 fn no_documented_command_compiles_labsim_again() {
     let mut commands = Vec::from_iter(documented_commands());
-    // The stages of `.ci/run` select further packages.
+    // Also check the `cargo test` commands in `.ci/run`, which select additional packages.
     let stages = std::fs::read_to_string(root().join(".ci/run")).unwrap();
     let calls = stages.lines().filter_map(|line| line.split_once("cargo test ")?.1.split(';').next());
     commands.extend(calls.map(|arguments| format!("cargo test {arguments}")));
@@ -72,7 +72,7 @@ fn no_documented_command_compiles_labsim_again() {
     assert!(selections.len() > 15, "{selections:?}");
     let (expected, _) = fresh_library("labsim", &Program::LAB.selection());
     for selection in selections {
-        // Comparing files also detects a second copy that an earlier command has built.
+        // Compare file paths, because an earlier command may already have built a second, up-to-date copy of labsim.
         let (files, log) = fresh_library("labsim", &selection);
         let is_reused = !files.is_disjoint(&expected) || !depends_on_labsim(&selection);
         assert!(is_reused, "{selection:?} needs another build of labsim; see tests/tools/features:\n{log}");

@@ -38,7 +38,7 @@ fn events_add_up_to_the_state_of_each_server() {
         let outcome = simulate(Config { record: true, ..Config::seed(seed) }, move || {
             let logs: Arc<Mutex<Logs>> = Arc::default();
             let known = Arc::clone(&logs);
-            // This listener comes first, and keeps a copy of each log.
+            // Subscribe before the `Lab` does, and maintain a copy of each server's log.
             watch::subscribe(move |_, view: &View| {
                 let mut logs = known.lock();
                 let (base, log) = logs.entry(view.server).or_default();
@@ -59,7 +59,7 @@ fn events_add_up_to_the_state_of_each_server() {
                 }
             });
             let lab = Lab::new(&setup, RunArtifacts::default());
-            // This listener comes last, when the view has been recorded.
+            // Subscribe after the `Lab` does, so that each view has already been recorded when this listener runs.
             watch::subscribe(move |_, view: &View| {
                 let log = logs.lock()[&view.server].1.clone();
                 let event = record::emit("shown", Vec::new);
@@ -198,7 +198,7 @@ fn a_log_has_lines_that_others_read() {
         let [time, topic, text] = [(); 3].map(|()| words.next().unwrap_or_else(|| panic!("too short: {line}")));
         assert!(time.len() >= 6, "{line}");
         last = time.parse().unwrap_or_else(|_| panic!("no number: {line}"));
-        // The course's script finds the server's column so, for all topics but one.
+        // MIT's `dslogs` script picks a column by the digit after `S`, for every topic except `TEST`.
         let column = text.chars().nth(1).and_then(|digit| digit.to_digit(10));
         let is_server = text.starts_with('S') && column.is_some_and(|column| column < 5);
         assert!(topic.len() == 4 && (topic == "TEST" || is_server), "{line}");
@@ -206,7 +206,7 @@ fn a_log_has_lines_that_others_read() {
     }
     assert!(topics.len() >= 8, "{topics:?}");
     let elapsed = dslogs.stderr.split(" in ").nth(1).and_then(|end| end.split_once("s of")?.0.parse::<f64>().ok());
-    let until = (last / 10) as f64 / 1000.0; // The time of the run is cut to milliseconds.
+    let until = (last / 10) as f64 / 1000.0; // The run's reported duration is truncated to milliseconds.
     assert!(elapsed.is_some_and(|elapsed| (until..until + 1.0).contains(&elapsed)), "tenths of a millisecond: {last}");
     let short = solution().run("replay persist1_2c --seed 3 --log short").stdout;
     let numbers = short.lines().filter_map(|line| line.split_whitespace().next()?.parse::<u64>().ok());

@@ -26,7 +26,7 @@ fn card_of(output: &Finished) -> (String, Option<i32>) {
     let (_, table) = output.stdout.split_once(heading).unwrap_or_else(|| panic!("{output}"));
     let without_times = table.lines().map(|line| match line.split_once(" runs in ") {
         Some((count, _)) => format!("{count} runs"),
-        // The column of the wall time.
+        // Cut out the wall-time column.
         None if line.len() > 80 => format!("{}{}", &line[..68], &line[78..]),
         None => line.to_owned(),
     });
@@ -71,8 +71,7 @@ fn kill(signal: &str, id: impl ToString) {
 #[test]
 #[ignore = "takes several seconds"]
 fn a_sweep_is_interrupted_and_resumed_until_it_is_complete() {
-    /// How many results the test reads before it interrupts the sweep again. This ensures that the sweep finishes after
-    /// a few interruptions instead of hundreds.
+    /// The number of results to read before each interruption. This limits the sweep to a few interruptions.
     const RUNS_BEFORE_STOP: usize = 40;
     let (cli, mut next, resume) = (hostile(), format!("{SWEEP} --seeds 150"), "run --resume=2");
     let whole = card(&cli, &next);
@@ -96,8 +95,7 @@ fn a_sweep_is_interrupted_and_resumed_until_it_is_complete() {
     assert_eq!(card(&cli, resume), whole);
 }
 
-/// A run of many seeds can be interrupted as soon as its results file exists. It ends cleanly and prints how to resume
-/// it.
+/// A sweep can be interrupted as soon as its results file exists. It exits cleanly and prints how to resume.
 #[cfg(unix)]
 #[test]
 fn a_sweep_is_interrupted_when_it_has_just_begun() {
@@ -189,7 +187,7 @@ fn parts_of_a_sweep_have_one_card() {
     let joined = cli.run("report 2 target/lab/3.ndjson 4 --verbose").warns(&["6 runs appear more than once"]);
     assert_eq!(card_of(&joined), whole);
 
-    // The output of `--json` is a part too. It has no coverage goals, so the card cannot note that a goal was missed.
+    // Saved `--json` output can be merged too. It omits coverage goals, so the card has no notes about missed goals.
     cli.write("runs.ndjson", json.stdout);
     let without_notes = Vec::from_iter(whole.0.lines().filter(|line| !line.starts_with("note: "))).join("\n");
     assert_eq!(card(&cli, "report 2 runs.ndjson"), (without_notes, whole.1));
@@ -212,13 +210,13 @@ fn failed(cli: &Cli) -> usize {
 fn failed_runs_are_not_forgotten() {
     let cli = hostile();
     cli.run(&format!("{SWEEP} --seeds 10 --json"));
-    // The user looks at a run that passes, and at a run that fails.
+    // A passing single run leaves the list of failures unchanged, but a failing single run replaces it.
     cli.run("run innocent_first --seed 3");
     assert_eq!(failed(&cli), 10);
     cli.run("run thread_panics --seed 3");
     assert_eq!(failed(&cli), 1);
 
-    // `--failed` is stopped after three runs.
+    // Truncate the record, as if `run --failed` had been interrupted after three runs.
     cli.run(&format!("{SWEEP} --seeds 10 --json"));
     let (whole, last) = (card(&cli, "run --failed"), "target/lab/last.ndjson");
     let stopped: String = cli.read(last).split_inclusive('\n').take(4).collect();
@@ -260,7 +258,7 @@ fn a_folder_that_cannot_be_written_is_named() {
 #[ignore = "takes several seconds"]
 fn a_sweep_ends_with_the_program_that_it_began_with() {
     let mut cli = hostile();
-    // A link, unlike a copy, is never open for writing, which would keep it from being started.
+    // Use a hard link. A fresh copy might still be open for writing, and Linux would then refuse to execute it.
     fs::hard_link(&cli.program, cli.folder.join("program")).unwrap();
     cli.program = cli.folder.join("program");
     let (mut child, mut rest) = start(&cli, "run exit_endings --seeds 30");
@@ -279,7 +277,7 @@ fn merged_shards_earn_the_points_of_one_sweep_and_a_missing_shard_is_named() {
     for shard in 1..=3 {
         cli.write(&format!("{shard}.json"), cli.run(&format!("{SWEEP} --seeds 10 --shard {shard}/3 --json")).stdout);
     }
-    // The sweeps 2 to 4 are the records of the same shards.
+    // The three commands above also stored their results as sweeps 2, 3 and 4.
     assert_eq!(card(&cli, "report 1.json 2.json 3.json"), whole);
     assert_eq!(card(&cli, "report 2 3 4"), whole);
     cli.run("report 1.json 4").exits(2).warns(&["shard 2/3 is missing"]);

@@ -44,7 +44,7 @@ fn uncited(folder: &str) -> Vec<&'static str> {
             true => cited(line).contains(&rule),
             false => line.contains(&format!("({rule})")) || line.contains(&format!("{rule}:")),
         };
-        // Essays do not count: the citation stands where the code is.
+        // Ignore module docs, because a citation must be next to the code that implements the rule.
         !comments.iter().any(|(.., line)| !line.starts_with("//!") && is_cited(line))
     };
     RULES.into_iter().chain(MEMBERSHIP).filter(is_uncited).collect()

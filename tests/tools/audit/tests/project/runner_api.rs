@@ -24,7 +24,7 @@ fn a_thread_that_still_waits_after_a_kill_is_reported() {
         let over = Arc::new((Mutex::new(false), Condvar::new()));
         let theirs = Arc::clone(&over);
         labsim::thread::spawn("sleeper", move || theirs.1.wait_while(&mut theirs.0.lock(), |over| !*over));
-        // All waits are checked whenever this clock ticks.
+        // Keep a timer running, so that the simulator keeps checking the waiting threads.
         labsim::thread::spawn("clock", || (0..100).for_each(|_| labsim::thread::sleep(Duration::from_millis(100))));
         lab.run_for(Duration::from_millis(10));
         *over.0.lock() = true;
@@ -59,7 +59,7 @@ fn a_single_scenario_is_played_as_in_the_whole_run() {
     let (whole, case) = (Job::new(test, 5), TestCase::new(test, Some(3)).unwrap());
     let [single, all] = [Job { case, ..whole }, whole].map(|job| Run::once(job, Mode::Simulated));
     assert_eq!(single.finding(), None);
-    // The cluster and the scenario are as in the whole run. The heal test follows.
+    // The cluster and the scenario match those of the whole run, and the final recovery check still runs.
     assert!(single.faults[2].ends_with("heal test") && single.stats.ends_in_recovery, "{:?}", single.faults);
     assert_eq!(single.faults[0], all.faults[0]);
     let without_time = |line: &String| line.split_once(' ').map(|(_, rest)| rest.to_owned());
@@ -67,7 +67,7 @@ fn a_single_scenario_is_played_as_in_the_whole_run() {
     assert!(single.faults[1].contains(" scenario 3, stale reply: "), "{:?}", single.faults);
     assert!(single.stats.elapsed < all.stats.elapsed / 2);
 
-    // Programs of earlier releases get the scenario as a test of its own.
+    // The API of earlier releases represents the single scenario as a separate test, which must give the same run.
     let only = test.only(3).unwrap();
     assert_eq!((only.name, only.points, only.must_see.len()), (&*case.to_string(), 0, 0));
     assert!(Registry::labs().find(only.name).is_some_and(|found| std::ptr::eq(found, only)));

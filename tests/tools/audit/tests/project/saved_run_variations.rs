@@ -12,7 +12,7 @@ use super::scenario_command::with_sources;
 const SAVED: &str = "target/lab/erased_and_panics_2c-0.run";
 const STILL_FAILS: &str = "no longer shows the bug";
 
-/// Returns a workspace whose `edited.run` passes although its test has a bug, because its crash no longer happens.
+/// Creates a workspace with `edited.run`, a saved run that passes only because its crash has been edited out.
 fn edited() -> Cli {
     let lab = with_sources(Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR")));
     lab.run("run erased_and_panics_2c --seed 0").exits(12);

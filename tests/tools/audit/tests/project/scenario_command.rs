@@ -29,7 +29,7 @@ fn runs(finished: &Finished, key: &str) -> Vec<Value> {
     finished.json().iter().filter_map(|line| line.get(key).cloned()).collect()
 }
 
-/// Runs a command as a report prints it, with the quotes that a shell would remove.
+/// Runs a command that a report printed, parsing its quotes as a shell would.
 fn run_printed(lab: &Cli, command: &str) -> Finished {
     let words = shlex::split(command.trim_start_matches("cargo lab ")).expect("its quotes are closed");
     Finished::new(command, lab.command("").args(words).output().expect("the command starts"))

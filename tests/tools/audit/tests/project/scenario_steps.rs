@@ -10,12 +10,12 @@ use super::lab_command::solution;
 /// The record of a run that has passed.
 pub(crate) struct Played {
     pub(crate) header: Value,
-    /// The events, each with its own fields beside `kind`, `node` and `at_us`.
+    /// The events, each flattened so that its `fields` are at the top level next to `kind`, `node` and `at_us`.
     pub(crate) events: Vec<Value>,
 }
 
 impl Played {
-    /// Replays the run that `arguments` select. It has to pass, and each of its steps has to meet its moment.
+    /// Replays the run that `arguments` select. Panics unless it passes and every scenario statement triggers.
     pub(crate) fn of(lab: &Cli, arguments: &str) -> Self {
         let finished = lab.run(&format!("replay {arguments} --ndjson -"));
         assert!(finished.code == Some(0) && !finished.stderr.contains(": line "), "{arguments}: {}", finished.stderr);
@@ -24,7 +24,7 @@ impl Played {
         for event in &mut events {
             let fields = event["fields"].take().as_object().cloned().unwrap_or_default();
             fields.into_iter().filter(|(name, _)| name != "kind").for_each(|(name, value)| event[name] = value);
-            // A record names no target if a server's own thread has crashed or paused it.
+            // Default `target` to `node`, because the record omits it when a server's own thread causes the fault.
             if event["target"].is_null() {
                 event["target"] = event["node"].clone();
             }
@@ -32,7 +32,7 @@ impl Played {
         Self { header, events }
     }
 
-    /// Plays a script under seed 0 and `--strict`, so a warning fails it too.
+    /// Runs the scenario `text` with seed 0 and `--strict`, so that a warning also fails it.
     fn script(text: &str) -> Self {
         let lab = solution();
         lab.write("steps.scenario", text);
@@ -50,7 +50,7 @@ impl Played {
         self.all(pattern).first().unwrap_or_else(|| panic!("no event is like {pattern}"))
     }
 
-    /// Returns the events like `pattern` from `from_ms` to `to_ms` after the first election.
+    /// Returns the events that match `pattern` and occur between `from_ms` and `to_ms` after the first election.
     pub(crate) fn between(&self, pattern: &Value, from_ms: f64, to_ms: f64) -> Vec<&Value> {
         let start = ms(self.first(&json!({"kind": "role", "role": "leader"})));
         self.all(pattern).into_iter().filter(|event| (from_ms..to_ms).contains(&(ms(event) - start))).collect()
@@ -63,7 +63,7 @@ impl Played {
         [[0, 1, 2], [1, 0, 2], [2, 0, 1]][leader as usize]
     }
 
-    /// Returns the longest time that a delivered message has taken, in milliseconds.
+    /// Returns the longest transit time of any delivered message, in milliseconds.
     fn longest_delivery(&self) -> f64 {
         let took = |event: &Value| ms(event) - ms(self.first(&json!({"number": event["causes"][0]})));
         self.all(&json!({"kind": "deliver"})).into_iter().map(took).fold(0.0, f64::max)
@@ -74,7 +74,7 @@ pub(crate) fn ms(event: &Value) -> f64 {
     event["at_us"].as_f64().expect("each event has a time") / 1000.0
 }
 
-/// Plays `steps` once the leader A and its follower B have their names.
+/// Runs the scenario statements `steps` after waiting for a leader, named A, and naming one of its followers B.
 pub(crate) fn with_leader(steps: &str) -> Played {
     Played::script(&format!("wait for a leader as A\nname a follower B\nwait 10ms\n{steps}"))
 }
@@ -204,7 +204,7 @@ fn commands_members_and_clients_reach_the_servers() {
 #[test]
 #[ignore = "takes several seconds"]
 fn each_moment_comes_with_its_event() {
-    // Under these steps every moment comes.
+    // This script causes every event in the list below at least once.
     const STEPS: &str = "wait for a leader as A\nname a follower B, isolate B, give A 6 commands\nwait 200ms\nconnect B\n\
                          wait 400ms\ndepose the leader\nwait 300ms\nask the leader for members S0 S1 S2 S3\nwait 300ms";
     let message = |kind, leg, method| json!({"kind": kind, "leg": leg, "method": method});
@@ -290,7 +290,7 @@ fn a_leader_is_required_only_of_a_majority_that_reaches_each_other() {
         assert!(!run(fault).exits(0).stdout.contains("note:"), "{fault}");
     }
     assert!(run("isolate all").exits(0).stdout.contains("line 3: the leader check was skipped"));
-    // A leader that only sends keeps its followers from campaigning, unless it has check-quorum.
+    // A leader that can send but not receive still suppresses elections. `pre-vote` also enables check-quorum.
     let deaf = run("cut to A");
     assert!(deaf.code != Some(0) && deaf.stdout.contains("error[no-leader]"), "{deaf}");
     assert!(
@@ -362,7 +362,7 @@ fn the_story_has_each_diverted_message_and_attributes_the_last_partition_to_the_
         let run = Played::of(&lab, &format!("raft/scenarios/{name}.scenario --seed 0"));
         let steps = run.header["story"]["steps"].as_array().expect("a story has steps");
         let step_with = |words: &str| steps.iter().find(|step| step["text"].to_string().contains(words));
-        // The page draws a message that has this field.
+        // The run page uses the `diverted` field to decide which messages to draw.
         let sent = run.first(&json!({"kind": "send", "diverted": fate}));
         assert_eq!(step_with(fate).map(|step| &step["event"]), Some(&sent["number"]), "{steps:?}");
         assert!(step_with("Partition").is_none() && step_with("recovery check").is_some(), "{steps:?}");

@@ -53,7 +53,7 @@ fn two_tests_pass_whichever_decisions_are_left_out() {
 fn assert_pass_without_decisions(tests: impl Iterator<Item = &'static LabTest>) {
     for (seed, test) in (0..).zip(tests) {
         let all = run(test, seed, Kept::all());
-        // A long run has more decisions of a kind than are listed by name. Then it keeps that kind as a whole.
+        // If a run has too many decisions of one kind to list by name, keep all decisions of that kind.
         let is_cut = |kind: &_| all.taken.counts[kind] > Taken::LISTED_MAX;
         let kinds = all.taken.counts.keys().copied().filter(is_cut).collect();
         let listed = run(test, seed, Kept { kinds, ..only(all.taken.names.clone()) });
@@ -68,7 +68,7 @@ fn assert_pass_without_decisions(tests: impl Iterator<Item = &'static LabTest>) 
 
 #[test]
 fn a_script_keeps_the_fault_that_its_expectation_needs() {
-    // Both are wrong: the leader does not know that it is cut off. Without the cut they would fail too.
+    // Both bodies wrongly expect an isolated leader to step down. They would also fail without the disconnection.
     fn has_stepped_down(lab: &Lab) -> bool {
         let leader = lab.check_one_leader();
         lab.disconnect(leader);

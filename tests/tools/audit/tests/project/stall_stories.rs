@@ -1,4 +1,4 @@
-//! Tests the analysis of stalls on small programs that use no Raft, and whose test says only since when it has waited.
+//! Tests how stories explain stalls in small non-Raft programs, given only the time at which the test began to wait.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -143,7 +143,7 @@ fn a_lost_wakeup_is_reported_at_the_section_that_wakes_nobody() {
     Explanation::of(server, calls_once).shows("`setter` of S0 takes the lock, but does not wake `Work`", "= true");
 }
 
-/// Starts a server whose handler passes each request to the thread `worker`, and then refuses it.
+/// Starts a server whose handler forwards each request to the thread `worker`, and then replies with `false`.
 fn with_worker(worker: fn(channel::Receiver<u32>)) -> Service {
     let (requests, queue) = channel::unbounded();
     thread::spawn("worker", move || worker(queue));
@@ -197,7 +197,7 @@ const fn lab_test(body: fn(&Lab)) -> LabTest {
     LabTest { name: "stall", part: PART_2A, title: "", points: 0, setup: Setup::reliable(3), must_see: &[], body }
 }
 
-/// Lets a client retry a request from now on, and then gives up.
+/// Starts a client that keeps retrying a request, waits for `PATIENCE`, and then fails the test.
 fn wait_for_retries(lab: &Lab, server: fn() -> Service) {
     let since = labsim::elapsed();
     let node = Node::new("store");

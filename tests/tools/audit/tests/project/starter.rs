@@ -37,7 +37,7 @@ fn generate(parts: &str) -> Starter {
     Starter::new(&sources, &Vec::from_iter(names.split(','))).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// All parts of the course, with those that a starter has only on request.
+/// All parts of labs 1 to 4, including those that a starter contains only on request.
 pub(crate) const ALL_PARTS: &str = "1a,1b,2a,2b,2c,2d,2e,3a,3b,4a,4b,4c";
 
 pub(crate) fn text(starter: &Starter, path: &str) -> String {
@@ -63,7 +63,7 @@ pub(crate) fn passages(bytes: &[u8]) -> Vec<String> {
 
 /// Returns the lines of a file without their indentation, except for comments, attributes and imports.
 pub(crate) fn code_lines(text: &str) -> Vec<&str> {
-    // A debugger puts the line's number first.
+    // Strip the line number and tab that precede each source line in a debugger transcript.
     let lines = text.lines().map(|line| line.split_once('\t').map_or(line, |(_, code)| code).trim());
     let is_code = |line: &&str| !["//", "#[", "use ", "pub use ", "mod "].iter().any(|start| line.starts_with(start));
     lines.filter(|line| !line.is_empty()).filter(is_code).collect()
@@ -101,13 +101,13 @@ fn starters_with_other_parts_give_away_no_passage_of_their_solutions() {
 }
 
 /// Asserts that the starter for `parts` contains no passage from the folders in `secret`. Those folders must contain
-/// `least` passages or more, so that the check is not empty.
+/// at least `least` passages, so that the check cannot pass vacuously.
 fn assert_withholds(parts: &str, secret: &[&str], least: usize) {
     let sources = sources();
     let starter = starter(parts);
     let is_secret = |path: &Path| secret.iter().any(|folder| path.starts_with(folder));
     let solution = sources.files.iter().filter(|(path, _)| is_secret(path));
-    // Some files are the same in a skeleton and in the solution.
+    // Ignore the provided files, which are identical in a skeleton and in the solution.
     let is_in_skeleton = |bytes: &Vec<u8>| {
         sources.files.iter().any(|(path, given)| given == bytes && path.iter().any(|name| name == "skeleton"))
     };
@@ -178,18 +178,18 @@ fn the_warm_up_is_there_only_with_one_of_its_parts() {
     assert!(!first.files().contains_key(Path::new("kvraft/single/docs/1b.md")));
     assert!(text(&first, "README.md").contains("| [raft](raft/README.md) | Not part of your course"));
 
-    // A course file that does not mention the warm-up hands out neither its skeleton nor its solution.
+    // A course file that does not mention the warm-up lab distributes neither its skeleton nor its solution.
     let mut sources = sources();
     sources.files.insert(COURSE_FILE.into(), b"[points]\nwarning_percent = 1".into());
     let parts = Vec::from_iter(sources.course().unwrap().parts.into_iter().map(|part| part.name));
     assert!(!has_warm_up(&Starter::new(&sources, &parts).unwrap()));
 }
 
-/// The folders that a starter has only with the sharded store.
+/// The folders that a starter contains only if it includes lab 4, the sharded store.
 pub(crate) const OF_LAB_4: [&str; 4] =
     ["kvraft/shards", "kvraft/replica", "kvraft/versioned", "tests/suites/shards/checks"];
 
-/// Returns those folders of [`OF_LAB_4`] in which `files` have a file.
+/// Returns the folders in [`OF_LAB_4`] that contain at least one of `files`.
 pub(crate) fn of_lab_4(files: &Files) -> Vec<&'static str> {
     OF_LAB_4.into_iter().filter(|folder| files.keys().any(|path| path.starts_with(folder))).collect()
 }
@@ -370,7 +370,7 @@ pub(crate) fn rejects(command: &mut Command, message: &str) {
 fn a_starter_is_a_repository_of_its_own() {
     let (workspace, scratch) = (Workspace::empty(), Workspace::empty());
     let [other_repository, ignored, copy] = ["repository", "ignored", "copy"].map(|name| scratch.0.path().join(name));
-    // The command runs as in a hook of another repository, and git is told to ignore what students need.
+    // Imitate a git hook of another repository, with global ignore rules that match files that students need.
     fs::write(&ignored, "Cargo.lock\n.vscode/\n").expect("it can be written");
     let mut command = workspace.command();
     command.env("GIT_DIR", &other_repository).env_remove("GIT_INDEX_FILE").env("GIT_CONFIG_COUNT", "1");
@@ -386,7 +386,7 @@ fn a_starter_is_a_repository_of_its_own() {
     }
     assert_eq!(workspace.git(&["log", "--format=%s"]), "the starter\n");
     assert!(workspace.git(&["ls-files"]).contains("\nCargo.lock\n"));
-    // Cargo.lock has an unused package if an omitted crate enables an optional dependency of an included one.
+    // `--locked` fails if Cargo.lock lists an unused package, such as an optional dependency of only an omitted crate.
     succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
 
     rejects(&mut workspace.command(), "is not empty; choose a new folder");
@@ -438,7 +438,7 @@ fn the_recommended_watch_command_works_without_an_installed_one() {
     assert_watch_command(false, true, "&& cargo lab watch\n");
 }
 
-/// Creates a starter, with an installed `lab` or with that of the repository, and checks the command that it recommends.
+/// Creates a starter with either an installed `lab` or the repository's build, and checks that it prints `advice`.
 #[cfg(unix)]
 fn assert_watch_command(runs_installed: bool, is_on_path: bool, advice: &str) {
     let built = Path::new(env!("CARGO_BIN_EXE_course"));

@@ -1,4 +1,5 @@
-//! Tests that the reference Raft acts out histories of terms, and that the services' adversary tests use them.
+//! Tests that the reference Raft follows scripted sequences of leaders (`TermHistory`), and that the services'
+//! adversary tests use such sequences.
 
 use tests::harness::{Lab, Retry, TermHistory, command};
 use tests::run::{Mode, run_once};

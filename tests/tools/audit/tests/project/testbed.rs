@@ -112,7 +112,7 @@ fn servers_call_another_group_and_a_client_has_one_history_of_two_groups() {
 #[test]
 fn a_wait_that_times_out_names_the_threads_and_the_faults_of_its_own_group() {
     let failure = run(Setup::reliable(3), |lab| {
-        lab.spawn_client(|_| ()); // The groups need not be next to each other.
+        lab.spawn_client(|_| ()); // Leaves a gap between the two groups' node ids.
         let shard = lab.raft_group("shard", &Setup::reliable(2));
         lab.crash(0);
         shard.crash(1);

@@ -17,7 +17,7 @@ use tests::watch::FindingLog;
 struct Endless {
     ends: Vec<ClientEnd>,
     order: Vec<usize>,
-    /// `None` blocks the clerk.
+    /// The pause after each try, or `None` to block forever after the first one.
     pause: Option<Duration>,
 }
 
@@ -42,7 +42,7 @@ impl Clerk for Endless {
     }
 }
 
-/// Cuts the leader off, and waits for a clerk that asks the servers at these distances from that leader.
+/// Disconnects the leader, and waits for a clerk that asks the servers at these offsets from the leader's index.
 fn waited(distances: &'static [usize], pause_ms: Option<u64>) -> (Finding, Vec<String>) {
     let findings = FindingLog::default();
     let installed = findings.clone();
@@ -87,7 +87,7 @@ fn a_clerk_that_asks_all_servers_is_not_blamed() {
     assert_eq!(waited(&[0, 1, 2], Some(500)).0.code, Code::NoProgress);
 }
 
-/// A server whose `start` asks an event loop, which takes a second.
+/// A server whose `start` waits for a reply from an event loop. The reply takes one second.
 struct EventLoop(channel::Sender<channel::Sender<()>>);
 
 impl Server for EventLoop {

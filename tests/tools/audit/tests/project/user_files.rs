@@ -1,4 +1,4 @@
-//! Tests that commands read files as people save and send them, and that no command destroys a file.
+//! Tests that commands accept files that editors, email or chat have altered, and never overwrite unrelated files.
 
 use std::fs;
 use std::process::Stdio;
@@ -14,14 +14,14 @@ const HISTORY: &str = "{:process 0 :type :invoke :f :get :key \"a\" :value nil}\
                        {:process 0 :type :ok :f :get :key \"a\" :value \"\"}\n";
 const SCENARIO: &str = "part 2a\nseed 0\nwhen a server sends \"RequestVote\": drop\nwait 1s\n";
 
-/// Returns `text` as editors and shells save it.
+/// Returns `text` in UTF-8 and UTF-16LE with a BOM and CRLF, in UTF-16BE, and with leading blank lines.
 fn encodings(text: &str) -> [Vec<u8>; 4] {
     let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
     let utf16 = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
     [windows.into(), utf16, text.encode_utf16().flat_map(u16::to_be_bytes).collect(), format!("\n\n{text}").into()]
 }
 
-/// Returns `text` as it arrives in a reply and in a chat.
+/// Returns `text` quoted as in an email reply, and fenced as in a chat message.
 fn quotations(text: &str) -> [String; 2] {
     [text.lines().map(|line| format!("> {line}\n")).collect(), format!("```text\n{text}```\n")]
 }

@@ -55,7 +55,7 @@ fn each_command_takes_the_strictness_and_no_file_looks_fixed() {
     cli.run(&format!("shrink {run} -o a.run")).exits(2).warns(&["add --strict=wait-under-lock"]);
     let shrunk = cli.run(&format!("shrink {run} -o a.run --strict")).exits(13).stdout;
     cli.run(last_command(&shrunk)).exits(13).prints(&["error[wait-under-lock]"]);
-    // Such a file says nothing of strictness, like the files of earlier releases.
+    // The saved run does not store `--strict`, so running it without that flag must not suggest that the bug is fixed.
     let lenient = cli.run("run a.run").exits(0).prints(&["a.run is not fixed", "warning[wait-under-lock]"]).stdout;
     cli.run(last_command(&lenient)).exits(13).prints(&["error[wait-under-lock]"]);
 }

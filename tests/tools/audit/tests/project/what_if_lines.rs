@@ -9,10 +9,10 @@ use super::html_pages::failure_path;
 use super::lab_command::solution;
 use super::scenario_steps::{Played, ms};
 
-/// A scenario whose last messages come after a `heal`, and in the check that the cluster recovers.
+/// A scenario whose last messages are sent after its `heal` statement and during the final recovery check.
 const OWN: &str = "seed 5\nwait for a leader as A\nnetwork duplicate 50%\npause A for 50ms\ngive A a command\nwait 200ms\nheal\nwait 300ms";
 
-/// Returns the scenario file that gives the message of a `send` event this fate.
+/// Returns a scenario file that applies `fate`, such as `drop`, to the message of the event `sent`.
 fn lines(run: &Played, sent: &Value, fate: &str) -> String {
     let text = |value: &Value| value.as_str().expect("it is a text").to_owned();
     let [from, to] =
@@ -41,7 +41,7 @@ fn lines_are_also_offered_for_scenarios_swarms_and_clients() {
     ]);
 }
 
-/// Tries three lines in each run. A run is given by the name of its page and the arguments of `lab replay`.
+/// Tests the suggested lines for three messages in each run. Each run is a page name and its `lab replay` arguments.
 fn check_offers(runs: &[(&str, &str)]) {
     let lab = solution();
     lab.write("own.scenario", OWN);

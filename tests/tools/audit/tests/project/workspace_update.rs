@@ -9,7 +9,7 @@ use super::starter::{OF_LAB_4, Workspace, rejects, starter, succeeds, text};
 const FILE_LIST: &str = "tests/handed-out.txt";
 
 impl Workspace {
-    /// Creates a temporary student workspace with all lab parts.
+    /// Creates a temporary student workspace with the default lab parts.
     fn new() -> Self {
         let workspace = Self::empty();
         succeeds(&mut workspace.command());
@@ -51,7 +51,7 @@ impl Workspace {
 #[test]
 fn a_students_work_stays_and_the_rest_is_todays() {
     let workspace = Workspace::new();
-    // The workspace is from a release without a list of its files.
+    // Imitate a workspace from an old release, which had no list of the files that it distributed.
     workspace.remove(FILE_LIST);
     workspace.write("tests/grading/src/suites/mod.rs", "pub const PARTS: &[Part] = &[PART_2A, PART_2B];");
     workspace.write("tests/grading/Cargo.toml", "[package]\nname = \"grading\"\n");
@@ -70,7 +70,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
         "[profile.dev.package]\ntiny_http = { opt-level = 0 }\n",
     );
     let lock = "\n[[package]]\nname = \"zulu\"\nversion = \"1.0.0\"\n";
-    // The student has worked in it.
+    // Add the student's own work.
     let theirs = [
         ("raft/src/election.rs", "mine"),
         ("kvraft/src/store.rs", "mine"),
@@ -180,7 +180,7 @@ fn a_workspace_has_the_warm_up_only_while_its_parts_name_it() {
         assert_eq!(is_linked, [workspace.has("kvraft/single/Cargo.toml"); 2]);
         is_linked[0]
     };
-    // The oldest workspaces name no parts, and have all parts of their time.
+    // The oldest workspaces have no `parts` key, and implicitly contain all parts that existed at the time.
     workspace.replace("Cargo.toml", "\nparts = ", "\n# ");
     assert!(
         !update() && workspace.read("Cargo.toml").contains(r#"parts = ["2a", "2b", "2c", "2d", "2e", "3a", "3b"]"#)
@@ -200,7 +200,7 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
     let workspace = Workspace::new();
     workspace.write("kvraft/src/store.rs", "mine");
     workspace.write("raft/src/election.rs", "mine");
-    // The oldest workspaces name no parts, and have all parts of their time.
+    // The oldest workspaces have no `parts` key, and implicitly contain all parts that existed at the time.
     workspace.replace("Cargo.toml", "\nparts = ", "\n# ");
     workspace.commit();
     let (add, warning) = (["--add", "4a,4B,4c"], "reveal parts of the solutions to 1A, 3A, RSM and VKV");
@@ -209,7 +209,7 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
     succeeds(workspace.update().arg("--yes"));
     assert!(!OF_LAB_4.iter().any(|folder| workspace.has(folder)));
 
-    // A part that is written into the manifest is no way around the warning.
+    // Adding the part to the manifest by hand does not bypass the warning.
     workspace.commit();
     workspace.replace("Cargo.toml", r#""3b"]"#, r#""3b", "4a"]"#);
     rejects(&mut workspace.update(), warning);
@@ -223,7 +223,7 @@ fn parts_that_show_other_solutions_are_added_only_after_the_student_has_been_tol
     assert_eq!(["kvraft/src/store.rs", "raft/src/election.rs"].map(|file| workspace.read(file)), ["mine"; 2]);
     succeeds(Command::new(env!("CARGO")).args(["tree", "--locked", "--offline"]).current_dir(&workspace.0));
 
-    // From now on, the sharded store is the student's too.
+    // Later updates must also preserve the student's work on the sharded store.
     workspace.write("kvraft/shards/src/clerk.rs", "mine");
     workspace.commit();
     assert!(succeeds(workspace.update().args(add)).contains("already"));
@@ -288,7 +288,7 @@ fn changes_that_are_not_committed_stop_an_update() {
     assert_eq!(workspace.read("tests/suites/raft/checks/src/part_2a.rs"), "changed");
     assert_eq!(workspace.git(&["status", "--short"]), " M tests/suites/raft/checks/src/part_2a.rs\n");
 
-    // Without a repository, nothing could be restored.
+    // Without a git repository, no replaced file could be restored, so the update is rejected too.
     fs::remove_dir_all(workspace.0.path().join(".git")).expect("it is there");
     rejects(&mut workspace.update(), "git commit");
 }
@@ -316,7 +316,7 @@ fn only_a_students_workspace_is_updated() {
 #[ignore = "takes several seconds"]
 fn an_update_removes_only_what_the_workspace_was_given() {
     let workspace = Workspace::new();
-    // The second name was handed out once, but not to this workspace.
+    // An earlier release distributed a file with the path `own`, but this workspace's file list does not include it.
     let (given, own) = ("labsim/src/gone/mod.rs", "labsim/tests/golden.rs");
     [given, own, "raft/src/gone.rs"].iter().for_each(|file| workspace.write(file, ""));
     workspace.write(FILE_LIST, &format!("{}{given}\nraft/src/gone.rs\n", workspace.read(FILE_LIST)));
@@ -357,14 +357,14 @@ fn a_workflow_or_a_container_is_updated_unless_the_student_has_edited_it() {
     workspace.remove(container);
     assert!(update().contains("already"));
 
-    // An earlier release has handed out an empty workflow, whose digest this is.
+    // Imitate an earlier release that distributed an empty workflow. The hex string is the digest of an empty file.
     let line = list.lines().find(|line| line.starts_with(workflow)).expect("it is listed");
     workspace.replace(FILE_LIST, line, &format!("{workflow}\tcbf29ce484222325"));
     workspace.write(workflow, "");
     update();
     assert_eq!(workspace.read(workflow), given);
 
-    // A still earlier release had none of these files, and the student has written two.
+    // Imitate an even earlier release that had none of these files, where the student has created two of them.
     workspace.write(
         FILE_LIST,
         &String::from_iter(
@@ -393,7 +393,7 @@ fn the_line_ends_of_windows_are_no_reason_for_an_update() {
 #[ignore = "takes more than a second"]
 fn an_update_adds_missing_editor_files_and_keeps_existing_ones() {
     let workspace = Workspace::new();
-    // An earlier release had no such file, and the student wrote one.
+    // Imitate an earlier release that had no `.ignore` file, where the student has created one.
     workspace.replace(FILE_LIST, "\n.ignore\n", "\n");
     let files = [".ignore", ".vscode/settings.json"];
     files.iter().for_each(|file| workspace.write(file, "mine"));

@@ -4,7 +4,7 @@
 use super::stalls::stall;
 use crate::workspace::Workspace;
 
-/// A bug in lab 3, a test that finds it, the story line at the time of its origin, and the function that contains it.
+/// Each case lists a bug, a test that finds it, text from the story line of its origin, and the faulty function.
 const CASES: [(&str, &str, &str, &str); 2] = [
     ("snapshot-before-command", "snapshot_recover_3b", "'s service makes the", "apply"),
     ("get-answered-after-timeout", "one_partition_3a", "'s handler stops", "execute"),

@@ -1,4 +1,4 @@
-//! Tests that a report marks the statement that changed a field, and keeps the lock's line where it cannot do better.
+//! Tests that a report marks the statement that changed a field, or the line that took the lock if that is ambiguous.
 
 use crate::report::Report;
 use crate::workspace::Workspace;

@@ -11,7 +11,7 @@ fn both(bug: &str, run: &str) -> [String; 2] {
 #[test]
 #[ignore = "builds the workspace with bugs"]
 fn an_unsaved_term_is_a_violation() {
-    // A saved run is replayed with every check, so only new runs show how often the bug is found.
+    // Use fresh runs to see how often the bug is found. Replaying a saved run would enable additional checks.
     for output in both("term-not-saved", "adversary_2c --seeds 6 --no-shrink --search-steps 0") {
         assert!(output.contains("error[term-not-saved]") && output.contains(" 0/6"), "{output}");
     }

@@ -19,9 +19,9 @@ const CASES: [(&str, &str, &str); 10] = [
     ("14", "rejoin_2b --seed 0", "state.current_term"),
     ("57", "persist_partition_3a --seed 3", "request.number"),
 ];
-/// How many of the cases also run under lldb.
+/// The number of `CASES`, counted from the first, that run under lldb as well as gdb.
 const LLDB_CASES: usize = 3;
-/// How far below the lock the first statement of a critical section may be.
+/// The maximum number of lines between the marked line, which takes a lock, and the line where the debugger stops.
 const LINES_BELOW_MAX: u32 = 4;
 
 #[track_caller]
@@ -34,7 +34,7 @@ fn words_after<'a>(text: &'a str, prefix: &str) -> Vec<&'a str> {
     text.split(prefix).skip(1).filter_map(|rest| rest.split_whitespace().next()).collect()
 }
 
-/// Returns 3 for a line that begins with `[3/4]`.
+/// Parses the number of a debugger stop. For example, returns 3 for a line that begins with `[3/4]`.
 fn stop_number(line: &str) -> Option<u32> {
     line.strip_prefix('[')?.split_once('/')?.0.parse().ok()
 }
@@ -105,7 +105,7 @@ fn a_debugger_stops_at_the_marked_line_and_does_not_change_the_run() {
 #[test]
 #[ignore = "needs gdb and lldb, and builds the workspace with bugs"]
 fn fields_are_printed_through_every_guard() {
-    // The state behind the first of these has the term 1, and so on.
+    // The state behind the nth guard in this list has term n, and holds the command `set x=n`.
     let guards = "mutex fair reentrant read write upgradable mapped mapped_read mapped_write std_mutex std_read \
                   std_write own server.inner";
     let commands_behind_guards = guards
@@ -126,7 +126,7 @@ fn fields_are_printed_through_every_guard() {
     for debugger in DEBUGGERS {
         let mut commands = Vec::from_iter(prints.iter().map(String::as_str));
         commands.push(if debugger == "gdb" { "print write" } else { "frame variable write" });
-        // An error ends a batch of lldb.
+        // The invalid `lab print` must come last, because lldb aborts a batch at the first error.
         commands.extend(["lab bt", "lab print mutex.log"]);
         let session = workspace.debug(debugger, &["initial_election_2a", "--seed=0"], &commands);
 
@@ -164,8 +164,8 @@ fn a_stop_is_in_the_reported_thread_if_others_run_while_it_holds_the_lock() {
     let workspace = Workspace::with("slow-holders");
     let run = ["initial_election_2a", "--seed=0"];
     let log = workspace.lab([&["replay", "--log=short"], &run[..]].concat());
-    // Both followers are in the same critical section at the same time. Each event has a number, a time, a server, a
-    // kind and a thread.
+    // Both followers are in the same critical section at the same time. The columns of a log line are the event's
+    // number, time, server, kind and thread.
     let events = log.lines().map(|line| Vec::from_iter(line.split_whitespace()));
     let votes = Vec::from_iter(events.filter(|words| words.get(3..5) == Some(&["vote", "RequestVote"])));
     let [first, second] = &votes[..] else { panic!("two votes were expected: {votes:?}") };
@@ -191,7 +191,7 @@ fn an_editor_gets_a_stop_event_after_each_move() {
     for (command, count) in [("start", 1), ("back", 1), ("threads", 0), ("next", 1)] {
         assert_prints(&session, &format!("`lab {command}` sent {count} stop events"));
     }
-    // The events neither resume the run nor change the selected frame.
+    // Sending the stop events must neither resume the run nor change the selected frame.
     let places = words_after(&session, "editor: selected ");
     let [start, back, threads, next] = places[..] else { panic!("four places were expected: {places:?}") };
     assert!(start.starts_with("replication.rs:") && start == next && start != back && back == threads, "{places:?}");

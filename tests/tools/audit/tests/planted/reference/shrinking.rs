@@ -15,8 +15,7 @@ use crate::workspace::Workspace;
 const BUG: &str = "07";
 const FAILING: &str = "adversary_2b --seed 0";
 
-/// A temporary copy of the workspace in which a test runs `lab` commands as a student would, together with the `lab`
-/// binary that was built from its sources.
+/// A temporary copy of the workspace and the `lab` binary built from it, for running commands as a student would.
 struct Student {
     folder: PathBuf,
     program: PathBuf,

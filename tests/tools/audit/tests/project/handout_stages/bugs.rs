@@ -77,11 +77,11 @@ fn objections(skeleton: &StagedSkeleton, grader: &Grader) -> Vec<String> {
     objections
 }
 
-/// Returns the last completed task of each program to which the bug is added.
+/// Returns the stages at which `bug` is tested, each identified by its last completed task.
 fn stages(skeleton: &StagedSkeleton, bug: &StepBug) -> Vec<String> {
     let step = step_of(skeleton, bug);
     let stages = match bug.detection {
-        // The graded tests that report a warning need all tasks of their part.
+        // Warnings are tested only at the end of the part, because graded tests need all of its tasks.
         Detection::Warning { .. } => [skeleton.steps().filter(|other| other.test.part == step.test.part).last(), None],
         _ => [Some(step), skeleton.steps().last()],
     };

@@ -99,7 +99,7 @@ fn the_commands_of_a_report_repeat_its_run() {
     assert!(!repeated.stdout.contains("fault 0") && !repeated.stdout.contains("a copy starts"), "{repeated}");
     assert_eq!(command(&repeated, "again"), again);
 
-    // A shell may have exported a number of seeds.
+    // The suggested command must work even if the user's shell exports `LAB_SEEDS`.
     let whole = shell.run(&format!("export LAB_SEEDS=50; {}", command(&failed, "whole run"))).exits(101);
     assert!(!whole.stdout.contains("seed 0") && !whole.stdout.contains("shrunk"), "{whole}");
     whole
@@ -148,7 +148,7 @@ fn a_report_does_not_depend_on_rust_backtrace() {
     let shell = Shell::new();
     let [unset, off, on] = ["unset RUST_BACKTRACE;", "RUST_BACKTRACE=0", "RUST_BACKTRACE=1"].map(|setting| {
         let failed = shell.test(&format!("{setting} LAB_VERBOSE=1"), "").exits(101);
-        // The note `time` includes the wall time.
+        // Cut the report off at its `time` note, because the wall time varies.
         failed.stdout.split("= time: ").next().unwrap_or_default().to_owned()
     });
     assert!(unset.contains("of S0, in "), "the function is not named in {unset}");

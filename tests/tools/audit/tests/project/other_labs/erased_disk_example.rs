@@ -43,7 +43,7 @@ pub(crate) const ERASED_AND_PANICS: LabTest = LabTest {
     ..ERASED_DISK
 };
 
-/// The only test of a part. It ends right after its violation, so no harm can follow.
+/// The only test in the sample part 2A. It ends right after its violation, so no harm can follow.
 pub(crate) const HARMLESS_PART: LabTest = LabTest {
     name: "harmless_2a",
     part: PART_2A,
@@ -54,10 +54,10 @@ pub(crate) const HARMLESS_PART: LabTest = LabTest {
     ..ERASED_DISK
 };
 
-/// The only test of another part, with harm under one seed in four.
+/// The only test in the sample part 2B. It causes harm for one seed in four.
 pub(crate) const HARMFUL_PART: LabTest = LabTest { name: "harmful_2b", part: PART_2B, points: 20, ..ERASED_DISK };
 
-/// The adversary of a later part, which the student has not written yet.
+/// An adversary test for a later part that the student has not implemented yet.
 pub(crate) const UNIMPLEMENTED: LabTest = LabTest {
     name: "unwritten_2d",
     part: PART_2D,

@@ -79,7 +79,7 @@ fn fails(test: &'static LabTest, exit_code: i32, parts: &[&str]) -> (String, Val
 fn the_second_group_is_blamed_in_lost_disk_2c() {
     let parts = ["in group shard: S1 announced term 1", "shard: S1 crashes", "shard: S1 restarts", "shard/S1 crashes"];
     let (shrunk, header) = fails(&failing_examples::LOST_DISK, 12, &parts);
-    // The story fills the screen, so the fault without which the run passes is left to `--verbose`.
+    // The short report has no room for the `passes without` line, so only `--verbose` shows it.
     let (_, long) = lab(&["run", "target/lab/lost_disk_2c-0.run", "--verbose"]);
     assert_has(&long, &["passes without: 0.541 shard/S1 crashes"]);
     assert!(shrunk.contains("shard/S1 crashes") && !shrunk.contains("controller/S1 crashes"), "{shrunk}");

@@ -52,7 +52,7 @@ fn logs(_: &Lab) {
     panic!("the end");
 }
 
-/// Installs a logger under seed 2, when the process has already made other runs.
+/// Installs its own logger only for seed 2, after the process has already executed other runs.
 fn own_logger(_: &Lab) {
     struct Logger;
     impl log::Log for Logger {
@@ -110,12 +110,12 @@ fn prints_much(_: &Lab) {
     println!("the last line");
 }
 
-/// Fails from seed 1 on, because of one fault among three. So the shrunk run prints less than the whole run.
+/// Fails for every seed except 0. Only the last of its three faults is needed, so the shrunk run prints less.
 fn shrinks(_: &Lab) {
     let seed = labsim::seed().expect("the run is simulated");
     let server = Node::new("S0").spawn("worker", move || {
         thread::sleep(MS);
-        // The tests start a copy of a server in this way, to check its disk.
+        // Start a nested simulation, as the framework does when it checks a server's disk with a copy of that server.
         labsim::simulate(labsim::Config::seed(0), || println!("a copy starts")).result.expect("it only prints");
         if std::env::var_os("VERBOSE_PROGRAM").is_some() {
             (0..5).for_each(|_| println!("{}", "x".repeat(1 << 20)));

@@ -4,7 +4,7 @@ use course::cli_testing::Cli;
 
 use super::output_examples::TESTS;
 
-/// Returns a workspace whose Raft has this source, and depends on `log` and on `others`.
+/// Creates a workspace whose Raft crate contains `source`, and depends on `log` and on the crates in `others`.
 pub(super) fn workspace(others: &str, source: &str) -> Cli {
     let cli = Cli::new(env!("CARGO_BIN_EXE_other-labs"), env!("CARGO_TARGET_TMPDIR")).with("RUST_LOG", "");
     cli.write("Cargo.toml", "workspace.metadata.raftlab.handout = 3");
@@ -126,7 +126,7 @@ fn printed_lines_have_their_place_among_the_events() {
     assert_eq!(notes(&cli.run("replay prints_1a --seed 0 --log short").exits(13).stdout), expected);
     assert_eq!(notes(&cli.run("replay prints_1a --seed 0").stdout).len(), expected.len() - 1);
 
-    // Each line of the output is JSON, and the run is the same as without a record.
+    // Printed lines must not corrupt the JSON output, and recording must not change the run's hash.
     let hash = cli.run("run prints_1a --seed 0 --json").json()[0]["hash"].clone();
     assert_eq!(cli.run("replay prints_1a --seed 0 --ndjson - --html page.html").json()[0]["hash"], hash);
     let page = cli.read("page.html");
@@ -136,7 +136,7 @@ fn printed_lines_have_their_place_among_the_events() {
 #[cfg(unix)]
 #[test]
 fn the_page_of_a_report_has_the_printed_lines() {
-    // Without a workspace around it, the command stores its pages in the repository.
+    // The dummy workspace does not contain the sources, so the command stores its pages in the repository.
     let cli = workspace("", "");
     let page = crate::root().join("target/lab/prints_1a.html");
     let _ = std::fs::remove_file(&page);

@@ -20,7 +20,7 @@ fn lost_copy(testbed: &Testbed) {
         let backup = host.ends("backup").remove(0);
         Service::new().method("Write", move |value: u64| _ = backup.call::<u64, ()>("Copy", &value))
     });
-    backup.restart_all(); // Shrinking leaves this fault out.
+    backup.restart_all(); // An irrelevant fault, which shrinking must remove.
     testbed.inject(FaultRule::on(Messages::requests().server(backup.node(0))).once().then(Fault::Lose));
     let clients = Clients::new(testbed);
     let client = clients.add().spawn(|client| {
@@ -30,7 +30,7 @@ fn lost_copy(testbed: &Testbed) {
     clients.finish(client, Duration::from_secs(20), EARLY_ANSWER);
 }
 
-/// `uncopied` is the time of the write that the backup has not confirmed yet.
+/// Returns a finding if the primary answers too early. `uncopied` is the time of the write that awaits the backup.
 fn check_message(uncopied: &mut Option<Duration>, message: &ObservedMessage<'_>) -> Option<Finding> {
     let server = message.server.name();
     match (message.method, Leg::leaving(message)?) {

@@ -26,7 +26,7 @@ pub(crate) struct Counter {
     pub(crate) ticket: usize,
 }
 
-/// Makes a server from its disk, which has one byte for each ticket.
+/// Starts a ticket server. It restores its counter from a file that has one byte per issued ticket.
 fn ticket_server(host: &Host) -> Service {
     let disk = host.node().disk();
     let counter = Counter { ticket: disk.len("tickets") };

@@ -14,22 +14,22 @@ pub(super) enum Flaw {
     ServerHidesState,
     /// The server keeps one byte for each clerk.
     ServerCountsClerks,
-    /// The clerk returns the second answer in place of the first.
+    /// When the correct result is the first `Answer`, the clerk returns the second instead.
     ClerkConfuses(Answer, Answer),
-    /// The clerk answers a get by itself.
+    /// The clerk answers a get without contacting the server.
     ClerkGuesses,
     ClerkHangs,
-    /// The lock takes the first answer for the second.
+    /// When a put returns the first `Answer`, the lock treats it as the second.
     LockConfuses(Answer, Answer),
     LockDoesNothing,
     LockNeverReleases,
-    /// The lock frees its key again whenever a release ends in doubt.
+    /// When a release returns `Maybe`, the lock clears its key again, even if another client now holds it.
     LockReleasesAgain,
 }
 
 struct Flawed<T: ?Sized>(Flaw, Box<T>);
 
-/// The clerks that the current run has made.
+/// The number of clerks created in the current run. Its `Debug` output has one byte per clerk.
 #[derive(Clone, Default)]
 struct Clerks(Arc<AtomicUsize>);
 

@@ -64,7 +64,7 @@ fn the_adversaries_make_each_fault_that_the_handout_names() {
     }
 }
 
-/// The example in `tests/README.md` has a part of its own that is called `1a`.
+/// A user's own lab may define a part that is also called `1a`.
 #[test]
 fn a_users_own_part_is_not_optional_for_its_name() {
     assert!(PART_1A.is_optional() && !Part { title: "a ticket server", ..PART_1A }.is_optional());
