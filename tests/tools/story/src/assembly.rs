@@ -1,4 +1,4 @@
-//! Combines the walk, the analysis of stalls, the explainers and the overview into the story of a run.
+//! Builds the story of a run by combining the results of the modules `walk`, `stall`, `explain` and `overview`.
 
 use grading::check::{Class, Code, Finding, Kind};
 use labsim::record::Record;
@@ -34,7 +34,7 @@ impl Story {
         (story, origin)
     }
 
-    /// Like [`with_origin`](Self::with_origin), and adds the field `is_repetition` to the requests that a stall repeats.
+    /// Like [`with_origin`](Self::with_origin), and adds the field `is_repetition` to requests that a stall repeats.
     #[doc(hidden)]
     pub fn annotating(record: &mut Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
         let (story, origin, repetitions) = Self::with_repetitions(record, servers, finding);
@@ -46,7 +46,7 @@ impl Story {
         let group = GroupRecord::of_finding(record, servers, finding);
         let mut local = finding.clone();
         if local.group.take() != group.layout.name {
-            local.node = None; // It is a client.
+            local.node = None; // The finding's server is not in this group.
         }
         let [whole_trace, group_trace] = [record, &group.record].map(Trace::new);
         let whole = Run::new(&whole_trace, topology(record, servers), finding);
@@ -54,7 +54,7 @@ impl Story {
             return (Self { headline: headline(finding), ..Self::default() }, None, Vec::new());
         };
 
-        // Raft's rules concern one group, but a call may pass through several.
+        // Raft's rules are traced within one group. A client call may span several groups, so it needs the whole run.
         let is_narrated = whole.cited().any(|event| event.narration().is_some());
         let is_in_group = of_group.group.is_raft && is_about_raft(finding) && !is_narrated;
         let mut walk = Walk::new(if is_in_group { &of_group } else { &whole });
@@ -91,7 +91,7 @@ impl Story {
         self
     }
 
-    /// Adds what the finding itself says. `local` is the same finding without its group.
+    /// Adds the headline, the rule and the hint from `finding`. `local` is the same finding without its group name.
     fn add_finding(&mut self, finding: &Finding, local: &Finding) {
         if self.headline.is_empty() {
             self.headline = headline(local);
@@ -103,17 +103,17 @@ impl Story {
         self.hint = self.hint.take().or_else(|| finding.guess.clone());
     }
 
-    /// Adds the state of a group's servers, and its last faults if it has failed to make progress.
+    /// Adds the table of the group's servers. If the failure is a lack of progress, also adds the latest faults.
     fn add_state(&mut self, run: &Run<'_>, group: &GroupRecord<'_>) {
         let is_late = run.finding.waited_since.is_some() || matches!(run.finding.kind, Kind::Liveness | Kind::Stuck);
         self.servers = server_table::table(run, is_late);
-        // One fault is a step already.
+        // A single fault is not listed, because the story's steps already show it.
         let faults = is_late.then(|| fault_summary::last_faults(run.trace, run.before, group));
         self.faults = faults.filter(|faults| faults.len() > 1).unwrap_or_default();
     }
 }
 
-/// Returns a note about the run's first no-op, which shifts every later index and so may be behind any failure.
+/// Returns a note about the run's first no-op entry. A no-op shifts every later index, so it can cause any failure.
 fn no_op(run: &Run<'_>) -> Option<String> {
     let (event, no_op) = run.first_no_op().filter(|_| run.finding.class() != Class::Warning)?;
     Some(format!(

@@ -74,7 +74,7 @@ impl Life {
         (index, self.entries.last().map_or(self.base.1, |(term, _)| *term))
     }
 
-    /// The term and digest of the entry at an index. None if the log is shorter, or the snapshot covers it.
+    /// Returns the term and digest of the entry at `index`, or `None` if it is past the log's end or in the snapshot.
     pub fn entry(&self, index: u64) -> Option<(u64, u64)> {
         item_after(&self.entries, self.base.0, index).copied()
     }

@@ -1,4 +1,4 @@
-//! Classifies a finding, and turns it into the parts of a story that need no other event.
+//! Classifies a finding, and builds the parts of a story that depend only on the finding.
 
 use grading::check::{Code, Finding, Rule};
 use raft_interface::ServerId;
@@ -8,9 +8,8 @@ use crate::events::descriptions::{shortened, source_line};
 use crate::facts::Run;
 use crate::{Fact, Field, Step, step};
 
-/// The most characters of a panic's message that a headline shows.
 const PANIC_CHARS_MAX: usize = 200;
-/// The most characters of each of the two contradictory facts in a finding. If one is longer, the story shows neither.
+/// The maximum length of each of a finding's two contradictory facts. If either is longer, the story shows neither.
 const FACT_CHARS_MAX: usize = 100;
 
 /// True if a finding is about a program that runs on top of Raft, or about its clients.
@@ -20,21 +19,21 @@ pub fn is_above_raft(finding: &Finding) -> bool {
     finding.rule.is_some_and(is_its_rule) || matches!(finding.code, Code::GivenMessageMissing | Code::UnknownMethod)
 }
 
-/// Returns the codes whose stories may fit `finding`. A test's own verdict, and a finding from an older file, have a rule
-/// but no code that tells more, so the codes of that rule come first.
+/// Returns the codes whose explanations may apply to `finding`, ending with its own. A test's own assertion or a
+/// finding from an older file has only a generic code, so the specific codes of its rule come first.
 pub(crate) fn codes_like(finding: &Finding) -> impl Iterator<Item = Code> {
     let is_vague = matches!(finding.code, Code::TestFindsViolation | Code::TestFails | Code::ExpectationMissed);
     let of_rule = Code::ALL.iter().filter(move |code| is_vague && code.rule().is_some() && code.rule() == finding.rule);
     of_rule.copied().chain([finding.code])
 }
 
-/// Returns the headline of a finding with a capital first letter. For a panic, and for a use of the machine, it is the
-/// shortened message.
+/// Returns a finding's headline, with a capital first letter. For a panic or an `outside-world` failure, the headline
+/// is the shortened message.
 pub(crate) fn headline(finding: &Finding) -> String {
     let is_quoted = finding.code == Code::Panic || finding.code == Code::OutsideWorld && finding.quoted.is_some();
     let text = if is_quoted { shortened(&finding.sentence(), PANIC_CHARS_MAX, "..") } else { finding.headline() };
     if text.split(' ').next().is_some_and(|word| word.contains(['/', '(', '_'])) {
-        return text; // It begins with a name, such as that of a server or a function.
+        return text; // Do not capitalize the name of a server or a function.
     }
     let mut chars = text.chars();
     let first: String = chars.next().into_iter().flat_map(char::to_uppercase).collect();
@@ -42,7 +41,7 @@ pub(crate) fn headline(finding: &Finding) -> String {
 }
 
 impl<'a> Run<'a> {
-    /// Returns the step that states the finding.
+    /// Returns the story's final step, which states the finding.
     pub(crate) fn finding_step(&self) -> Step {
         let waited = self.finding.waited_since.map(|since| self.end.at.saturating_sub(since).as_secs_f64());
         self.last_step(
@@ -55,7 +54,6 @@ impl<'a> Run<'a> {
         Step { place: self.own_line(event).map(source_line), ..step(event, text) }
     }
 
-    /// Creates a step at the event of the finding.
     pub(crate) fn last_step(&self, text: String) -> Step {
         Step { place: None, ..step(self.end, text) }
     }

@@ -1,8 +1,8 @@
-//! Explains a recorded run for reports and HTML pages. The explanation is a [`Story`], which contains the steps that led
-//! to the failure, two facts that contradict each other, and the state of each server.
+//! Explains a recorded run for reports and HTML pages. The explanation is a [`Story`], which contains the steps that
+//! led to the failure, two facts that contradict each other, and the state of each server. Read `assembly.rs` first.
 //!
-//! A story says only what the record proves. What the student's code probably does appears in [`Story::hint`] alone, and
-//! an [`Origin`] says whether it is proven.
+//! A story states only what the record proves. Guesses about the student's code appear only in [`Story::hint`]. An
+//! [`Origin`] is the source line that a report marks, and says whether the bug is proven to be there.
 //!
 //! | Module | Purpose | Uses |
 //! |---|---|---|
@@ -18,7 +18,7 @@
 //! Boundary: This crate selects and describes events. It does not decide whether a run is correct, and it does not
 //! parse a finding's message text.
 
-/// Makes a closure that tests whether an event matches a pattern of [`What`](crate::events::What).
+/// Creates a closure that tests whether an event matches a pattern of [`What`](crate::events::What).
 macro_rules! is {
     ($pattern:pat $(if $guard:expr)?) => {
         |event| matches!(event.what, $pattern $(if $guard)?)

@@ -6,19 +6,19 @@ use serde::{Deserialize, Serialize};
 
 use crate::Story;
 
-/// The main location of a report. It replaces the location of the finding, which becomes secondary.
+/// The source location that a report marks as the cause of a failure. The finding's own location becomes secondary.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Origin {
     /// The location as `file:line` or `file:line:column`, or `None` if it is unknown.
     pub place: Option<String>,
-    /// What has happened there. If the location is unknown, the label says so, and may say why.
+    /// What happened at this location. If the location is unknown, the label says so, and may say why.
     pub label: String,
-    /// The number of the event that has this location.
+    /// The number of the event that was recorded at this location.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<u64>,
-    /// True if the record proves that this step's input was right and its output was wrong. Any other location is only a
-    /// place to start.
+    /// True if the record proves that the code here had correct input and produced incorrect output. Otherwise, the
+    /// location is only a starting point for debugging.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_proven: bool,
 }
@@ -28,18 +28,18 @@ impl Origin {
     #[doc(hidden)]
     pub const SECTION: &str = "in the critical section that begins here";
 
-    /// Traces `finding` back through the record of its run. Returns `None` if its own location is the best place to start.
+    /// Traces `finding` back through its run. Returns `None` if the finding's own location is the best starting point.
     pub fn of(record: &Record, servers: usize, finding: &Finding) -> Option<Self> {
         Story::with_origin(record, servers, finding).1
     }
 
-    /// Creates a place to start.
+    /// Creates an unproven origin, which is only a starting point for debugging.
     #[doc(hidden)]
     pub fn start(place: &str, label: impl Into<String>, event: Option<u64>) -> Self {
         Self { place: Some(place.to_owned()), label: label.into(), event, is_proven: false }
     }
 
-    /// `why` is a fact about the record.
+    /// Creates an origin without a location. `why` explains why the record does not reveal one.
     pub(crate) fn unknown(why: Option<&str>) -> Self {
         let label = why.map_or("unknown".to_owned(), |why| format!("unknown; {why}"));
         Self { place: None, label, event: None, is_proven: false }

@@ -26,19 +26,19 @@ pub struct Story {
     /// The few events that led to the failure, in order, each described in a line of text. The last one breaks the
     /// rule.
     pub steps: Vec<Step>,
-    /// If the failure is that something took too long, such as electing a leader: when the waiting began, in
-    /// microseconds from the start of the run.
+    /// If the failure is that something took too long, such as electing a leader, this is the time at which the wait
+    /// began, in microseconds from the start of the run.
     pub since_us: Option<u64>,
-    /// Extra lines that a report prints with the finding, such as a call of an unknown method, or the log of a server that
-    /// panicked.
+    /// Extra lines that a report prints with the finding, such as a call of an unknown method, or the log of a server
+    /// that panicked.
     pub beside: Vec<String>,
-    /// The state of the servers at the failure: a heading, and a line for each.
+    /// A table of the servers' states at the failure, as a heading line followed by one line per server.
     pub servers: Vec<String>,
     /// The last crashes and link faults before the failure, one per line. They are listed only for a timeout or another
     /// failure to make progress.
     pub faults: Vec<String>,
     /// A fixed name for the way in which the key-value service mishandled a client's call, such as `Twice` or
-    /// `NotInLog`, if the events show one. The same bug gives the same name.
+    /// `NotInLog`, if the events show one. The same bug always gets the same name.
     pub mistake: Option<String>,
     /// For each thread in a deadlock, the lock that it holds and the lock that it wants next. The HTML page draws these
     /// in place of `facts`.
@@ -48,7 +48,7 @@ pub struct Story {
     /// run has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub neighbour: Option<Step>,
-    /// A deprecated copy of the headline. Only `tell` fills it in, as it does `events` and `count`.
+    /// A deprecated copy of the headline. Only `tell` fills in this field, `events` and `count`.
     #[deprecated(note = "use `headline`")]
     #[serde(skip)]
     pub heading: String,
@@ -127,14 +127,14 @@ pub struct Step {
     pub event: u64,
     /// When the event happened.
     pub at: Duration,
-    /// The event in words.
+    /// The description of the event.
     pub text: String,
     /// The source line of the event, if it was recorded. For a change of state, it is where the critical section began.
     pub place: Option<String>,
 }
 
 impl Step {
-    /// Returns the key for sorting steps. With closures, the sort algorithm would be compiled again at each call site.
+    /// Returns the key for sorting steps. Sharing this function avoids compiling the sort again for each closure.
     pub(crate) fn event_number(&self) -> u64 {
         self.event
     }
@@ -150,7 +150,6 @@ pub(crate) fn step(event: &TypedEvent<'_>, text: impl Into<String>) -> Step {
 }
 
 impl Fact {
-    /// Creates a fact about one `field` of the state of `server`, which `event` shows.
     pub(crate) fn about(server: ServerId, event: &TypedEvent<'_>, field: Field, text: String) -> Self {
         Self { event: event.number, server: server.0.into(), field, index: None, text }
     }

@@ -41,7 +41,7 @@ fn becomes(written: &mut Written, server: u32, role: &'static str, term: u64) ->
     written.add(server, "role", 0, &[("role", role.into()), ("term", term.into())])
 }
 
-/// Lets a server start an election, in one critical section.
+/// Records that a server becomes a candidate in `term` and votes for itself.
 fn campaigns(written: &mut Written, server: u32, term: u64) {
     written.add(server, "role", 0, &[("role", "candidate".into()), ("term", term.into())]);
     written.add(server, "vote", 0, &numbers([("candidate", server.into()), ("term", term)]));
@@ -185,7 +185,7 @@ fn too_many_messages_are_summed_up_2b() {
         let says: Value = format!("{bytes} bytes long").into();
         written.message("send", (from, to), ("Ask", leg, 1), 0, &[("bytes", bytes.into()), ("says", says)])
     };
-    send(0, 1, "request", 9000); // Too early.
+    send(0, 1, "request", 9000); // Sent before the measured period.
     let begun = send(0, 1, "request", 10);
     send(0, 1, "request", 30);
     send(0, 1, "request", 20);
@@ -238,7 +238,7 @@ fn a_passing_run_is_summarized_by_its_highlights() {
     }
     written.add(0, "vote", 0, &[("candidate", 0_u64.into()), ("term", 2_u64.into())]);
     becomes(&mut written, 0, "leader", 2);
-    // S2 is alone, and takes no votes.
+    // S2 is cut off, so its candidacy does not count as a split vote.
     for server in [0_u32, 1] {
         written.add(2, "cut", 0, &[("from", 2_u64.into()), ("to", server.into())]);
     }
@@ -265,7 +265,6 @@ fn a_story_has_its_deprecated_fields() {
     assert_eq!((story.events, story.count), (vec!["0.003 The message".to_owned()], 3));
 }
 
-/// A finding and a warning survive being written to a file and read back, and each gets its own explanation.
 #[test]
 fn a_finding_and_a_warning_are_read_back_and_each_has_its_own_story() {
     use crate::events::{self, Header, read_ndjson, write_ndjson};
@@ -338,7 +337,6 @@ fn only_the_decoder_looks_up_fields_by_name() {
     }
 }
 
-/// Returns `finding` after `change` has modified its fields.
 fn with(mut finding: Finding, change: impl FnOnce(&mut Finding)) -> Finding {
     change(&mut finding);
     finding

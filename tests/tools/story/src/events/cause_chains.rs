@@ -10,7 +10,6 @@ use super::descriptions::line;
 use super::node_of;
 use grading::check::{Finding, Kind, Rule};
 
-/// The largest number of events that are visited when an event is traced back from cause to cause.
 const CHAIN_MAX: usize = 200;
 
 /// Lists every change of a server's `field`, as one line for each change with its cause below it.
@@ -55,9 +54,9 @@ pub fn chain(record: &Record, last: Option<u64>) -> impl Iterator<Item = &Event>
     successors(find(last), move |event| find(event.causes.last().copied())).take(CHAIN_MAX)
 }
 
-/// Returns the event that triggered `event`. It follows the recorded causes back to the nearest message delivery,
-/// timer, client command, crash or restart. The first view after a restart has come from the disk, whichever thread
-/// shows it.
+/// Returns the event that triggered `event`, by following the recorded causes back to the nearest message delivery,
+/// timer, client command, crash or restart. A `boot` event is always attributed to the restart, because its state was
+/// read from disk.
 pub(super) fn origin<'a>(record: &'a Record, event: &Event) -> Option<&'a Event> {
     if event.kind == "boot" {
         let earlier = &record.events[..record.events.partition_point(|other| other.number < event.number)];

@@ -72,7 +72,7 @@ pub fn words(record: &Record, event: &Event) -> String {
     }
 }
 
-/// Describes an event for a log, on one line. A message begins with the number of its call, which can be searched for.
+/// Describes an event for a log, on one line. Messages begin with their call number, so that users can search for it.
 pub(super) fn logged_words(record: &Record, event: &Event) -> String {
     let text = match TypedEvent::decode(event).what {
         What::Send(sent) => format!("call {} to {}: {}", sent.call, machine(record, sent.to), message(&sent)),
@@ -84,7 +84,6 @@ pub(super) fn logged_words(record: &Record, event: &Event) -> String {
     text.replace('\n', " ")
 }
 
-/// Describes the contents of a message in one line of text.
 pub(crate) fn message(message: &Message<'_>) -> String {
     let Message { method, term, .. } = *message;
     match message.body {
@@ -133,13 +132,12 @@ pub(crate) fn seconds(moment: Duration) -> String {
     format!("{}.{:03}", moment.as_secs(), moment.subsec_millis())
 }
 
-/// Formats a duration in milliseconds, with a decimal if it is short.
+/// Formats a duration in milliseconds, with one decimal if it is below 10 ms.
 pub(crate) fn millis(duration: Duration) -> String {
     let decimals = usize::from(duration < Duration::from_millis(10));
     format!("{:.decimals$} ms", duration.as_secs_f64() * 1000.0)
 }
 
-/// Returns the name of the thread in which an event happened.
 pub(super) fn thread<'a>(record: &'a Record, event: &Event) -> &'a str {
     record.threads.get(event.thread as usize).map_or("", |thread| &thread.name)
 }
@@ -150,7 +148,7 @@ pub(super) fn line(record: &Record, event: &Event) -> String {
     let typed = TypedEvent::decode(event);
     if let Some(place) = typed.place() {
         let line = source_line(place);
-        // The state that a server shows has changed somewhere in the critical section that is over now.
+        // A state change is recorded at the unlock, so only its critical section is known, and not its exact line.
         let section = if typed.names_server() { "section at " } else { "" };
         what += &format!(" ({section}{line})");
     }
@@ -160,7 +158,6 @@ pub(super) fn line(record: &Record, event: &Event) -> String {
     format!("{at:>11} {node:<width$} {thread:<18} {what}", width = node_width(record))
 }
 
-/// The width of a column of node names.
 pub(crate) fn node_width(record: &Record) -> usize {
     record.nodes.iter().map(String::len).fold(4, usize::max)
 }
@@ -175,7 +172,6 @@ pub(super) fn node(record: &Record, event: &Event) -> String {
     node_of(event).map_or("-".to_owned(), |node| machine(record, server_id(node)))
 }
 
-/// The name of a node, by its number.
 pub(super) fn machine(record: &Record, node: ServerId) -> String {
     record.nodes.get(node.0 as usize).map_or_else(|| node.to_string(), String::clone)
 }

@@ -1,4 +1,4 @@
-//! Narrows a log to some servers, methods and times.
+//! Filters a log by node, RPC method and time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -28,7 +28,7 @@ impl LogFilter {
     ///
     /// # Errors
     ///
-    /// If the run has no such node or method. The message lists those that it has.
+    /// If the run has no such node or method. The message lists the valid names.
     pub fn new(
         record: &Record,
         nodes: &[String],

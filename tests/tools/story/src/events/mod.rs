@@ -5,7 +5,7 @@
 //!
 //! | File | Purpose |
 //! |---|---|
-//! | `decode/` | Decodes events into typed values. No other module knows the name of a field |
+//! | `decode/` | Decodes events into typed values. No other module looks up a field by name |
 //! | `links/` | Derives the links that can be computed only after the run has finished |
 //! | `trace.rs` | Finds the events that are linked to a given event |
 //! | `server_groups.rs` | Finds the server groups and extracts each group's events |
@@ -14,7 +14,7 @@
 //! | `sentences.rs` | Formats an event as a sentence of a story |
 //! | `cause_chains.rs` | Lists each change to a state field along with its cause |
 //! | `ndjson.rs`, `read.rs` | Write and read a recorded run as JSON lines |
-//! | `text_log.rs`, `log_filter.rs` | Write a recorded run as a text log for other tools, and narrow that log |
+//! | `text_log.rs`, `log_filter.rs` | Write a recorded run as a text log for other tools, and filter that log |
 //!
 //! [`complete()`] adds the following fields:
 //!

@@ -14,15 +14,15 @@ use grading::check::{Finding, Violation};
 
 /// The version of the JSON format of recorded runs.
 ///
-/// | version | has |
+/// | Version | Fields |
 /// |---|---|
-/// | 1 | all fields that the next row does not name |
+/// | 1 | All fields except those in the next row |
 /// | 2 | `story` in the header; `term` and `vote` of a `saved` event; `saved_term` and `saved_vote` in `state`; `digest` of a command in `call` and `apply` |
 ///
-/// A file of either version may lack these: the locks and threads in `lock_wait` and `fail`, all fields of a `violation`
-/// after `moments_us`, the `warning` events, `first_members`, the `stage`, `old` and `new` of `members`, the `flow`,
-/// `probe` and `compact` events, `provided` and `stack` in `fail`, and what [`complete`](super::complete()) adds.
-/// Only a run whose test adds groups has `groups` in its header, and `group` events.
+/// A file of either version may lack the following: the locks and threads in `lock_wait` and `fail`, all fields of a
+/// `violation` after `moments_us`, the `warning` events, `first_members`, the `stage`, `old` and `new` of `members`,
+/// the `flow`, `probe` and `compact` events, `provided` and `stack` in `fail`, and what [`complete`](super::complete())
+/// adds. Only a run whose test adds groups has `groups` in its header, and `group` events.
 pub const VERSION: u32 = 2;
 
 /// The header of a recorded run.
@@ -30,7 +30,7 @@ pub const VERSION: u32 = 2;
 pub struct Header {
     /// The version of the file format, which is [`VERSION`].
     pub version: u32,
-    /// The fingerprint of the build that recorded the run. In another build, the same seed gives another run.
+    /// The fingerprint of the build that recorded the run. In another build, the same seed produces a different run.
     pub fingerprint: String,
     /// The name of the test that was run.
     pub test: &'static str,
@@ -120,7 +120,7 @@ pub fn write_events(evidence: &[u64], record: &Record, to: &mut dyn Write) -> io
     for event in &record.events {
         let mut event = Cow::Borrowed(event);
         if event.kind == "violation" {
-            // It ends the run, and has the numbers of its evidence.
+            // The `violation` event ends the run, and lists its evidence among its causes.
             let Event { number, causes, .. } = event.to_mut();
             causes.extend(evidence.iter().filter(|cause| **cause < *number));
             causes.sort_unstable();

@@ -14,7 +14,6 @@ use super::decode::{TypedEvent, findings, from_micros};
 use super::{VERSION, complete};
 use grading::check::{Finding, Kind, RuleId, Violation};
 
-/// The limit on the length of a line.
 const LINE_BYTES_MAX: u64 = 128 << 20;
 
 /// A recorded run from a file.
@@ -47,8 +46,8 @@ struct Line {
 ///
 /// # Errors
 ///
-/// If the first line is no header, or is of a newer version of the format. A file that ends in the middle, or is damaged
-/// further on, is read up to there.
+/// If the first line is not a header, or the format version is too new. A truncated or damaged file is not an error: it
+/// is read up to the first invalid line.
 pub fn read_ndjson(from: impl BufRead) -> Result<Recorded, String> {
     read_lines(numbered_lines(from)?)
 }
@@ -59,7 +58,7 @@ pub fn read_ndjson_header(from: impl BufRead) -> Result<Recorded, String> {
     read_lines(numbered_lines(from)?.take(1))
 }
 
-/// Returns the lines of a file in any encoding with their numbers, without the empty ones.
+/// Returns the non-empty lines of a file with their line numbers, after detecting the file's text encoding.
 fn numbered_lines<'a>(from: impl BufRead + 'a) -> Result<impl Iterator<Item = (io::Result<String>, u64)> + 'a, String> {
     let (mut from, _) = labsim::text::reader(from).map_err(|error| format!("line 1: {error}"))?;
     let lines = std::iter::from_fn(move || {

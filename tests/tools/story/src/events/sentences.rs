@@ -1,7 +1,7 @@
 //! Turns recorded events into the sentences of a story.
 //!
-//! A sentence states only what its event and the events linked to it contain. It names its subject, so that it stays true
-//! when other lines are inserted or omitted.
+//! A sentence uses only information from its event and from linked events. It names its subject instead of using a
+//! pronoun, so that it stays correct when other lines are inserted or omitted.
 
 use raft_interface::{EntryId, Index, RoleName};
 
@@ -12,7 +12,7 @@ use super::What::{
 use super::descriptions::{joined, of_terms, role_name, seconds, span};
 use super::{Body, Event, Message, ServerState, Trace};
 
-/// The most characters that a sentence quotes of a message or a value.
+/// The maximum number of characters that a sentence quotes from a message or a value.
 const QUOTE_CHARS_MAX: usize = 64;
 /// How many characters a quote keeps before the first difference from another text.
 const CONTEXT_CHARS: usize = 12;
@@ -107,7 +107,7 @@ impl<'a> Trace<'a> {
         text
     }
 
-    /// Describes the arrival of a request together with its reply, and the arrival of a reply together with its request.
+    /// Describes a delivered request together with its reply, or a delivered reply together with its request.
     fn arrival(&'a self, arrival: Event<'a>, message: Message<'_>) -> String {
         let [from, to] = [message.from, message.to].map(|node| self.name(node));
         if message.is_request {
@@ -152,7 +152,7 @@ impl<'a> Trace<'a> {
         format!("{to} receives {from}'s {what}{asked}{term}")
     }
 
-    /// Lists the last change of each part of a server's state while one of its threads was stalled until `end`.
+    /// Describes how a server's state changed while one of its threads was stalled. `end` is the end of the stall.
     fn meanwhile(&'a self, end: Event<'a>) -> Option<String> {
         let start = self.in_thread_before(end).find(is!(Stall))?;
         let [mut role, mut term, mut log, mut applied] = [const { None }; 4];
@@ -182,14 +182,13 @@ impl<'a> Trace<'a> {
         files
     }
 
-    /// Returns true if the view that shows `commit` also shows a new snapshot that ends at `index`.
+    /// Returns true if the view update that contains `commit` also contains a new snapshot that ends at `index`.
     fn installs_snapshot(&'a self, commit: Event<'a>, index: Index) -> bool {
         let mut view = self.in_thread_before(commit).take_while(|event| event.is_change());
         view.any(is!(Snapshot(base) if base.index == index))
     }
 }
 
-/// Describes what a request carries.
 fn contents(request: Message<'_>) -> String {
     match request.body {
         Body::AppendRequest { prev, terms, commit } => {
@@ -220,7 +219,7 @@ pub(crate) fn gist(event: Event<'_>) -> String {
     }
 }
 
-/// Quotes a message that is not one of Raft's. The quote shows where it differs from `other`.
+/// Quotes a message that is not one of Raft's. If it must be shortened, the part that differs from `other` is kept.
 pub(crate) fn says(message: Message<'_>, other: Option<Message<'_>>) -> String {
     fn text<'a>(message: Message<'a>) -> Option<&'a str> {
         if let Body::Other(says) = message.body { says } else { None }
@@ -243,7 +242,7 @@ pub(crate) fn quote(text: &str, other: Option<&str>) -> String {
     let half = QUOTE_CHARS_MAX / 2;
     let shared =
         other.map_or(usize::MAX, |other| chars.iter().zip(other.chars()).take_while(|(a, b)| **a == *b).count());
-    // A difference in the first half is shown anyway.
+    // A difference near the start is visible anyway, so show the end of the text in that case.
     let start = if shared < half { usize::MAX } else { shared - CONTEXT_CHARS };
     let start = start.clamp(half, chars.len() - half);
     let gap = |is_gap| if is_gap { ".." } else { "" };
@@ -251,7 +250,7 @@ pub(crate) fn quote(text: &str, other: Option<&str>) -> String {
     format!("{head}{}{rest}{}", gap(start > half), gap(start + half < chars.len()))
 }
 
-/// Describes the state that a server has to save.
+/// Describes a server's persistent state: its term, vote, snapshot and log.
 fn saved(state: &ServerState) -> String {
     let vote = state.vote.map_or("no vote".to_owned(), |vote| format!("a vote for {vote}"));
     let mut parts = vec![format!("term {}", state.term), vote];

@@ -34,8 +34,8 @@ pub fn topology(record: &Record, servers: usize) -> Topology {
     topology
 }
 
-/// Returns the node number of the server with a name such as `0`, `S0` or `g1/S0`. `servers` is the number of servers in
-/// the test's setup. If the setup has none, a name without a group means the first Raft group.
+/// Returns the node number of the server with a name such as `0`, `S0` or `g1/S0`. `servers` is the number of servers
+/// in the test's setup. If the setup has none, a name without a group means the first Raft group.
 ///
 /// # Errors
 ///
@@ -101,7 +101,7 @@ impl<'a> GroupRecord<'a> {
         let mut nodes = whole.nodes.clone();
         nodes.splice(first..end, []);
         nodes.splice(..0, (0..layout.servers).map(|server| ServerId(server).to_string()));
-        // The nodes before the group move behind it.
+        // Move the group's servers to the front, and shift the nodes that preceded them.
         let renumber = |node: u64| match node as usize {
             node if node < first => (node + end - first) as u64,
             node if node < end => (node - first) as u64,
@@ -137,7 +137,6 @@ impl<'a> GroupRecord<'a> {
         topology
     }
 
-    /// The number of the group's servers.
     pub(crate) fn servers(&self) -> usize {
         self.layout.servers as usize
     }
@@ -147,8 +146,9 @@ impl<'a> GroupRecord<'a> {
         servers.iter().map(|server| self.layout.node(*server).0.into()).collect()
     }
 
-    /// Says in a sentence which group its servers are in, if the group has a name. A sentence about a Raft gets that name as
-    /// a prefix. Any other sentence may be about a client, or about several groups, so each server gets its full name.
+    /// Adds the group's name, if it has one, to a sentence. For a Raft group, the name becomes a prefix. Sentences
+    /// about other groups may mention clients or several groups, so each server name is qualified instead, as in
+    /// `g1/S0`.
     pub(crate) fn named(&self, sentence: &str) -> String {
         let Some(group) = &self.layout.name else { return sentence.to_owned() };
         if self.layout.is_raft {

@@ -23,7 +23,7 @@ pub(crate) struct ClusterState {
     pub(crate) first_members: Option<usize>,
     /// The latest cluster configuration of each server whose log has, or once had, a configuration entry.
     pub(crate) configurations: BTreeMap<ServerId, Configuration>,
-    /// True if a leader has sent a configuration that its view does not show.
+    /// True if a server without a view has sent a configuration entry, so that majorities cannot be computed.
     pub(crate) has_hidden_configuration: bool,
 }
 
@@ -65,22 +65,18 @@ impl ServerState {
 }
 
 impl ClusterState {
-    /// Creates the state of a cluster with this number of servers, before any event.
     pub(crate) fn new(servers: usize) -> Self {
         Self { servers: vec![None; servers], down: vec![false; servers], ..Self::default() }
     }
 
-    /// Returns the ids of all servers, in order.
     pub(crate) fn ids(&self) -> impl Iterator<Item = ServerId> + use<> {
         (0..).map(ServerId).take(self.servers.len())
     }
 
-    /// True if `node` is a server, and not a client.
     pub(crate) fn is_server(&self, node: ServerId) -> bool {
         (node.0 as usize) < self.servers.len()
     }
 
-    /// Returns the state of a server, or `None` if it is down or has published nothing.
     pub(crate) fn server(&self, server: ServerId) -> Option<&ServerState> {
         self.servers.get(server.0 as usize)?.as_ref()
     }
@@ -94,18 +90,17 @@ impl ClusterState {
         self.down.get(server.0 as usize) == Some(&true)
     }
 
-    /// The directed links between servers that are cut.
     pub(crate) fn cut_links(&self) -> Vec<(ServerId, ServerId)> {
         self.cut.iter().copied().filter(|(from, to)| self.is_server(*from) && self.is_server(*to)).collect()
     }
 
-    /// Returns whether the servers that `counts` accepts are a majority for `server`, or `None` if its configuration is
-    /// unknown.
+    /// Returns whether the servers for which `counts` is true form a majority in the configuration of `server`, or
+    /// `None` if the configuration is unknown.
     pub(crate) fn is_majority(&self, server: ServerId, counts: impl Fn(ServerId) -> bool) -> Option<bool> {
         (!self.has_hidden_configuration).then(|| quorum::by_majority(&self.configuration(server), counts))
     }
 
-    /// Returns true unless replaying `event` makes no difference to [`is_majority`](Self::is_majority).
+    /// Returns true if replaying `event` may change the result of [`is_majority`](Self::is_majority).
     pub(crate) fn affects_majorities(event: &TypedEvent<'_>) -> bool {
         match event.what {
             What::Boot(_) | What::State(_) | What::Crash | What::Restart => true,
@@ -127,7 +122,7 @@ impl ClusterState {
         self.ids().filter(|peer| *peer != server && is_joined(peer)).collect()
     }
 
-    /// The servers that are up, and are known to reach no majority of their configuration.
+    /// Returns the running servers that are known to be unable to reach a majority of their configuration.
     pub(crate) fn isolated(&self) -> Vec<ServerId> {
         let reaches_majority = |server: ServerId| {
             let joined = self.joined_to(server);
@@ -172,7 +167,7 @@ impl ClusterState {
                 *state = Some(ServerState { disk: Some((whole.state.term, whole.state.vote)), ..whole.state.clone() });
                 self.first_members = whole.first_members;
             }
-            // The last state of a server that is down no longer counts.
+            // Periodic `state` events also include crashed servers, whose old state must be ignored.
             What::State(whole) if !*is_down => {
                 let saved = whole.saved.or(state.as_ref().map(|known| known.saved)).unwrap_or(whole.state.saved);
                 let disk = whole.state.disk.or(state.as_ref().and_then(|known| known.disk));

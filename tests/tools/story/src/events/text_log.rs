@@ -26,8 +26,8 @@ pub enum LogFormat {
     Short,
 }
 
-/// Writes the events of a run as a text log. Timers without effect are left out, since a polling thread has thousands.
-/// So are preemptions, and the begin and the end of a thread that only makes or handles a call.
+/// Writes the events of a run as a text log. It omits timers that had no effect, since a polling thread has thousands.
+/// It also omits preemptions, and the start and end of threads that send or receive messages.
 ///
 /// # Errors
 ///
@@ -89,13 +89,13 @@ pub(crate) fn plain(text: &str) -> String {
     let mut backslashes = 0;
     for (at, char) in text.char_indices() {
         if char == '[' && is_tag(&text[at + 1..]) {
-            // Backslashes before the bracket count as well, and each of them is to be shown.
+            // Also double the backslashes before the bracket, so that the script prints them literally.
             plain.extend(std::iter::repeat_n('\\', backslashes + 1));
         }
         backslashes = if char == '\\' { backslashes + 1 } else { 0 };
         plain.push(char);
     }
-    // The script appends a closing color tag to the text.
+    // Double any trailing backslashes, which would escape the closing color tag that the script appends.
     plain.extend(std::iter::repeat_n('\\', backslashes));
     plain
 }

@@ -10,13 +10,12 @@ use super::{Key, LogFilter, Message, TypedEvent, What, cause_chains, description
 
 pub(crate) type Event<'a> = &'a TypedEvent<'a>;
 
-/// The decoded events of a run.
 pub(crate) struct Trace<'a> {
     record: &'a Record,
     pub(crate) events: Vec<TypedEvent<'a>>,
-    /// The positions of the messages and losses of each RPC, by its ID.
+    /// For each RPC ID, the indexes in `events` of its messages and losses.
     calls: BTreeMap<u64, Vec<usize>>,
-    /// The positions of the events on each node.
+    /// For each node, the indexes in `events` of its events.
     nodes: BTreeMap<Option<ServerId>, Vec<usize>>,
 }
 
@@ -53,7 +52,6 @@ impl<'a> Trace<'a> {
         self.events[..self.events.partition_point(|other| other.number < event.number)].iter().rev()
     }
 
-    /// Returns the events after `event`, in order.
     pub(crate) fn after(&'a self, event: Event<'_>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
         self.events[self.events.partition_point(|other| other.number <= event.number)..].iter()
     }
@@ -102,7 +100,7 @@ impl<'a> Trace<'a> {
         own.take_while(|other| !matches!(other.what, What::ThreadEnd))
     }
 
-    /// Returns the event whose number is in this field of `event`.
+    /// Returns the event whose number is stored in the field `key` of `event`.
     pub(crate) fn linked(&self, event: Event<'_>, key: Key) -> Option<&TypedEvent<'a>> {
         self.event(event.get(key)?)
     }
@@ -127,33 +125,31 @@ impl<'a> Trace<'a> {
         self.of_call(message.call).find(|event| event.sent().is_some_and(|sent| sent.is_request))
     }
 
-    /// Returns the term of the request that `reply` answers, whichever term the reply has.
+    /// Returns the term of the request that `reply` answers, which may differ from the reply's own term.
     pub(crate) fn term_asked(&self, reply: Message<'_>) -> Term {
         self.sending_of(reply).and_then(|send| send.sent()).map_or(reply.term, |request| request.term)
     }
 
-    /// Returns the arrival of the request that is answered in the event `reply`.
+    /// Returns the `deliver` event of the request that the `send` event `reply` answers.
     pub(crate) fn request_for(&self, reply: Event<'_>) -> Option<&TypedEvent<'a>> {
         self.event(reply.sent()?.delivery?)
     }
 
-    /// Returns the event that sends the reply to the request which arrives in `arrival`.
+    /// Returns the `send` event of the reply to the request that `arrival` delivers.
     pub(crate) fn reply_to(&self, arrival: Event<'_>) -> Option<&TypedEvent<'a>> {
         let is_its_reply = |reply: Message<'_>| reply.delivery == Some(arrival.number);
         self.of_call(arrival.arrived()?.call).find(|event| event.sent().is_some_and(is_its_reply))
     }
 
-    /// Returns true if `crash` only ends the threads of a program that has exited.
+    /// Returns true if `crash` is not a fault, but only stops the threads of a program that has exited.
     pub(crate) fn is_exit(&'a self, crash: Event<'_>) -> bool {
         self.before(crash).next().is_some_and(TypedEvent::is_exit)
     }
 
-    /// Returns the name of a node.
     pub(crate) fn name(&self, node: ServerId) -> String {
         descriptions::machine(self.record, node)
     }
 
-    /// Returns the name of the node of `event`.
     pub(crate) fn actor(&self, event: Event<'_>) -> String {
         event.node.map_or_else(|| "the test".to_owned(), |node| self.name(node))
     }
@@ -166,17 +162,17 @@ impl<'a> Trace<'a> {
         descriptions::thread(self.record, event.raw)
     }
 
-    /// Returns the name of the thread of `event` without its numbers, which is the same for threads that do the same work.
+    /// Returns the thread's *job*: its name without digits, which is the same for threads that do the same work.
     pub(crate) fn job(&self, event: Event<'_>) -> String {
         descriptions::without_numbers(self.thread_name(event))
     }
 
-    /// Names a thread together with its node.
+    /// Formats a thread's name together with the name of its node.
     pub(crate) fn full_name(&self, thread: &str, node: Option<ServerId>) -> String {
         node.map_or_else(|| format!("`{thread}`"), |node| format!("`{thread}` of {}", self.name(node)))
     }
 
-    /// Describes an event as a log does.
+    /// Describes an event on one line, without its time, node and thread.
     pub(crate) fn words(&self, event: Event<'_>) -> String {
         descriptions::words(self.record, event.raw).replace('\n', " ")
     }
@@ -187,7 +183,6 @@ impl TypedEvent<'_> {
         filter.admits(self.raw)
     }
 
-    /// Returns true if this event has `cause` among its direct causes.
     pub(crate) fn is_caused_by(&self, cause: Event<'_>) -> bool {
         self.raw.causes.contains(&cause.number)
     }

@@ -1,4 +1,4 @@
-//! Shows the calls that a test has waited for, or that took too long.
+//! Explains client calls that did not return or that took too long.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,14 @@ use crate::facts::Run;
 use crate::walk::Walk;
 use crate::{Story, step};
 
-/// Shows what the servers have done with the calls that the finding cites.
+/// Builds a story about how the servers handled the calls that the finding cites.
 pub(super) fn cited<'a>(run: &'a Run<'a>) -> Option<Story> {
     let mut walk = Walk::new(run);
     walk.show_cited();
     (!run.cited_calls().is_empty()).then(|| walk.with_subjects(&[]))
 }
 
-/// Says what a test is waiting for when its time is over: its latest open call, or else a thread.
+/// Explains what the test was waiting for at its time limit: its latest unfinished call, or else a thread.
 pub(super) fn unfinished<'a>(run: &'a Run<'a>) -> Option<Story> {
     let mut open = BTreeMap::new();
     for event in run.before {
@@ -35,7 +35,7 @@ pub(super) fn unfinished<'a>(run: &'a Run<'a>) -> Option<Story> {
     Some(Story { beside: vec![note], ..run.story([Some(wait)]) })
 }
 
-/// Shows the call that took longest.
+/// Builds a story about the slowest client call.
 pub(super) fn slowest<'a>(run: &'a Run<'a>) -> Option<Story> {
     let took = |result: Event<'_>| {
         let What::Result { invoke, .. } = result.what else { return None };

@@ -9,7 +9,7 @@ use crate::events::{Event, Trace};
 use crate::facts::Run;
 use crate::{Story, step};
 
-/// Shows who made the call.
+/// Builds a story that identifies the caller and source line of a call with mismatched types.
 pub(super) fn story<'a>(run: &'a Run<'a>) -> Option<Story> {
     let send = request(run.trace)?;
     let message = send.sent()?;
@@ -29,7 +29,7 @@ pub(super) fn unknown_method<'a>(run: &Run<'a>) -> Option<Event<'a>> {
     let finding = run.finding;
     let is_late = finding.class() == Class::Failure && matches!(finding.kind, Kind::Liveness | Kind::Stuck);
     let rejection = run.before.iter().rfind(|event| event.known_methods().is_some());
-    // A program may probe for an optional method, and continue without it.
+    // A program may try an optional method and continue without it, so not every rejection is relevant.
     rejection.filter(|it| {
         finding.waited_since.map_or(is_late || finding.code == Code::ExpectationMissed, |since| it.at >= since)
     })

@@ -1,14 +1,14 @@
-//! Explains the findings that have no wrong value to follow: deadlocks, timeouts, timers, traffic and panics.
+//! Explains the findings in which there is no wrong value to trace: deadlocks, timeouts, timers, traffic and panics.
 //!
-//! A finding's code selects a list of *explainers*. Each recognizes one pattern of events, and returns `None` if the run
-//! does not match it. If the finding is a lack of progress, [`stall`](crate::stall) adds its clues to that story.
+//! A finding's code selects a list of *explainers*. Each recognizes one pattern of events, and returns `None` if the
+//! run does not match it. If the finding is a lack of progress, [`stall`](crate::stall) adds its clues to that story.
 //!
 //! | File | Topic |
 //! |---|---|
 //! | `calls.rs` | The calls that a test has waited for |
 //! | `timeouts.rs` | The fault before a wait |
-//! | `threads.rs` | Deadlocks and busy loops |
-//! | `timers.rs` | Election timers that expire too early, too late or never |
+//! | `calls.rs` | Client calls that did not return or took too long |
+//! | `timeouts.rs` | The fault that preceded a timeout |
 //! | `traffic.rs` | Messages that were sent too often, too late or never |
 //! | `waste.rs` | Logs that outgrow a limit, and other wasted resources |
 //! | `panics.rs`, `mistyped_calls.rs` | Panics, and calls that cannot succeed |
@@ -30,7 +30,7 @@ use crate::facts::Run;
 use crate::walk::{Subject, Walk};
 use crate::{Origin, Step, Story, step};
 
-/// The most steps that an explainer chooses. The faults that the run needs are added to them.
+/// The maximum number of steps in an explainer's story, not counting those that `needed_faults.rs` adds.
 const STEPS_MAX: usize = 5;
 
 type Explainer = for<'a> fn(&'a Run<'a>) -> Option<Story>;
@@ -68,7 +68,7 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
     }
 }
 
-/// Returns the line of a call that cannot succeed or is made too often, or of a thread that panics.
+/// Returns the origin of a failure that is caused by an invalid call, a message storm or a panic in provided code.
 pub(crate) fn origin(run: &Run<'_>) -> Option<Origin> {
     let finding = run.finding;
     let mark = |event: Event<'_>, place: &str, label| {
@@ -93,7 +93,6 @@ pub(crate) fn origin(run: &Run<'_>) -> Option<Origin> {
     None
 }
 
-/// Tells a story from the evidence about `subjects`.
 fn about<'a>(run: &'a Run<'a>, subjects: &[Subject]) -> Story {
     Walk::new(run).with_subjects(subjects)
 }
@@ -103,7 +102,7 @@ impl<'a> Run<'a> {
         Some(step(event, self.trace.sentence(event)?))
     }
 
-    /// Describes the last event of `server` that `is_it` accepts.
+    /// Returns a step for the last event of `server` that satisfies `is_it`.
     fn described_last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Step> {
         self.described(self.last(server, is_it)?)
     }
@@ -114,7 +113,7 @@ impl<'a> Run<'a> {
         Story { steps, facts: self.contradiction(), ..Story::default() }
     }
 
-    /// Builds a story from the last of `events`.
+    /// Builds a story from as many of the last `events` as fit.
     fn story_of_last(&self, events: impl DoubleEndedIterator<Item = Event<'a>>) -> Story {
         self.story(events.rev().take(STEPS_MAX - 1).map(|event| self.described(event)))
     }

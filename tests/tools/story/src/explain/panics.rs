@@ -1,4 +1,4 @@
-//! Explains a panic by what is inconsistent in its server's state.
+//! Explains a panic by looking for inconsistencies in the state of the server that panicked.
 
 use grading::check::Kind;
 use raft_interface::{PeerProgress, ServerId};
@@ -10,7 +10,7 @@ use crate::events::descriptions::span;
 use crate::facts::Run;
 use crate::walk::Walk;
 
-/// Lists the impossible indexes, and shows the changes that led to them.
+/// Lists the inconsistent indexes in the server's state, and shows the changes that led to an invalid next index.
 pub(super) fn impossible<'a>(run: &'a Run<'a>) -> Option<Story> {
     let server = run.server().filter(|_| run.finding.kind == Kind::Panic && run.group.is_raft)?;
     let Some(state) = run.now(server) else {

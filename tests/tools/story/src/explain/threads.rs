@@ -73,12 +73,12 @@ pub(super) fn running<'a>(run: &'a Run<'a>) -> Option<Story> {
         return Some(run.story([wait_of_test(run)]));
     }
     let name = run.trace.thread_name(end);
-    // A wait under a lock is reported on another thread if that is the first other thread to ask for the lock.
+    // The failure may be reported on the thread that asked for the lock instead of on the holder that waits.
     let is_unlocked = all.first().is_some_and(|thread| thread.holds.is_empty());
     if rule == Some(Rule::LockHeld) && (is_unlocked || run.finding.thread.as_ref().is_some_and(|own| own != name)) {
         return Some(run.story([]));
     }
-    // A thread that was stopped from outside has only its names.
+    // For a thread that was stopped from outside, only its name and its node's name are recorded.
     let node = end.node.or_else(|| run.trace.node_named(end.node_name()?));
     let is_own = |event: &Event<'_>| match all[..] {
         [] => run.trace.thread_name(event) == name && event.node == node,
@@ -110,13 +110,12 @@ pub(super) fn running<'a>(run: &'a Run<'a>) -> Option<Story> {
     Some(story)
 }
 
-/// Creates a fact about the thread that has failed.
 fn fact(run: &Run<'_>, text: String) -> Fact {
     Fact::about(run.end.node.unwrap_or(ServerId(0)), run.end, Field::Message, text)
 }
 
 impl Thread {
-    /// The thread that holds the lock for which this one waits.
+    /// Returns the thread that holds the lock which this thread waits for, along with that lock.
     fn blocked_by<'a>(&self, all: &'a [Self]) -> Option<(&'a Self, &'a Held)> {
         all.iter().find_map(|other| Some((other, other.holds.iter().find(|held| Some(held.lock) == self.lock)?)))
     }

@@ -1,4 +1,4 @@
-//! Shows the circumstances of a wait that has timed out.
+//! Explains a failure in which the test timed out while waiting for a leader or for progress.
 
 use crate::events::Event;
 use crate::events::What::{Crash, Link};
@@ -6,11 +6,11 @@ use crate::events::descriptions::joined;
 use crate::facts::Run;
 use crate::{Field, Relation, Step, Story, step};
 
-/// Shows the fault before the wait.
+/// Builds a story that shows the fault which was in effect when the test began to wait.
 pub(super) fn story<'a>(run: &'a Run<'a>) -> Option<Story> {
     run.finding.waited_since?;
     let mut story = run.story([fault(run)]);
-    // The diagnosis has found two servers whose timers never differ.
+    // If the finding names two servers and an interval, the check found that their election timeouts are equal.
     if let (Some(one), Some(other), Some(millis)) = (run.server(), run.peer(), run.finding.actual) {
         story.facts =
             run.facts(Field::Role, [one, other].map(|server| format!("{server} asks for votes every {millis} ms")));

@@ -17,12 +17,12 @@ const SETTINGS_SHOWN: usize = 3;
 pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
     let (server, code) = (run.server()?, run.finding.code);
     let started = run.last(server, is!(Boot(_) | Restart)).or_else(|| run.events_of(server).next())?;
-    // The candidacy that is too early or too late has set the timer once more.
+    // Stop before the mistimed election itself, because starting an election resets the timer too.
     let candidacy = run.last(server, |event| event.candidacy().is_some() && event.candidacy() == run.finding.term);
     let until = candidacy.filter(|_| !run.finding.is_omission).unwrap_or(run.end);
     let events = run.events_of(server).filter(|event| event.number >= started.number && event.at < until.at);
     let settings: Vec<Event<'_>> = events.clone().filter(is!(Boot(_) | Deadline(_))).collect();
-    // An early election is measured from the event that the finding cites, which need not be the last reason.
+    // An early election is measured from the event that the finding cites, which may not be the last reason to reset.
     let mut cited =
         events.clone().filter(|event| code == Code::ElectionTooEarly && run.finding.moments.contains(&event.at));
     let is_reason = |event: &Event<'_>| is_reason_to_wait(run, event) == Some(true);
@@ -38,7 +38,7 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
     };
     let mut reason_step = reason.filter(|reason| !is_shown(reason)).and_then(|reason| run.described(reason));
 
-    // A server without a view has no settings, and a long record drops its settings from the first one on.
+    // Long runs drop timer resets, oldest first. The last recorded one is then reliable only if it sets a deadline.
     let last = settings.last().filter(|last| run.trace.is_complete() || matches!(last.what, Deadline(Some(_))));
     let due = last.and_then(|last| last.deadline());
     let is_set_before_reason = due.is_some() && last.is_some_and(|last| last.number < since);
@@ -71,7 +71,7 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
         let expiry = format!("{server}'s timer should expire at {} s", seconds(due));
         facts = Some([expiry, format!("at {} s it has not started an election", seconds(until.at))]);
     } else if shown.is_empty() {
-        // A server that shows no timer: what else has reached it is all that is known.
+        // No timer resets were recorded, so show the recent requests that should not have reset the timer.
         let rejected = events.rev().filter(|it| it.number > since && is_reason_to_wait(run, it) == Some(false));
         steps.extend(rejected.take(SETTINGS_SHOWN).map(|arrival| run.described(arrival)));
     }
@@ -81,8 +81,8 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
     Some(story)
 }
 
-/// Returns whether Raft's rules call for a reset of the election timer at a request or a candidacy. They do if the request
-/// is from the current leader, if the server grants a vote, or if it starts an election.
+/// Returns whether Raft's rules require `event` to reset the election timer, or `None` if they do not apply to it. A
+/// reset is required for a request from the current leader, a granted vote, and the start of an election.
 fn is_reason_to_wait(run: &Run<'_>, event: Event<'_>) -> Option<bool> {
     let Some(request) = event.arrived() else { return event.candidacy().map(|_| true) };
     match run.trace.reply_to(event)?.sent()? {
@@ -102,7 +102,7 @@ fn setting<'a>(run: &Run<'a>, server: ServerId, event: Event<'a>) -> Step {
     step(event, occasion.map_or_else(|| format!("{server}: {timer}"), |occasion| format!("{occasion}; {timer}")))
 }
 
-/// Explains a timeout that never changes, by the server's last elections.
+/// Explains an election timeout that is never randomized again, by showing the server's last elections.
 pub(super) fn repeated_elections<'a>(run: &'a Run<'a>) -> Option<Story> {
     Some(run.story_of_last(run.events_of(run.server()?).filter(|event| event.candidacy().is_some())))
 }

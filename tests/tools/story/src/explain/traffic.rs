@@ -20,7 +20,7 @@ const WINDOW: Duration = Duration::from_millis(100);
 /// The number of requests within `WINDOW` that counts as a message storm.
 const STORM: usize = 500;
 
-/// A message, and the event with which it leaves.
+/// A message with its `send` event.
 type Sent<'a> = (Event<'a>, Message<'a>);
 
 /// Explains a failure in which servers sent more messages or bytes than a test allows, by summarizing the requests in
@@ -38,7 +38,7 @@ pub(super) fn storm<'a>(run: &'a Run<'a>) -> Option<Story> {
     summed_up(run, begun..begun + WINDOW).filter(|_| most.len() >= STORM)
 }
 
-/// Returns the last request from the student's line that has sent the most recorded requests.
+/// Finds the line of the student's code that sent the most requests, and returns its last request.
 pub(super) fn most_frequent_call<'a>(run: &Run<'a>) -> Option<Event<'a>> {
     let mut by_line = BTreeMap::<_, Vec<_>>::new();
     for (send, _) in requests(run).filter(|(send, _)| send.site().is_some_and(|site| run.is_own(site))) {
@@ -116,7 +116,6 @@ fn summed_up(run: &Run<'_>, time: Range<Duration>) -> Option<Story> {
     (!steps.is_empty()).then(|| Story { steps, ..run.story([]) })
 }
 
-/// Iterates over the requests that were sent before the finding, each with its `send` event.
 fn requests<'a>(run: &Run<'a>) -> impl DoubleEndedIterator<Item = Sent<'a>> + use<'a> {
     run.before.iter().filter_map(|event| Some((event, event.sent().filter(|sent| sent.is_request)?)))
 }

@@ -9,7 +9,7 @@ use crate::facts::Run;
 use crate::walk::Subject;
 use crate::{Story, step};
 
-/// Shows the last events of the wasteful kind, or the slowest client call.
+/// Shows the last elections, snapshots or disk writes, or the slowest call, depending on what the finding measured.
 pub(super) fn story<'a>(run: &'a Run<'a>) -> Option<Story> {
     match run.finding.figure.as_deref()? {
         LEADERS => Some(run.story_of_last(run.before.iter().filter(|event| event.won_term().is_some()))),

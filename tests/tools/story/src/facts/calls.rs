@@ -7,19 +7,17 @@ use super::Run;
 use crate::events::What::{self, Deliver, Flow, Invoke};
 use crate::events::{Action, Ending, Event, Key, LossCause, Message, TypedEvent};
 
-/// A client's call.
 pub(crate) struct ClientCall<'a> {
     pub(crate) invoke: Event<'a>,
     pub(crate) client: u64,
     pub(crate) what: &'a str,
     pub(crate) result: Option<(Event<'a>, Ending<'a>)>,
-    /// The requests that the call sends. A clerk may ask for something else first, such as a session.
+    /// All requests that the call sends, including preliminary ones such as a request for a session.
     pub(crate) requests: Vec<Request<'a>>,
-    /// The event that sends the last reply which reaches the client during the call.
+    /// The `send` event of the last reply that reaches the client during the call.
     pub(crate) reply: Option<Event<'a>>,
 }
 
-/// One request of a client's call.
 pub(crate) struct Request<'a> {
     pub(crate) send: Event<'a>,
     pub(crate) digest: Option<u64>,
@@ -30,8 +28,8 @@ pub(crate) struct Request<'a> {
 }
 
 impl<'a> Run<'a> {
-    /// Returns the calls that a finding cites by this time. The key-value labs cite a call by its start, and other labs
-    /// by its return, if it has one. One call may start at the time at which another returns.
+    /// Returns the calls that a finding identifies by the time `moment`. The key-value labs use a call's start time,
+    /// and other labs use its return time if it has returned. One call may start at the same time as another returns.
     pub(crate) fn calls_at(&self, moment: Duration) -> Vec<ClientCall<'a>> {
         let events = self.before.iter().filter(|event| event.at == moment);
         let returned = events.clone().filter_map(|event| match event.what {
@@ -80,7 +78,7 @@ impl<'a> Run<'a> {
         Some(call)
     }
 
-    /// Returns the request that is sent in `send`, without regard to its replies.
+    /// Returns the request that `send` sends. Replies are not examined, so `is_answered` is always false.
     pub(crate) fn request(&self, send: Event<'a>) -> Option<Request<'a>> {
         let message = send.sent().filter(|message| message.is_request)?;
         let arrivals = self.trace.of_call(message.call).filter(is!(Deliver(copy) if copy.is_request)).collect();
@@ -93,7 +91,7 @@ impl<'a> Run<'a> {
         answer.filter(|answer| answer.number < self.end.number)
     }
 
-    /// Returns why the reply that is sent in `reply` did not reach its caller, if it is known not to have.
+    /// Returns why the reply that the event `reply` sends was lost, or `None` if no loss is recorded.
     pub(crate) fn loss_of(&self, reply: Event<'a>) -> Option<LossCause> {
         self.trace.of_call(reply.sent()?.call).find_map(|event| match event.what {
             What::Loss { why, .. } if self.trace.cause(event)?.number == reply.number => Some(why),
@@ -101,7 +99,7 @@ impl<'a> Run<'a> {
         })
     }
 
-    /// Returns the first event in which any service receives the entry for the request that arrives in `arrival`.
+    /// Returns the first event in which any service receives the log entry of the request that `arrival` delivers.
     pub(crate) fn first_receipt(&self, arrival: Event<'a>) -> Option<Event<'a>> {
         self.receipt_at_index(arrival).filter(|receipt| receipt.get(Key::TERM) == arrival.entry().map(|own| own.term))
     }
@@ -115,8 +113,8 @@ impl<'a> Run<'a> {
         self.first_receipt(arrival).is_some()
     }
 
-    /// Returns true if a service receives another entry in place of the one for `arrival`, or if its server's view shows
-    /// one. An entry may be neither committed nor replaced, as far as the record tells.
+    /// Returns true if a service or a view shows a different entry at the index of the entry for `arrival`. The record
+    /// may show an entry to be neither committed nor replaced.
     pub(crate) fn is_replaced(&self, arrival: Event<'a>) -> bool {
         let Some(own) = arrival.entry() else { return false };
         match self.receipt_at_index(arrival).and_then(|receipt| receipt.get(Key::TERM)) {
@@ -127,8 +125,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns true if the record links requests to entries, and numbers all that the services had received by `event`. A
-    /// service may submit or receive its commands in a way that the record cannot follow.
+    /// Returns true if requests are linked to log entries, and the index of every message that the services received
+    /// before `event` is known. A service may submit or receive commands in a way that cannot be traced.
     pub(crate) fn follows_services(&self, event: Event<'a>) -> bool {
         let has_entries = self.trace.before(event).any(|event| event.entry().is_some());
         let first_unnumbered = self.trace.events.get(self.numbered_events().len());
@@ -146,9 +144,9 @@ impl<'a> Run<'a> {
         &events[..events.iter().position(is_unnumbered).unwrap_or(events.len())]
     }
 
-    /// Returns true if, between `arrival` and `until`, a service receives the command that the request's handler has
-    /// encoded. The record may not link that entry to the request, if the handler returned early or another request has
-    /// the same command.
+    /// Returns true if a service receives, between `arrival` and `until`, the command that the request's handler
+    /// encoded. This compares digests, because the entry may not be linked to the request if the handler returned early
+    /// or another request has the same command.
     pub(crate) fn is_command_received(&self, arrival: Event<'a>, until: Event<'a>) -> bool {
         let handler = self.trace.in_thread_after(arrival).take_while(|step| !matches!(step.what, What::Send(_)));
         let encodings = handler.filter(|step| step.does(Action::Encode) && !step.is_in_raft());
@@ -167,7 +165,7 @@ impl<'a> ClientCall<'a> {
         self.requests.iter().rfind(is_answered).filter(|_| self.result.is_some()).or(self.requests.last())
     }
 
-    /// Returns the arrivals of the requests that are known to have the contents of the last one.
+    /// Returns the `deliver` events of the last request, and of all requests that have the same digest.
     pub(crate) fn copies(&self) -> Vec<Event<'a>> {
         let Some(last) = self.last_request() else { return Vec::new() };
         let is_copy = |request: &&Request<'_>| {
@@ -176,7 +174,8 @@ impl<'a> ClientCall<'a> {
         self.requests.iter().filter(is_copy).flat_map(|request| request.arrivals.iter().copied()).collect()
     }
 
-    /// Returns the other requests to the same method. Each may be an attempt with a new ID, or may ask for something else.
+    /// Returns the call's requests that use the same method as the last one, but are not known to be identical to it.
+    /// Each may be a retry with a new ID, or may ask for something else.
     pub(crate) fn variants(&self) -> impl Iterator<Item = &Request<'a>> + Clone {
         let last = self.last_request();
         let method = |request: &Request<'a>| request.send.sent().map(|sent| sent.method);

@@ -1,7 +1,7 @@
 //! Finds out whether a change has reached a server's disk.
 //!
 //! Students choose their own file formats, so the record shows when a file was written and synced, but not what it
-//! contains. Only a probe or a restart reveals that.
+//! contains. Only a restart reveals that, or a *probe*, which starts a copy of the server from a copy of its disk.
 
 use grading::check::Code;
 use raft_interface::{Index, ServerId, Term};
@@ -11,7 +11,7 @@ use crate::events::What::{self, Append, Boot, Crash, Probe, Restart, Snapshot, S
 use crate::events::{Event, Promise};
 
 impl<'a> Run<'a> {
-    /// Returns the crash that `server` suffers after `event` and before its next sync, if it restarts afterwards.
+    /// Returns the crash of `server` that follows `event` before any sync, provided that the server restarts later.
     pub(crate) fn crash_undoing(&self, event: Event<'a>, server: ServerId) -> Option<Event<'a>> {
         let mut later = self.trace.after(event).filter(|later| later.node == Some(server));
         let crash = later.find(is!(Sync { .. } | Crash)).filter(is!(Crash))?;
@@ -41,8 +41,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns the writes and syncs of the server of `change` from the input that led to the change on. A view shows a
-    /// change only when its lock is released, which may be after the sync.
+    /// Returns the server's writes and syncs from the critical section that made `change` until the next crash. A
+    /// change is recorded only when the lock is released, so its sync may come before it in the record.
     pub(crate) fn disk_events_for(&self, change: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone + use<'a> {
         let since = self.section_before(change).or(self.trace.trigger(change)).unwrap_or(change);
         let end = self.end.number;
@@ -50,14 +50,14 @@ impl<'a> Run<'a> {
         later.take_while(|event| !matches!(event.what, Crash)).filter(is!(Write { .. } | Sync { .. }))
     }
 
-    /// Returns the event in which `server` first removed this entry after it had last appended it.
+    /// Finds the last time that `server` appended this entry, and returns the first later event that removes it.
     pub(crate) fn removal_of(&self, server: ServerId, index: Index, term: Term) -> Option<Event<'a>> {
         let adds = |event: Event<'_>| event.appended(index).is_some_and(|entry| entry.term == term);
         let added = self.last(server, |event| !matches!(event.what, Boot(_)) && adds(event))?;
         self.trace.on_node_after(added).find(is!(Truncate(ref gone) if gone.contains(&index)))
     }
 
-    /// Returns the first of the latest probes in a row that found the disk of `server` to lack a vote, or else an entry.
+    /// If the last probes of `server` all found a vote missing (or an entry, if `!is_vote`), returns the first of them.
     pub(crate) fn failed_probe(&self, server: ServerId, is_vote: bool) -> Option<Event<'a>> {
         let probes = self.events_of(server).rev().filter(is!(Probe { .. }));
         probes.take_while(is!(Probe { lacks: Some(lacks) } if (lacks == Promise::Vote) == is_vote)).last()

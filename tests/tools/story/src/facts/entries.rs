@@ -11,8 +11,8 @@ use crate::events::What::{
 use crate::events::{Body, Event, Message};
 
 impl<'a> Run<'a> {
-    /// Returns the last event before `until` that gave `server` an entry at `index`: a change of its view, a request that
-    /// it did not reject, or a call of its `start`. If `digest` is given, the entry must have that digest.
+    /// Returns the last event before `until` that gave `server` an entry at `index`: a change of its view, a request
+    /// that it did not reject, or a call of its `start`. If `digest` is given, the entry must have that digest.
     pub(crate) fn source_of(
         &self,
         server: ServerId,
@@ -26,7 +26,7 @@ impl<'a> Run<'a> {
         shown.or_else(|| self.request_or_call_between(server, index, digest, since, until))
     }
 
-    /// Like [`source_of`](Self::source_of), but ignores the server's view.
+    /// Like [`source_of`](Self::source_of), but considers only requests and calls of `start`, and not the view.
     pub(crate) fn request_or_call_with(
         &self,
         server: ServerId,
@@ -72,8 +72,8 @@ impl<'a> Run<'a> {
         self.trace.on_node_until(Some(server), until.number).rev().take_while(move |event| event.number >= since)
     }
 
-    /// Returns the lowest event number that the source of the entry at `index` can have. An older source has been replaced,
-    /// by a snapshot or by a configuration that the server created without a call.
+    /// Returns the lowest event number at which to look for the source of the entry at `index`. Any older entry was
+    /// replaced by a snapshot, or by a configuration entry, which a leader may create without a call of `start`.
     fn oldest_source(&self, server: ServerId, index: Index, digest: Option<u64>, until: Event<'a>) -> u64 {
         // A digest identifies the entry, so its source may be of any age.
         if digest.is_some() {
@@ -92,7 +92,7 @@ impl<'a> Run<'a> {
         arrivals.filter_map(|arrival| Some((arrival, arrival.arrived()?))).collect()
     }
 
-    /// Returns the first request that told the server of `event` that `index` is committed. A snapshot also says that.
+    /// Returns the first request that told the server of `event` that `index` is committed. InstallSnapshot counts too.
     pub(crate) fn announcement_before(&self, event: Event<'a>, index: Index) -> Option<Message<'a>> {
         let announces = |arrival: &Event<'a>| {
             let has_commit = arrival.arrived().is_some_and(|request| request.commit() >= index);
@@ -111,19 +111,18 @@ impl<'a> Run<'a> {
             && is_handled()
     }
 
-    /// Returns true if the server is known to have rejected the request that arrives in `arrival`.
     pub(crate) fn is_rejected(&self, arrival: Event<'a>) -> bool {
         self.trace.reply_to(arrival).and_then(|reply| reply.sent()).is_some_and(|reply| reply.is_rejection())
     }
 
-    /// Returns the entry at `index` in a request, given its sending or its arrival.
+    /// Returns the entry at `index` in the request that `event` sends or delivers.
     pub(crate) fn entry_in(&self, event: Event<'a>, index: Index) -> Option<Shown> {
         let request = event.message().filter(|request| request.indexes().contains(&index))?;
         let mut entries = self.trace.sending_of(request)?.sent_entries();
         entries.find(|(own, _)| *own == index).map(|(_, entry)| entry)
     }
 
-    /// Checks that the vote request in `send` reports an entry that its sender has been sent, or has created in `start`.
+    /// Checks that the RequestVote in `send` reports a last entry that its sender received or created in `start`.
     pub(crate) fn check_last_entry(&self, send: Event<'a>) -> Verdict {
         let Some(Message { from, body: Body::VoteRequest { last }, .. }) = send.sent() else { return Verdict::Unknown };
         let brings = |event: Event<'_>| match event.what {
@@ -138,8 +137,8 @@ impl<'a> Run<'a> {
         is_right.filter(|is_right| *is_right || !self.has_unfinished_start(from, last.term, send)).into()
     }
 
-    /// Returns true if a call of `start` on `server`, made after its candidacy in `term`, was ended by a crash or is still
-    /// open at `until`. Such a call may have created an entry without returning it.
+    /// Returns true if a call of `start` on `server`, made after its candidacy in `term`, was ended by a crash or is
+    /// still open at `until`. Such a call may have created an entry without returning it.
     fn has_unfinished_start(&self, server: ServerId, term: Term, until: Event<'a>) -> bool {
         let mut candidacy = None;
         let mut open = BTreeSet::new();
@@ -167,7 +166,7 @@ impl<'a> Run<'a> {
         self.before.iter().find(is!(Call { .. } | Invoke { .. })).is_some_and(is!(Call { .. }))
     }
 
-    /// Returns true if the server of `event` had accepted a command at `index`, which `start` has also given to another.
+    /// Returns true if `start` returned `index` more than once in the run, including on this server before `event`.
     pub(crate) fn is_contested(&self, event: Event<'a>, index: Index) -> bool {
         let mut entries = self.accepted_commands.iter().filter(|(_, entry)| entry.index == index);
         entries.nth(1).is_some() && self.start_of(event, index).is_some()
@@ -186,7 +185,7 @@ impl<'a> Run<'a> {
         self.starts(event.node?, index, event).next().map(|(call, _)| call)
     }
 
-    /// Returns the calls of `start` before `until` that returned `index` on a server, each with its entry, the latest first.
+    /// Returns the calls of `start` before `until` that returned `index` on a server, with their entries, latest first.
     pub(super) fn starts(
         &self,
         on: ServerId,
@@ -201,8 +200,8 @@ impl<'a> Run<'a> {
         calls.filter(move |(call, _)| is_call_on(on)(call))
     }
 
-    /// Returns the first request that has a command at another index than the one that `start` gave it on the sender, along
-    /// with that index. Only commands up to `index_max` count.
+    /// Finds the first AppendEntries that sends a command at a different index than `start` assigned to it on the
+    /// sender. Returns the `send` event and the assigned index. Commands above `index_max` are ignored.
     pub(crate) fn misplaced_entry(&self, index_max: Index) -> Option<(Event<'a>, Index)> {
         let mut started: BTreeMap<u64, Vec<(Event<'a>, Option<Index>)>> = BTreeMap::new();
         for call in self.trace.events.iter().filter(is!(Call { .. })) {
@@ -214,14 +213,14 @@ impl<'a> Run<'a> {
             });
             let index = match end {
                 Some(None) => continue,
-                // If the view and the return value disagree, the request may be the one that is right.
+                // If the view and the result of `start` disagree, the correct index is unknown.
                 Some(Some(returned)) => appended.filter(|appended| *appended == returned.index),
                 None => appended,
             };
             started.entry(call.digest()?).or_default().push((call, index));
         }
         let (send, call, index) = self.before.iter().find_map(|send| {
-            // A new leader may append a configuration again, without a call.
+            // Skip configuration entries, because a new leader may append one again without a call of `start`.
             let (sent_as, _) = send.sent().filter(|_| !send.sends_configuration())?.entries().next()?;
             let calls = started.get(&send.digest()?)?;
             let &(call, index) = calls.iter().rfind(|(call, _)| call.number < send.number)?;
@@ -229,7 +228,7 @@ impl<'a> Run<'a> {
             (is_misplaced && index?.min(sent_as) <= index_max).then_some((send, call, index?))
         })?;
 
-        // On another server or after a restart, the entry may already have been misplaced in the log.
+        // If another server sent it, or after a restart, the bug may be in the log and not in this request.
         let has_restarted =
             self.trace.on_node_before(send).any(|event| matches!(event.what, Restart) && event.number > call.number);
         (is_call_on(send.node?)(&call) && !has_restarted && self.trace.is_complete()).then_some((send, index))

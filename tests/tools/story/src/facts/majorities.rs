@@ -1,4 +1,4 @@
-//! Checks whether a majority has elected a leader, or has stored an entry, as far as that leader could know.
+//! Checks, from the replies that a leader received, whether a majority elected it or stored an entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,23 +8,23 @@ use super::{Run, Verdict};
 use crate::events::What::{self, Deliver};
 use crate::events::{Body, ClusterState, Event, Message};
 
-/// A server's attempt to win a term.
+/// A server's election in one term.
 pub(crate) struct Election<'a> {
     pub(crate) candidacy: Option<Event<'a>>,
     pub(crate) won: Option<Event<'a>>,
     /// The replies to vote requests of any term that arrive between the candidacy and the win, in order.
     pub(crate) replies: Vec<Event<'a>>,
-    /// The first vote of each other server for this term.
+    /// The first granted vote that arrived from each other server for this term.
     pub(crate) votes: BTreeMap<ServerId, Event<'a>>,
-    /// Whether the votes are a majority.
+    /// Whether these votes and the server's own form a majority.
     pub(crate) verdict: Verdict,
 }
 
-/// A leader's grounds for treating an index as committed.
+/// The evidence that a leader had for treating an index as committed.
 pub(crate) struct Support<'a> {
     /// The arrivals of the replies that acknowledge the index, each with its request, the latest first.
     pub(crate) acknowledgments: Vec<(Event<'a>, Message<'a>)>,
-    /// The crash in which the leader lost its own copy, because it had not synced it.
+    /// The crash in which the leader lost its own copy of the entry, because it had not synced it.
     pub(crate) own_copy_lost: Option<Event<'a>>,
     /// Whether a majority has acknowledged an entry from its leader's own term, at that index or later (§5.4.2).
     pub(crate) verdict: Verdict,
@@ -60,8 +60,9 @@ impl<'a> Run<'a> {
         Election { candidacy, won, replies, votes, verdict }
     }
 
-    /// Returns the last reply to `server` whose term is above that of its request, but which the server had already reached.
-    /// A server that compares the reply with its request would enter that term again.
+    /// Returns the last reply to `server` whose term is higher than its request's term, but not higher than a term that
+    /// the server had already reached. A server that compares replies only with their requests would re-enter that
+    /// term.
     pub(crate) fn reply_of_passed_term(&self, server: ServerId) -> Option<Event<'a>> {
         let mut reached = 0;
         let mut found = None;
@@ -78,7 +79,7 @@ impl<'a> Run<'a> {
         found
     }
 
-    /// Returns what the server of `shown` knew at that time about the copies of `index`.
+    /// Returns the evidence that the server of `shown` had at that event for treating `index` as committed.
     pub(crate) fn support(&self, shown: Event<'a>, index: Index) -> Support<'a> {
         let replies = self.trace.on_node_before(shown).filter_map(|arrival| {
             let reply = arrival.arrived().filter(|reply| reply.body == Body::AppendReply { success: true })?;
@@ -99,7 +100,7 @@ impl<'a> Run<'a> {
 
         // A cluster of one server needs no replies, even if it has grown since.
         let alone = (self.first_step_with(shown, index).unwrap_or(shown), own_copy_in(last_term));
-        // The record may not show when the leader counted, so any of its configurations since the first reply may apply.
+        // The time at which the leader counted is unknown, so accept any of its configurations since the first reply.
         let mut verdicts = Vec::new();
         for (first, servers) in holders.into_values().chain([alone]) {
             let changes =
@@ -125,8 +126,8 @@ impl<'a> Run<'a> {
         self.trace.on_node_before(shown).rfind(|event| event.number >= since)
     }
 
-    /// Returns the crash in which the server of `shown` lost `entry`, which its own `start` had returned. A copy in memory
-    /// is as good as any until a crash destroys it, and nothing needs saving before part 2C.
+    /// Returns the crash in which the server of `shown` lost `entry`, which its own `start` had created. An unsaved
+    /// copy counts towards a majority unless a crash destroys it, because nothing has to be saved before part 2C.
     ///
     /// The term matters: after such a crash, the server may store and commit another entry at the same index.
     fn own_copy_lost(&self, shown: Event<'a>, entry: EntryId) -> Option<Event<'a>> {

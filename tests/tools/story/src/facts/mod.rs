@@ -1,4 +1,4 @@
-//! Answers questions about a failed run with what its record proves.
+//! Answers questions about a failed run, using only what its record proves.
 //!
 //! Each answer carries the events that prove it. If the record lacks an event or a link, the answer is `None` or
 //! [`Verdict::Unknown`], and never a guess.
@@ -14,7 +14,7 @@
 //! | `calls.rs` | Which requests, entries and replies belong to a client's call? |
 //! | `no_ops.rs` | Did a leader append an entry that nobody submitted? |
 //!
-//! Boundary: This module blames nobody, and writes no story.
+//! Boundary: This module neither decides which code is at fault nor writes the text of a story.
 
 mod calls;
 mod durability;
@@ -29,12 +29,12 @@ pub(crate) use self::calls::{ClientCall, Request};
 pub(crate) use self::run::Run;
 pub(crate) use self::snapshots::incoming_snapshot;
 
-/// The result of checking a step against a rule.
+/// The result of checking a server's action against a rule.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Verdict<T = ()> {
     Right,
     Wrong(T),
-    /// The record cannot tell.
+    /// The record does not contain enough information to decide.
     Unknown,
 }
 

@@ -12,21 +12,21 @@ use crate::events::Event;
 use crate::events::What::{Append, Call, Invoke, Return};
 
 impl<'a> Run<'a> {
-    /// Returns the first entry that a new leader has added although no command was offered to it, and the event that shows it.
+    /// Returns the first entry that a new leader appended without a call of `start`, and the event that shows it.
     pub(crate) fn first_no_op(&self) -> Option<(Event<'a>, EntryId)> {
-        // The record has no calls of `start` by a service.
+        // A service's calls of `start` are not recorded, so no-ops cannot be detected in runs with clients.
         let has_clients = self.trace.events.iter().any(is!(Invoke { .. }));
         let is_plain = self.group.is_of_setup() && !has_clients && !self.may_have_configurations();
-        // A lab that calls its service directly records those calls as narrated events.
+        // Nor can they be detected in a lab that calls its service directly, which shows as narrated events.
         if !is_plain || self.trace.events.iter().any(|event| event.narration().is_some()) {
             return None;
         }
-        // The calls of `start` that have not returned, and the terms of the leaders that have had no call since they won.
+        // The unfinished calls of `start`, and the leaders, with their terms, that have had no call since they won.
         let mut open: BTreeMap<u64, ServerId> = BTreeMap::new();
         let mut unasked: BTreeSet<(ServerId, Term)> = BTreeSet::new();
-        // The highest index that each server has had. An entry up to that index is not new, even if its term has changed.
+        // The highest index that each server has had. Entries up to it are not new, even if their terms change.
         let mut highest: BTreeMap<ServerId, Index> = BTreeMap::new();
-        // Without a view, a victory shows only in the first request, and `start` may have been called before that.
+        // Without a view, a win is visible only in the leader's first request, and `start` may be called before that.
         let mut started: BTreeSet<(Index, Term)> = BTreeSet::new();
         let mut last = 0;
         for event in self.before {
@@ -45,7 +45,7 @@ impl<'a> Run<'a> {
             if let Some(term) = event.won_term().filter(|_| open.values().all(|called| *called != server)) {
                 unasked.insert((server, term));
             }
-            // A view may hide the entry, and a request cannot.
+            // Check outgoing requests too, because a view may hide the entry.
             let added = match &event.what {
                 Append { from, entries } => (*from..).zip(entries.iter().map(|entry| entry.term)).last(),
                 _ => event.sent().and_then(|request| request.entries().last()),

@@ -17,7 +17,6 @@ use crate::events::{ClusterState, Event, ServerState, Trace, TypedEvent};
 pub(crate) struct Run<'a> {
     pub(crate) trace: &'a Trace<'a>,
     pub(crate) topology: Topology,
-    /// The first group of the topology.
     pub(crate) group: GroupLayout,
     pub(crate) finding: &'a Finding,
     /// The events before the finding.
@@ -32,7 +31,7 @@ pub(crate) struct Run<'a> {
     pub(super) receipts: BTreeMap<Index, Vec<Event<'a>>>,
     /// The events in which `start` returns an entry, each with that entry.
     pub(super) accepted_commands: Vec<(Event<'a>, EntryId)>,
-    /// The events before the finding that determine which configuration each server has.
+    /// The events before the finding that determine each server's cluster configuration.
     pub(super) membership: Vec<Event<'a>>,
 }
 
@@ -68,8 +67,8 @@ impl<'a> Run<'a> {
         })
     }
 
-    /// Creates the run of a record that has no finding, and therefore no list of provided files. `end` stands in for that
-    /// finding.
+    /// Creates the `Run` for a record that has no finding. `end` is a placeholder finding. Such a record does not list
+    /// the provided files, so the list is treated as empty.
     pub(crate) fn passed(trace: &'a Trace<'a>, topology: Topology, end: &'a Finding) -> Option<Self> {
         Some(Self { provided: Some(Vec::new()), ..Self::new(trace, topology, end)? })
     }
@@ -91,8 +90,8 @@ impl<'a> Run<'a> {
         event.place().or(event.site()).filter(|place| self.is_own(place))
     }
 
-    /// Returns the server that the finding names, or else the one whose thread was running. If the finding is that
-    /// something did not happen, the running thread only noticed that, and does not count.
+    /// Returns the server that the finding names, or else the server whose thread was running. The fallback is not used
+    /// if the finding is that something did not happen, because the running thread then merely detected the failure.
     pub(crate) fn server(&self) -> Option<ServerId> {
         let running = self.end.node.filter(|_| !self.finding.is_omission);
         self.node_of(self.finding.node).or(running).filter(|node| self.topology.locate(NodeId(node.0)).is_some())
@@ -114,12 +113,11 @@ impl<'a> Run<'a> {
         Some(self.topology.locate(NodeId(event.node?.0))?.0)
     }
 
-    /// Returns true if any server has published a view.
     pub(crate) fn has_views(&self) -> bool {
         self.before.iter().any(is!(Boot(_) | Role { .. }))
     }
 
-    /// Returns the event that the check was looking at when it raised the finding.
+    /// Returns the event that the check was examining when it reported the finding.
     pub(crate) fn noticed(&self) -> Option<Event<'a>> {
         let mut own = self.trace.in_thread_before(self.end).take_while(|event| event.at == self.end.at);
         own.find(|event| {
@@ -139,7 +137,7 @@ impl<'a> Run<'a> {
         self.trace.on_node_until(Some(server), self.end.number)
     }
 
-    /// Returns the last event of `server` before the finding that `is_it` accepts.
+    /// Returns the last event of `server` before the finding that satisfies `is_it`.
     pub(crate) fn last(&self, server: ServerId, is_it: impl Fn(Event<'a>) -> bool) -> Option<Event<'a>> {
         self.last_dyn(server, &is_it)
     }
@@ -154,12 +152,10 @@ impl<'a> Run<'a> {
         folded(&self.group, &self.before[..self.before.partition_point(is_before)])
     }
 
-    /// Returns the state of a server right after an event.
     pub(crate) fn state_after(&self, server: ServerId, event: Event<'_>) -> Option<ServerState> {
         self.cluster_after(|other| other.number <= event.number).server(server).cloned()
     }
 
-    /// Returns the state of a server when it last crashed.
     pub(crate) fn state_at_crash(&self, server: ServerId) -> Option<ServerState> {
         let crash = self.last(server, is!(Crash))?;
         self.cluster_after(|other| other.number < crash.number).server(server).cloned()
@@ -170,15 +166,15 @@ impl<'a> Run<'a> {
         self.cluster.server(server)
     }
 
-    /// Returns the first view after a restart, if `event` is that view or belongs to its critical section.
+    /// If `event` happens at the same time as its server's first view after a restart, returns that `boot` event.
     pub(crate) fn restart_shown_by(&self, event: Event<'_>) -> Option<Event<'a>> {
         let server = event.node.or(self.server())?;
         let boot = self.last(server, |boot| matches!(boot.what, Boot(_)) && boot.number <= event.number)?;
         (boot.at == event.at && self.trace.on_node_before(boot).any(is!(Restart))).then_some(boot)
     }
 
-    /// Returns the input of the step in `event`: the request that it answers, or else its recorded trigger. What a server
-    /// shows first after a restart has come from its disk, whatever has made it take its lock.
+    /// Returns the input that led to `event`: the request that it answers, or else its recorded trigger. For the first
+    /// state that a server publishes after a restart, the input is the `boot` event, because that state came from disk.
     pub(crate) fn input_of(&self, event: Event<'a>) -> Option<Event<'a>> {
         let trigger = || self.trace.trigger(event).filter(|trigger| !matches!(trigger.what, Crash | Restart));
         self.restart_shown_by(event).or(self.trace.request_for(event)).or_else(trigger)

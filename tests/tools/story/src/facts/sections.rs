@@ -1,4 +1,4 @@
-//! Finds the steps of the student's code that handled or produced a message, by their order within a thread.
+//! Finds the critical sections that handled or produced a message, using the order of events within each thread.
 
 use super::Run;
 use crate::events::Action::{Lock, Put, Request, Spawn, Take};
@@ -6,8 +6,8 @@ use crate::events::What::{Call, Compact, Deadline, Deliver, Flow, Invoke, Restar
 use crate::events::{Event, Key};
 
 impl<'a> Run<'a> {
-    /// Returns a critical section of the thread that receives a message in `arrival`: the last one that changes the view,
-    /// or else the first one.
+    /// Returns an event that locates the critical section which handled the message in `arrival`: the handler's last
+    /// change to the view, or else its first lock acquisition.
     pub(crate) fn section_handling(&self, arrival: Event<'a>) -> Option<Event<'a>> {
         let handler = self.trace.in_thread_after(arrival).take_while(|event| event.sent().is_none());
         if let Some(change) =
@@ -29,8 +29,8 @@ impl<'a> Run<'a> {
         })
     }
 
-    /// Returns the critical section from which a thread has come to `section` without waiting for input. For a new thread,
-    /// that is the last one of its parent.
+    /// Returns the thread's critical section before `section`, unless the thread waited for input in between. For a new
+    /// thread, returns its parent's last critical section.
     pub(crate) fn section_leading_to(&self, section: Event<'a>) -> Option<Event<'a>> {
         match self.trace.in_thread_before(section).find(|event| event.does(Lock) || event.is_input()) {
             Some(previous) => previous.does(Lock).then_some(previous),
@@ -38,8 +38,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns the input that the thread of `event` is handling and its critical section, if it has entered exactly one
-    /// since that input. No other code can then have read or changed the guarded state on behalf of that input.
+    /// Returns the input that the thread of `event` is handling and its critical section, if the thread has entered
+    /// exactly one since that input. That section is then the only one in which this thread handled the input.
     pub(crate) fn sole_section(&self, event: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {
         let mut steps = self.trace.in_thread_before(event);
         let mut next_step =
@@ -49,18 +49,18 @@ impl<'a> Run<'a> {
         Some((input, section))
     }
 
-    /// Returns true if threads with other jobs take a lock at the line of `section`, which then says little about the caller.
+    /// Returns true if `section` begins in a locking helper, which is a line that threads with other jobs also use.
     pub(crate) fn is_lock_helper(&self, section: Event<'a>) -> bool {
         let mut sections = self.trace.events.iter().filter(|it| it.does(Lock) && it.place() == section.place());
         sections.any(|other| self.trace.job(other) != self.trace.job(section))
     }
 
-    /// Returns the last step of a service before it replies or returns in `output`: a critical section, or a wait that
-    /// timed out. If the result came through a channel, the step is that of the sender.
+    /// Returns the service's last critical section or timeout before it replies or returns in `output`. If the result
+    /// came through a channel, returns the last critical section of the thread that sent it.
     pub(crate) fn step_producing(&self, output: Event<'a>) -> Option<Event<'a>> {
         let mut steps = self.trace.in_thread_before(output).filter(|event| !event.is_in_raft());
         let last = steps.clone().find(is!(Flow(Lock | Take) | Timer { .. }))?;
-        // A section after the result has arrived only cleans up.
+        // If the result came through a channel, any later critical section only cleans up.
         let wait = steps.find(|event| matches!(event.what, Flow(Take) | Timer { .. }) || event.sent().is_some());
         let Some(take) = wait.filter(|wait| wait.does(Take) && !wait.is_apply_message()) else {
             return Some(last);
@@ -73,7 +73,7 @@ impl<'a> Run<'a> {
         self.trace.in_thread_before(put).find(|event| event.does(Lock) && !event.is_in_raft()).or(Some(put))
     }
 
-    /// Returns the event that sent the message which is received in `take`. A channel keeps its messages in order.
+    /// Returns the event that sent the message which `take` receives, relying on the channel's FIFO order.
     fn put_behind(&self, take: Event<'a>) -> Option<Event<'a>> {
         let on_channel = self.trace.before(take).rev().filter(|event| event.channel() == take.channel());
         let position = on_channel.clone().filter(is!(Flow(Take))).count();
@@ -82,14 +82,14 @@ impl<'a> Run<'a> {
 
     /// Returns the event in which a handler's last wait before its `reply` timed out.
     pub(crate) fn timeout_before(&self, reply: Event<'a>) -> Option<Event<'a>> {
-        // Another thread that sends the reply may have been waiting for something else.
+        // If another thread sends the reply, its timeout may belong to an unrelated wait.
         let handler = self.trace.request_for(reply)?.thread;
         let is_own = |timer: &Event<'_>| timer.thread == handler && reply.thread == handler && !timer.is_in_raft();
         self.trace.cause(reply).filter(is!(Timer { .. })).filter(is_own)
     }
 
-    /// Returns the student's lines that led to the request in `send`, outermost first, each with the event that has it. If
-    /// the request has a thread of its own, they begin with the lines that spawned that thread.
+    /// Returns the student's stack frames for the request in `send`, outermost first, each with the event that recorded
+    /// it. If a thread was spawned to send the request, the list begins with the frames that spawned the thread.
     pub(crate) fn stack_of(&self, send: Event<'a>) -> Vec<(Event<'a>, &'a str)> {
         let spawn = self.trace.linked(send, Key::WAKER).filter(is!(Flow(Spawn)));
         let steps = spawn.into_iter().chain(self.step_sending(send));
@@ -97,13 +97,13 @@ impl<'a> Run<'a> {
         lines.filter(|(_, line)| self.is_own(line)).collect()
     }
 
-    /// Returns the student's line of `event`. For a request that provided code sends, that is the line which calls that code.
+    /// Returns the student's source line for `event`. For a request from provided code, this is its caller's line.
     pub(crate) fn own_line(&self, event: Event<'a>) -> Option<&'a str> {
         self.own_place(event).or_else(|| Some(self.stack_of(event.sent().and(Some(event))?).pop()?.1))
     }
 
-    /// Returns the innermost line behind the request in `send` whose function also made the previous request. That
-    /// function has seen the previous outcome. Retries have the same stack, so they are skipped.
+    /// Returns the stack frame that chose to send the request in `send`: the outermost one that differs from the
+    /// previous request's stack. Its function saw the previous result. Retries have an identical stack and are skipped.
     pub(crate) fn line_choosing(&self, send: Event<'a>) -> Option<(Event<'a>, &'a str)> {
         let stack = self.stack_of(send);
         let earlier =
@@ -114,7 +114,6 @@ impl<'a> Run<'a> {
         stack.get(depth.unwrap_or(0)).copied()
     }
 
-    /// Returns the digest of the request that is sent in `send`.
     pub(crate) fn request_digest(&self, send: Event<'a>) -> Option<u64> {
         self.step_sending(send)?.digest()
     }

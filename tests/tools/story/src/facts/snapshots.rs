@@ -6,15 +6,15 @@ use super::Run;
 use crate::events::What::{Compact, Deliver};
 use crate::events::{Body, Event, Key, Message};
 
-/// What a server's Raft was given before it passed on a snapshot.
+/// The snapshots that a server's Raft had received before it delivered or sent a given snapshot.
 pub(crate) struct Lineage<'a> {
-    /// The first request that brought the same data with the same index.
+    /// The first InstallSnapshot request with the same data and the same index.
     pub(crate) copy: Option<Event<'a>>,
-    /// The first snapshot that the server got for that index, whatever its data.
+    /// The first snapshot that the server received for the same index, regardless of its data.
     pub(crate) for_index: Option<Event<'a>>,
-    /// The last snapshot that the server got with that data, whatever its index.
+    /// The last snapshot that the server received with the same data, regardless of its index.
     pub(crate) with_data: Option<Event<'a>>,
-    /// True if a request for that index has data that no service made. It may be a chunk, whose digest proves nothing.
+    /// True if a request for this index has data that no service created. It may be a chunk, whose digest is useless.
     pub(crate) has_chunks: bool,
 }
 
@@ -37,7 +37,8 @@ impl<'a> Run<'a> {
         }
     }
 
-    /// Returns the messages from Raft that the service of `event` had received since its last restart, the latest first.
+    /// Returns the messages from Raft that the service of `event` had received since its last restart, the latest
+    /// first.
     pub(crate) fn received_before(&self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone + use<'a> {
         self.trace.since_restart(event).filter(|event| event.received_index().is_some())
     }
@@ -47,20 +48,21 @@ impl<'a> Run<'a> {
         self.received_before(event).find(|receipt| receipt.is_snapshot_message())
     }
 
-    /// Returns the critical section that made the snapshot in `restore`, and its encoding. Either stands in for the other.
+    /// Returns the critical section that created the snapshot in `restore`, and the event that encoded it. If only one
+    /// of the two is known, it is returned twice.
     pub(crate) fn making_of(&self, restore: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {
         let [section, encoding] = [Key::MADE_IN, Key::ENCODED_IN].map(|key| self.trace.linked(restore, key));
         section.or(encoding).zip(encoding.or(section))
     }
 
-    /// Returns true if a service had handled the message for `index` when it made a snapshot in these two steps.
+    /// Returns true if a service had already handled the entry at `index` when it created and encoded a snapshot.
     pub(crate) fn is_made_after(&self, (section, encoding): (Event<'a>, Event<'a>), index: Index) -> bool {
         let receipt = self.received_before(encoding).find(|receipt| receipt.received_index() == Some(index));
         let handled = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HANDLED_IN));
         receipt.is_some() && handled.is_none_or(|handled| handled.number <= section.number)
     }
 
-    /// Returns the student's critical section that follows a message from Raft, or else the line that decoded it.
+    /// Returns the student's critical section that handled a message from Raft, or else the event that decoded it.
     pub(crate) fn handling_of(&self, receipt: Event<'a>) -> Option<Event<'a>> {
         let mut steps =
             [Key::HANDLED_IN, Key::DECODED_IN].into_iter().filter_map(|key| self.trace.linked(receipt, key));

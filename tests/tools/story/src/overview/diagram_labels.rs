@@ -24,12 +24,10 @@ use crate::events::What::{
 use crate::events::{Body, ClusterState, Event, GroupRecord, Trace, add_fields};
 use crate::rpcs;
 
-/// The time window within which a leader's appends of new commands are merged into one labelled mark in the HTML page's
-/// diagram.
+/// A leader's appends of new commands within this time window are merged into one mark.
 const MERGE_WINDOW: Duration = Duration::from_millis(20);
 
-/// One labelled point on a server's timeline in the HTML page's diagram. It has all that the server changed in one
-/// critical section, and its role and term afterwards.
+/// A labelled point on a server's timeline, with the changes of one critical section and the resulting role and term.
 struct Mark<'a> {
     changes: Vec<Event<'a>>,
     role: RoleName,
@@ -123,15 +121,13 @@ fn saying(body: Body<'_>) -> Option<&'static str> {
 }
 
 impl Mark<'_> {
-    /// True if this mark (a point on a server's timeline in the HTML page) shows only a leader appending new commands.
-    /// Such marks are merged if they are close in time.
+    /// Returns true if this mark shows only a leader appending new commands.
     fn is_receipt(&self) -> bool {
         self.role == RoleName::Leader && self.changes.iter().all(is!(Append { .. }))
     }
 
-    /// Returns the possible labels of this mark (a point on a server's timeline in the HTML page), longest first, so
-    /// that the page can pick one that fits. The longest names all changes, the next ones drop changes from the end,
-    /// and the shortest abbreviate the first change.
+    /// Returns the possible labels of this mark, longest first, so that the page can pick one that fits. The longest
+    /// names all changes, the next ones drop changes from the end, and the shortest abbreviate the first change.
     fn labels(&self) -> Vec<String> {
         let parts: Vec<Vec<String>> = self.election().into_iter().chain(self.others()).collect();
         let joined = |count: usize| parts[..count].iter().map(|forms| &*forms[0]).collect::<Vec<_>>().join(", ");

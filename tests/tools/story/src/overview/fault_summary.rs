@@ -37,8 +37,8 @@ pub(crate) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &
     last.iter().map(|(_, at, what)| format!("{} {}", seconds(*at), group.named(what))).collect()
 }
 
-/// Returns the comments that a `.run` file has between its faults, each with its time. They tell of repaired faults, of
-/// new leaders, and of the events in `story` that led to the failure.
+/// Returns the timestamped comments that a `.run` file shows between its faults. They describe repaired faults, new
+/// leaders, and the events in `story` that led to the failure.
 pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Duration, String)> {
     let trace = Trace::new(record);
     let is_step = |event: &TypedEvent<'_>| story.steps.iter().any(|step| step.event == event.number);
@@ -102,7 +102,7 @@ fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> 
     lines
 }
 
-/// Names the sides of a partition, such as `S1 S3 | S0 | S2`, or else the cut links if some link between the sides is up.
+/// Formats a partition as its sides, such as `S1 S3 | S0 | S2`. A partial partition is formatted as its cut links.
 pub(super) fn partition(cluster: &ClusterState) -> String {
     let (groups, cut) = (cluster.groups(), cluster.cut_links());
     let links_between: usize = groups.iter().map(|group| group.len() * (cluster.ids().count() - group.len())).sum();

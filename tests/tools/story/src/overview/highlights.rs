@@ -10,10 +10,9 @@ use crate::events::descriptions::{names, span};
 use crate::events::{ClusterState, Event, GroupRecord, Trace, TypedEvent, What};
 use crate::{Step, step};
 
-/// The most highlights (chapters) that are listed for a run that passed.
 const CHAPTERS_MAX: usize = 40;
 
-/// The kind of a run's highlight, from least to most important. If there are too many, the least important go first.
+/// The kind of a highlight, from least to most important. If there are too many, the least important are omitted.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Topic {
     Diversion,
@@ -22,7 +21,7 @@ enum Topic {
     Leader,
 }
 
-/// Returns the highlights of all groups, and those that a lab has narrated.
+/// Returns the highlights of all server groups, and the lab's own events that it has flagged as highlights.
 pub(crate) fn of_run(record: &Record, servers: usize) -> Vec<Step> {
     let mut steps = Vec::new();
     for group in GroupRecord::all(record, servers) {
@@ -68,7 +67,7 @@ fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<Step> {
             What::Pause => format!("{server} is paused"),
             What::Truncate(gone) => format!("{server} removes {}, which its leader does not have", span(gone)),
             _ => {
-                // A candidate that reaches no majority takes no votes from another candidate.
+                // A candidate that is cut off from a majority does not count towards a split vote.
                 let term =
                     event.candidacy().filter(|term| !won.contains(term) && !cluster.isolated().contains(&server))?;
                 let all = candidates.entry(term).or_default();
@@ -87,8 +86,8 @@ fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<Step> {
     all.into_iter().take(CHAPTERS_MAX).map(|(_, step)| step).collect()
 }
 
-/// Lists the first call of each client. They are the highlights of servers without Raft, and give each client a column
-/// on the page.
+/// Lists the first call of each client. These are highlights for servers without Raft, and they ensure that each client
+/// gets a column on the HTML page.
 fn first_calls(trace: &Trace<'_>) -> Vec<Step> {
     let mut clients = BTreeSet::new();
     let first = |event: &TypedEvent<'_>| {
@@ -98,7 +97,7 @@ fn first_calls(trace: &Trace<'_>) -> Vec<Step> {
     trace.events.iter().filter_map(first).take(CHAPTERS_MAX).collect()
 }
 
-/// Describes a change of the links. One that the final recovery check makes must not be taken for a scenario's fault.
+/// Describes a change to the links. Changes by the final recovery check say so, to distinguish them from faults.
 fn link_change(cluster: &ClusterState, is_in_recovery: bool) -> String {
     let majority = cluster.groups().into_iter().max_by_key(Vec::len).unwrap_or_default();
     let sides = super::fault_summary::partition(cluster);

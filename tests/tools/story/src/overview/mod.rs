@@ -1,4 +1,4 @@
-//! Describes a run as a whole, whatever its finding.
+//! Describes aspects of a run that do not depend on which rule it violated.
 //!
 //! | File | Topic |
 //! |---|---|

@@ -24,13 +24,13 @@ use crate::events::{Body, Event, LossCause, Trace, TypedEvent};
 use crate::facts::{Run, incoming_snapshot};
 use crate::{Step, is_above_raft, step};
 
-/// The most lines that are added to the story of a shrunk run.
+/// The maximum number of lines that are added to the story of a shrunk run.
 const LINES_MAX: usize = 8;
-/// The most lines that are added to the story of another run.
+/// The maximum number of lines that are added if the run is not shrunk, or if its story already explains a stall.
 const LINES_MAX_UNSHRUNK: usize = 2;
-/// The most events that are considered for these lines. A run that could hardly be shrunk has thousands.
+/// The maximum number of events that are considered for these lines. A run that shrinks poorly has thousands.
 const EVENTS_MAX: usize = 64;
-/// The time within which the crashes or the restarts of several machines share a line.
+/// Crashes or restarts of several machines within this time window share a line.
 const MERGE_WINDOW: Duration = Duration::from_millis(5);
 
 /// An event that may become a line of the story.
@@ -40,10 +40,10 @@ struct Fault<'a> {
     words: Words,
 }
 
-/// How much a story needs an event. If there is no room for all events, the lightest go first.
+/// The importance of an event, in ascending order. If not all events fit, the least important are omitted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
-    /// Raft repeats its requests, so its lost replies matter least.
+    /// Raft retries its requests, so its lost replies matter least.
     ReplyOfRaft,
     OtherSnapshot,
     OtherFault,
@@ -53,7 +53,7 @@ enum Weight {
 
 #[derive(PartialEq)]
 enum Words {
-    /// A verb for one machine and for several, which share a line if they do the same in a row.
+    /// The singular and plural of a verb. The plural is used if several machines share a line.
     Verb(&'static str, &'static str),
     Sentence(String),
 }
@@ -63,14 +63,14 @@ struct Faults<'a> {
     run: &'a Run<'a>,
     trace: &'a Trace<'a>,
     events: &'a [TypedEvent<'a>],
-    /// The events that the story has already.
+    /// The numbers of the events that the story already contains.
     told: BTreeSet<u64>,
     /// The servers that the finding or a step is about.
     own: BTreeSet<ServerId>,
 }
 
-/// Inserts into `steps`, the story of a run, the faults that it lacks. `is_traced` means that the steps already show the
-/// path of the wrong value. `has_clues` means that they explain a stall, which leaves little room.
+/// Inserts the relevant faults into `steps`, the story of a run. `is_traced` means that the steps already trace the
+/// incorrect value. `has_clues` means that they explain a stall, in which case fewer lines are added.
 pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool, has_clues: bool) {
     let Some(run) = Faults::new(whole, steps) else { return };
     let finding = whole.finding;
@@ -85,7 +85,7 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
         faults.extend(run.described(|event| matches!(event.what, Stall | StallEnd) && run.is_own(event)));
     } else {
         let since = if steps.len() > 1 { steps[0].event } else { 0 };
-        // A thread of the test may fail inside of any server. A wait has its own list of faults.
+        // If the story names no server, faults on any server count. Timeouts already list their faults separately.
         let is_of_any = run.own.is_empty() && finding.waited_since.is_none();
         faults.retain(|fault| fault.event.number > since && (fault.weight == Weight::OwnFault || is_of_any));
     }
@@ -127,7 +127,7 @@ impl<'a> Faults<'a> {
         let trace = run.trace;
         let told = steps.iter().filter_map(|step| trace.event(step.event));
         let acts = told.filter(|event| !matches!(event.what, End | Warning));
-        // A history is judged long after its wrong answer.
+        // Linearizability is checked long after the incorrect reply, so ignore the faults that follow that reply.
         let answered =
             acts.clone().map(|event| event.number).max().filter(|_| run.finding.kind == Kind::NotLinearizable);
         let end = answered.or(steps.iter().map(|step| step.event).max())?;
@@ -143,9 +143,9 @@ impl<'a> Faults<'a> {
         })
     }
 
-    /// Leaves out what only Raft notices: its lost replies, and the snapshots of other servers. If many faults remain, the
-    /// run could hardly be shrunk, and does not need them all. Then only the story's own servers and callers count, from its
-    /// first call or step on. The same holds if the story already shows the path of the wrong value.
+    /// Removes the faults that only affect Raft: its lost replies, and the snapshots of other servers. If many faults
+    /// remain because the run shrank poorly, or if `is_traced` is true, keeps only those that affect the story's own
+    /// servers and callers after its first event.
     fn keep_those_of_the_service(&self, faults: &mut Vec<Fault<'a>>, is_traced: bool) {
         let Run { finding, topology, .. } = self.run;
         let receiver = |fault: &Fault<'_>| if let Loss { to, .. } = fault.event.what { Some(to) } else { None };
@@ -178,7 +178,7 @@ impl<'a> Faults<'a> {
         Fault { event, weight, words }
     }
 
-    /// Returns each crash and restart. For the story's own servers, it says what was lost and what was read again.
+    /// Returns each crash and restart. Those of the story's own servers also describe unsynced and restored state.
     fn crashes_and_restarts(&self) -> Vec<Fault<'a>> {
         let describe = |event: Event<'a>| {
             let (detailed, verb) = match event.what {
@@ -200,7 +200,7 @@ impl<'a> Faults<'a> {
         };
         let mut faults: Vec<_> = self.events.iter().filter_map(describe).collect();
 
-        // A line that names only some of the servers that crash together would make an outage look like a small fault.
+        // Give simultaneous crashes the same weight. Listing only some of them would understate an outage.
         let is_together = |one: &Fault<'_>, next: &Fault<'_>| {
             one.words == next.words && next.event.at.saturating_sub(one.event.at) <= MERGE_WINDOW
         };
@@ -211,7 +211,7 @@ impl<'a> Faults<'a> {
         faults
     }
 
-    /// Returns the events that `is_it` accepts, each with its usual sentence.
+    /// Returns the events that satisfy `is_it`, each with its default sentence.
     fn described(&self, is_it: impl Fn(Event<'a>) -> bool) -> Vec<Fault<'a>> {
         let events = self.events.iter().filter(|event| is_it(event));
         events.filter_map(|event| Some(self.fault(event, Words::Sentence(self.trace.sentence(event)?)))).collect()
@@ -251,13 +251,13 @@ impl<'a> Faults<'a> {
         needed.into_iter().filter_map(describe).collect()
     }
 
-    /// Returns the replies that the network has lost. A reply of a service also counts if anything else has kept it from
-    /// its caller, which then may not know whether its call was executed.
+    /// Returns the replies that the network dropped. A service's reply is also included if it was lost for any other
+    /// reason, because its caller then cannot know whether the call was executed.
     fn lost_replies(&self) -> Vec<Fault<'a>> {
         let describe = |event: Event<'a>| {
             let Loss { call, is_request: false, why, .. } = event.what else { return None };
             let mut messages = self.trace.of_call(call).filter(|it| it.number < event.number);
-            // The line of a request tells of its reply, and a reply that a scenario drops is among the diversions.
+            // Skip replies that are described elsewhere: in the line of their request, or as a scenario's diversion.
             if messages.clone().any(|it| {
                 self.told.contains(&it.number) && it.sent().is_some_and(|it| it.is_request && !it.is_of_raft())
             }) {
@@ -291,7 +291,7 @@ impl<'a> Faults<'a> {
             else {
                 return None;
             };
-            // Another copy of the request may have arrived.
+            // The request is not lost if a duplicate of it arrived.
             let mut messages = self.trace.of_call(call);
             let send = messages.next().filter(|_| messages.all(|it| it.arrived().is_none()))?;
             let request = send.sent()?;

@@ -54,9 +54,9 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
     })
 }
 
-/// Describes briefly an action that happens in only one of two runs, of which one failed and one passed. It is the earliest
-/// such action before the failure, although the runs may differ in their messages and their timing before it. Returns
-/// `None` if there is none, or if the second run was cut short too, because it then proves nothing.
+/// Briefly describes the earliest action before the failure that happens in only one of a failing and a passing run.
+/// Messages and timing may differ before it. Returns `None` if there is no such action, or if the `passed` run also
+/// ended with a failure, which makes the comparison meaningless.
 pub fn first_effect(failed: &Record, passed: &Record) -> Option<String> {
     let traces = [failed, passed].map(Trace::new);
     let [failed, passed] = traces.each_ref();
@@ -96,7 +96,7 @@ fn first_change(runs: Runs<'_>) -> Option<Parting<'_>> {
     let mut lanes: BTreeMap<_, [Vec<Event<'_>>; 2]> = BTreeMap::new();
     for (run, events) in comparable(runs).into_iter().enumerate() {
         for event in events.into_iter().filter(|event| is_action(event)) {
-            // A service runs beside its Raft.
+            // A service runs concurrently with its Raft, so their events are compared separately.
             let is_of_service = matches!(event.what, Apply { .. } | Installed { .. });
             let lane = (!matches!(event.what, End)).then_some((event.node, is_of_service));
             lanes.entry(lane).or_default()[run].push(event);
@@ -117,7 +117,7 @@ fn is_lasting(event: Event<'_>) -> bool {
     matches!(event.what, Boot(_) | Term { .. } | Role { .. } | Vote { .. } | Members { .. } | What::Result { .. } | End)
 }
 
-/// True for an event that shows what a node does. A lab without Raft shows that by its narrated events.
+/// Returns true if an event shows a node's behavior. For a lab without Raft, these are its narrated events.
 fn is_action(event: Event<'_>) -> bool {
     let is_of_service = matches!(event.what, Apply { .. } | Installed { .. });
     is_lasting(event) || event.is_change() || is_of_service || event.narration().is_some()
@@ -130,7 +130,7 @@ fn line<'a>(trace: &'a Trace<'a>, event: Event<'a>) -> String {
     format!("{} {text}{}", exactly(event.at), place.map_or(String::new(), |place| format!(" ({place})")))
 }
 
-/// Describes an event as a sentence that names the node or the thread that acts. A message has all its fields.
+/// Describes an event as a sentence that names the acting node or thread. Messages are shown with all their fields.
 fn sentence<'a>(trace: &'a Trace<'a>, event: Event<'a>) -> String {
     let node = trace.actor(event);
     let thread = trace.thread_name(event);

@@ -20,7 +20,7 @@ const HEADING: [&str; 11] =
     ["", "role", "term", "voted", "log", "at sync", "commit", "applied", "election timer", "leader contact", "refused"];
 /// The table columns that are about the log. They are hidden if all logs are empty.
 const OF_LOGS: Range<usize> = 4..8;
-/// The column of the log's last index at the last sync. It is hidden if the run has nothing to do with disks, as in the parts before 2C.
+/// The column that shows the log's last index at the last sync. It is hidden if the run does not use disks.
 const OF_DISKS: usize = 5;
 /// The columns of the server table that show the election timer, when a leader was last heard, and the last rejected
 /// request. They appear only for a timeout or another failure to make progress.
@@ -67,7 +67,7 @@ fn raft_table(run: &Run<'_>, is_late: bool) -> Vec<String> {
     };
     let mut rows = vec![HEADING.map(str::to_owned).to_vec()];
     rows.extend(cluster.ids().map(|server| row(run, server)));
-    // A server that is down has two cells, and the second may have any length.
+    // The row of a server without a known state has only two cells, and does not follow the columns.
     for row in rows.iter_mut().filter(|row| row.len() > 2) {
         let mut column = 0..;
         row.retain(|_| column.next().is_none_or(is_shown));
@@ -103,7 +103,7 @@ fn row(run: &Run<'_>, server: ServerId) -> Vec<String> {
     };
     let started = run.last(server, is!(Boot(_))).map_or(0, |boot| boot.number);
     let events = || run.events_of(server).rev().take_while(|event| event.number >= started);
-    // A reply in a higher term goes to a leader that has been deposed.
+    // Skip requests that the server answered with a higher term, because they came from a deposed leader.
     let heard = events().filter(|_| *role != RoleName::Leader).find_map(|event| {
         let request = event.arrived().filter(|request| request.is_of_leader())?;
         let is_current =
@@ -132,8 +132,7 @@ fn row(run: &Run<'_>, server: ServerId) -> Vec<String> {
     cells.into_iter().map(|cell| cell.unwrap_or_else(|| "-".to_owned())).chain(links).collect()
 }
 
-/// Summarizes a log by its first and last index and its terms, each with the index at which it begins: `1-6, terms 1@1
-/// 2@2 3@3`.
+/// Summarizes a log by its index range and the index at which each term begins, as in `1-6, terms 1@1 2@2 3@3`.
 fn log_in_short(log: &Log) -> String {
     let first = log.base.index + 1;
     let last = log.last().index;
@@ -158,20 +157,20 @@ fn timer(run: &Run<'_>, server: ServerId, settings: &[Event<'_>], role: RoleName
     let Some(last) = settings.first().filter(|_| settings.iter().any(|setting| setting.deadline().is_some())) else {
         return Some("not shown".to_owned());
     };
-    // A long record drops its settings from the first one on, so the timer may have been set again unseen.
+    // Long runs drop timer resets, oldest first. If `last` predates all the kept ones, a later reset may be missing.
     let first_kept = run.before.iter().find(is!(Deadline(Some(_))));
     let is_last = run.trace.is_complete() || first_kept.is_some_and(|first| first.at <= last.at);
     match last.deadline() {
         None if role == RoleName::Leader => None,
         _ if !is_last => Some("not recorded".to_owned()),
         None => Some(format!("OFF since {}", seconds(last.at))),
-        // The deadline is a time of the server's own clock.
+        // The deadline refers to the server's own clock, whose speed was changed, so showing it would mislead.
         Some(_) if run.events_of(server).any(is!(Clock)) => Some("set".to_owned()),
         Some(due) => Some(format!("{} {}", if due < run.end.at { "was due" } else { "expires" }, seconds(due))),
     }
 }
 
-/// Describes which other servers `server` reaches, or returns `None` if it reaches all of them.
+/// Describes whether `server` is paused and which servers it reaches. Returns `None` if it runs and reaches all.
 fn links(cluster: &ClusterState, server: ServerId) -> Option<String> {
     let joined = cluster.joined_to(server);
     let reach = if joined.is_empty() { "cut off".to_owned() } else { format!("reaches {}", names(&joined, " ")) };

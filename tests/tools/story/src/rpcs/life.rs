@@ -1,4 +1,4 @@
-//! Tells what happens to one RPC, by the stages in labrpc's README. `lab why` and the page show the same lines.
+//! Describes one RPC stage by stage, using the stages in labrpc's README. `lab why` and the HTML page show these lines.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,10 +11,10 @@ use crate::events::What::{Deliver, Duplicate, Loss, NoReply, Send};
 use crate::events::descriptions::{message, millis, seconds, source_line};
 use crate::events::{Event, Explanation, LossCause, Trace};
 
-/// The shortest wait for a handler's thread that is worth mentioning.
+/// The shortest delay in starting a handler's thread that is reported.
 const THREAD_WAIT_MIN: Duration = Duration::from_millis(1);
 
-/// Tells the life of the call with this number, on several lines.
+/// Describes each stage of the call with this number, on several lines.
 ///
 /// # Errors
 ///
@@ -48,10 +48,10 @@ fn missing_call(rpcs: &Rpcs<'_>, number: u64) -> String {
     }
 }
 
-/// Returns the fields from which the page tells the life of any call, each with the number of its event.
+/// Returns the fields with which the HTML page describes each RPC, each paired with the number of its event.
 ///
-/// Each event of a call has its lines in `life`, and the request has the `conclusion`. If a shrunk run keeps a loss as
-/// a decision of its own, the loss has that decision's name in `decision`.
+/// Each event of a call gets its description in `life`, and the request also gets the `conclusion`. In a shrunk run, a
+/// loss that is a separate decision gets that decision's name in `decision`.
 pub(crate) fn fields_for_page(record: &Record) -> Vec<(u64, Field)> {
     let trace = Trace::new(record);
     let rpcs = Rpcs::new(&trace);
@@ -64,7 +64,7 @@ pub(crate) fn fields_for_page(record: &Record) -> Vec<(u64, Field)> {
         }
     }
 
-    // The thread that loses a message has taken the decision to do so since it last sent or lost one.
+    // A loss belongs to the decision that its thread made since it last sent or lost a message.
     let mut decisions = BTreeMap::new();
     for event in &trace.events {
         if let Some(name) = event.losing_decision() {
@@ -80,7 +80,7 @@ pub(crate) fn fields_for_page(record: &Record) -> Vec<(u64, Field)> {
 }
 
 impl<'a> Rpcs<'a> {
-    /// Describes one event of a call, after any pause that has ended since the call's previous event.
+    /// Describes one event of a call. If the caller or server has resumed since the previous event, says so first.
     fn lines(&self, rpc: &Rpc<'a>, event: Event<'a>) -> Vec<String> {
         let previous = rpc.events.iter().rfind(|earlier| earlier.number < event.number);
         let resumed = self.resumed_nodes(rpc, previous.unwrap_or(&event), event);
@@ -161,16 +161,16 @@ impl<'a> Rpcs<'a> {
         [first].into_iter().chain(send.delays().into_iter().map(delayed)).chain(held).collect()
     }
 
-    /// Returns the ends of a call that resume after a pause between two events.
+    /// Returns whichever of the call's caller and server resumed from a pause between `from` and `until`.
     fn resumed_nodes(&self, rpc: &Rpc<'a>, from: Event<'_>, until: Event<'_>) -> impl Iterator<Item = ServerId> {
         let [from, until] = [from.number, until.number];
         let ends = [rpc.request.from, rpc.request.to].into_iter();
         ends.filter(move |node| self.resumptions.range((Some(*node), from)..(Some(*node), until)).next().is_some())
     }
 
-    /// Accounts for the time between the end of a request's delay and its `arrival`, in a test that starts threads late.
+    /// Describes how long the server took to start the handler's thread, if the test delayed that start noticeably.
     fn wait_for_thread(&self, rpc: &Rpc<'a>, arrival: Event<'a>) -> Option<String> {
-        // A hold or a pause also takes time, and the record does not tell the two copies of a request apart.
+        // The time cannot be attributed if the request was held, a node was paused, or the request was duplicated.
         let has_other_cause = rpc.send.hold().is_some() || self.resumed_nodes(rpc, rpc.send, arrival).next().is_some();
         if has_other_cause || rpc.events.iter().any(is!(Duplicate { .. })) {
             return None;
@@ -180,7 +180,7 @@ impl<'a> Rpcs<'a> {
         is_explained.then(|| format!("; the server takes {} to start the thread", millis(wait)))
     }
 
-    /// Says how a call ends if it does not return, and whether its handler has run.
+    /// Summarizes whether a call's handler ran and, if the call never returns, why not.
     fn conclusion(&self, rpc: &Rpc<'a>) -> String {
         let caller = self.trace.name(rpc.request.from);
         let ending = match rpc.outcome {
@@ -208,7 +208,7 @@ impl<'a> Rpcs<'a> {
     }
 }
 
-/// Adds the stage, the layer, the reason and labrpc's line to a clause.
+/// Extends `clause` with the stage, the network layer, the reason and the source line in labrpc.
 fn explained(explanation: Option<Explanation<'_>>, clause: &str) -> String {
     let Some(explanation) = explanation else { return clause.to_owned() };
     let label = match (explanation.stage, explanation.layer()) {

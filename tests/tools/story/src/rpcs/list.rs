@@ -49,7 +49,7 @@ fn result(rpc: &Rpc<'_>) -> String {
             shortened(&arrival.arrived().map(reply_words).unwrap_or_default(), RESULT_WIDTH, "..")
         }
         Outcome::Lost(end) => {
-            // A loss on another thread may concern a duplicate, and the caller cannot know of it.
+            // Prefer a loss on the caller's own thread, because one on another thread may concern only a duplicate.
             let own_loss = rpc.events.iter().filter(is!(Loss { .. })).find(|loss| loss.thread == end.thread);
             let earlier = || rpc.events.iter().filter(is!(Loss { .. })).rfind(|loss| loss.number < end.number);
             let has_timed_out = end.explanation().is_some_and(|explanation| explanation.is_timeout());

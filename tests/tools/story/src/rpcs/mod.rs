@@ -3,10 +3,9 @@
 //! | File | Purpose |
 //! |---|---|
 //! | `list.rs` | Lists calls, one on each line |
-//! | `life.rs` | Tells what happens to one call in each stage, for `lab why` and for the page |
+//! | `life.rs` | Describes each stage of one call, for `lab why` and the HTML page |
 //!
-//! Boundary: This module repeats what labrpc has recorded. It knows the meaning of no method, apart from the words for
-//! Raft's replies.
+//! Boundary: This module reports what labrpc has recorded. It interprets no method, except to format Raft's replies.
 
 mod life;
 mod list;
@@ -23,10 +22,8 @@ use crate::events::What::{Crash, Deliver, Duplicate, Loss, NoReply, Resume, Send
 use crate::events::descriptions::shortened;
 use crate::events::{Body, Event, Message, Trace};
 
-/// The most characters of a reply that are quoted.
 const REPLY_CHARS_MAX: usize = 60;
 
-/// One RPC.
 pub(crate) struct Rpc<'a> {
     pub(crate) send: Event<'a>,
     pub(crate) request: Message<'a>,
@@ -96,7 +93,7 @@ impl<'a> Rpcs<'a> {
         Self { trace, by_number, resumptions, has_explanations }
     }
 
-    /// Returns the calls in the order in which they are made.
+    /// Returns the calls in the order in which they were made.
     pub(crate) fn iter(&self) -> impl DoubleEndedIterator<Item = &Rpc<'a>> + Clone {
         self.by_number.values()
     }
@@ -123,7 +120,7 @@ impl<'a> Rpc<'a> {
         event.at.saturating_sub(self.send.at)
     }
 
-    /// Returns the arrivals of the request at which the handler starts.
+    /// Returns the `deliver` events of the request for which the handler actually ran.
     fn handled_arrivals(&self) -> impl Iterator<Item = Event<'a>> {
         let is_rejected = |arrival: Event<'_>| {
             self.events.iter().any(|it| it.is_caused_by(arrival) && (it.is_refusal() || it.is_corrupt_request()))
@@ -147,7 +144,6 @@ impl<'a> Rpc<'a> {
     }
 }
 
-/// Describes the contents of a reply in a few words.
 fn reply_words(reply: Message<'_>) -> String {
     let term = reply.term;
     match reply.body {

@@ -1,4 +1,4 @@
-//! Finds threads that wait although others need them. An idle thread may wait forever, so a wait alone is not a clue.
+//! Finds blocked threads that others depend on. An idle thread may wait forever, so a wait alone is not a clue.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,13 +14,13 @@ use crate::events::What::{self, Deliver, Flow, Kill, Loss, ThreadEnd, Waits};
 use crate::events::descriptions::{seconds, source_line};
 use crate::events::{Event, Wait};
 
-/// The most threads that a line lists as waiting for a lock.
+/// The maximum number of threads that a line lists as waiting for a lock.
 const WAITERS_SHOWN: usize = 2;
 /// The maximum number of locks whose holders are looked up. Each lookup scans the record.
 const LOCKS_MAX: usize = 16;
 
 impl<'a> Stall<'a> {
-    /// Adds up the waits for each lock, and describes the holders of those that were needed for long.
+    /// Returns a clue about the holder of each lock that threads spent a long time waiting for.
     pub(super) fn held_locks(&self) -> Vec<Clue<'a>> {
         let mut by_lock = BTreeMap::<_, Vec<_>>::new();
         for &wait in self.events.iter().filter(is!(Waits(Wait::Lock))).filter(|wait| self.end_of(wait) >= self.since) {
@@ -30,8 +30,8 @@ impl<'a> Stall<'a> {
         needed.take(LOCKS_MAX).filter_map(|waits| self.holder(waits)).collect()
     }
 
-    /// Describes the wait or RPC that kept a lock from these `waits`. If the holder waited for another lock, that lock has
-    /// the clue. If it waited for a slow disk, it is not at fault.
+    /// Describes the wait or RPC during which a thread held the lock that `waits` were blocked on. Waits for another
+    /// lock are reported under that lock, and waits for a slow disk are not the holder's fault.
     fn holder(&self, waits: &[Event<'a>]) -> Option<Clue<'a>> {
         let longest = *waits.iter().max_by_key(|wait| self.end_of(wait).saturating_sub(wait.at))?;
         let held_in = |event: Event<'a>| event.held_locks().into_iter().find(|it| Some(it.lock) == longest.lock());
@@ -77,7 +77,7 @@ impl<'a> Stall<'a> {
         self.time_within(waits.iter().map(|wait| wait.at..self.end_of(wait)))
     }
 
-    /// Describes the threads that have work to do, owe a reply or a result, or are named by the finding.
+    /// Describes the blocked threads that have pending work, owe a reply or a result, or are named by the finding.
     pub(super) fn blocked_threads(&self) -> Vec<Clue<'a>> {
         let receivers = self.neglectful_receivers();
         let mut clues = self.late_appliers();
@@ -86,7 +86,7 @@ impl<'a> Stall<'a> {
         let mut seen = BTreeSet::new();
         for thread in self.run.cited().filter_map(|it| self.threads.get(&it.thread)).chain(self.threads.values()) {
             let Some(&last) = thread.iter().rfind(is!(Flow(_) | Waits(_) | Deliver(_))) else { continue };
-            // A client that has finished its call elsewhere no longer needs the reply.
+            // The client no longer needs the reply if its call has returned since the request arrived.
             let is_needed = |it: &Event<'_>| results.get(&it.arrived().map(|request| request.from)) < Some(&it.number);
             let request = self.unanswered_request(thread).filter(is_needed);
             let is_waiting = self.last_waits(thread).is_some();
@@ -103,7 +103,7 @@ impl<'a> Stall<'a> {
                 wait if wait == Some(Wait::Send) || self.run.finding.code == Code::Deadlock => Rank::Doubtful,
                 _ => continue,
             };
-            // Thousands of threads may be stuck at one line, and a cited one or the oldest stands for them all.
+            // Thousands of threads may be stuck at one line, so report only one: a cited thread, or else the oldest.
             if seen.insert((rank, last.node, last.place())) {
                 clues.extend(self.blocked_thread(rank, thread, request));
             }
@@ -130,14 +130,14 @@ impl<'a> Stall<'a> {
         last.and_then(|send| self.run.request(send)).is_some_and(|request| request.arrivals.is_empty())
     }
 
-    /// Returns the arrival of the request that `thread` handles, if that request has long had no reply.
+    /// Returns the `deliver` event of the request that `thread` handles, if it has been unanswered for a long time.
     fn unanswered_request(&self, thread: Thread<'_, 'a>) -> Option<Event<'a>> {
         let arrival = *thread.iter().find(is!(Deliver(message) if message.is_request))?;
         let is_dropped = self.trace.of_call(arrival.arrived()?.call).any(is!(Loss { .. }));
         (self.is_old(arrival) && !is_dropped && self.trace.reply_to(arrival).is_none()).then_some(arrival)
     }
 
-    /// Returns the threads that last received from a channel in which a later message has long been waiting.
+    /// Returns the threads that have stopped receiving from a channel, although a message has long been waiting in it.
     fn neglectful_receivers(&self) -> BTreeSet<u32> {
         let mut channels = BTreeMap::new();
         for event in &self.events {
@@ -147,7 +147,7 @@ impl<'a> Stall<'a> {
                 channels.entry(event.channel()).and_modify(|(_, is_pending)| *is_pending = true);
             }
         }
-        // A thread that collects replies stops when it has enough of them, so only a permanent thread counts.
+        // Consider only permanent threads, because a thread that collects replies rightly stops once it has enough.
         let receivers = BTreeSet::from_iter(channels.into_values().filter(|it| it.1).map(|(thread, _)| thread));
         let permanent = self.permanent_threads().into_iter().map(|thread| thread[0].thread);
         permanent.filter(|thread| receivers.contains(thread)).collect()

@@ -1,6 +1,6 @@
 //! Finds threads that call one server after another, so that a call without a reply keeps the rest waiting.
 //!
-//! A long call alone is not a clue, because a thread that serves one peer holds up nobody else.
+//! A long call alone is not a clue, because a thread that is dedicated to one peer does not delay the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,14 +14,14 @@ use crate::events::descriptions::seconds;
 use crate::events::{Event, Wait};
 use crate::rpcs::{Outcome, Rpc, Rpcs};
 
-/// A call counts if it keeps a peer waiting for longer than any usual interval between heartbeats.
+/// The shortest time for which a call must delay another peer to be reported. It exceeds any usual heartbeat interval.
 const HOLDUP_MIN: Duration = Duration::from_millis(250);
 
-/// A call during which its server has sent nothing to another peer.
+/// A call during which the calling server sent nothing to another peer, `neglected`.
 struct Holdup<'r, 'a> {
     rpc: &'r Rpc<'a>,
     neglected: ServerId,
-    /// When the call ends, or the peer gets a request from another thread.
+    /// When the call ended, or when another thread sent a request to the neglected peer, whichever came first.
     until: Duration,
 }
 
@@ -29,7 +29,7 @@ struct Holdup<'r, 'a> {
 type RequestTimes = BTreeMap<(ServerId, ServerId, Term), Vec<Duration>>;
 
 impl<'a> Stall<'a> {
-    /// Describes the calls that have kept peers waiting for long. There is one clue for each server.
+    /// Returns one clue for each server whose calls have kept other peers waiting for a long time.
     pub(super) fn blocking_calls(&self) -> Vec<Clue<'a>> {
         let sites = self.sequential_sites();
         if sites.is_empty() {
@@ -78,7 +78,7 @@ impl<'a> Stall<'a> {
         members.map(ServerId).filter(|member| Some(*member) != event.node).collect()
     }
 
-    /// Finds the peer that `rpc` keeps waiting for longest, if that wait is long and reaches into the stall.
+    /// Finds the peer that `rpc` delays the longest, if that delay is long and overlaps the stall.
     fn holdup<'r>(&self, rpc: &'r Rpc<'a>, times: &RequestTimes) -> Option<Holdup<'r, 'a>> {
         let Rpc { send, request, .. } = rpc;
         let end = match rpc.outcome {
@@ -89,7 +89,7 @@ impl<'a> Stall<'a> {
         let waits = peers.filter_map(|peer| {
             let sent = times.get(&(request.from, peer, request.term)).map_or(&[][..], Vec::as_slice);
             let earlier = sent.partition_point(|at| *at <= send.at);
-            // A candidate asks each peer only once.
+            // A candidate asks each peer only once, so a peer that it has already asked is not waiting.
             let is_done = request.asks_for_vote() && earlier > 0;
             (!is_done).then(|| (sent.get(earlier).map_or(end, |next| end.min(*next)), peer))
         });
@@ -97,7 +97,7 @@ impl<'a> Stall<'a> {
         (until >= send.at + HOLDUP_MIN && until >= self.since).then_some(Holdup { rpc, neglected, until })
     }
 
-    /// Describes the longest of one server's holdups, and marks its call.
+    /// Returns a clue that describes the longest of one server's holdups and marks the line of its call.
     fn describe_holdups(&self, holdups: &[Holdup<'_, 'a>]) -> Option<Clue<'a>> {
         let longest = holdups.iter().max_by_key(|holdup| holdup.until - holdup.rpc.send.at)?;
         let Rpc { send, request, .. } = *longest.rpc;

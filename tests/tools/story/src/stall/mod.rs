@@ -1,4 +1,4 @@
-//! Explains a lack of progress, in any lab, from the events since the last progress.
+//! Explains a *stall*, a period without progress, from the events since the last progress. It applies to any lab.
 //!
 //! Each search produces *clues*. A clue states what one client or server did during the stall, and may mark a line. A
 //! stall spreads from its cause to everything that waits for it, so the report marks the clue with the lowest [`Rank`].
@@ -10,9 +10,9 @@
 //! | `calling.rs` | Finds calls that keep a server from sending to its other peers |
 //! | `repeating.rs` | Finds exchanges that repeat without effect |
 //! | `silent.rs` | Finds threads that have exited, and servers that have stopped sending |
-//! | `raft.rs` | Sharpens these searches with Raft's rules. The other files only tell Raft's messages and code from the rest |
+//! | `raft.rs` | Refines these searches with Raft's rules, which the other files do not use |
 //!
-//! Boundary: A wait or an exchange that also occurs while all is well is not a clue, and neither is provided code.
+//! Boundary: Waits and exchanges that also occur in a healthy run are not clues, and neither is provided code.
 
 mod blocked;
 mod calling;
@@ -33,23 +33,22 @@ use crate::events::{Event, Trace};
 use crate::facts::Run;
 use crate::{Origin, Step, Story};
 
-/// A wait or a silence counts if it lasts a third of the stall, or this long.
+/// A wait or a silence counts as long if it lasts this long or a third of the stall, whichever is shorter.
 const LONG: Duration = Duration::from_secs(5);
-/// A run that reaches its time limit within this time of its last progress is only slow.
+/// If a run made progress within this time before reaching its time limit, it is considered slow rather than stalled.
 const STALL_MIN: Duration = Duration::from_secs(1);
-/// The most lines that clues add to a story.
 const CLUE_LINES_MAX: usize = 3;
-/// The most lines of a story with clues, without the faults that the run needs.
+/// The maximum number of lines in a story with clues, not counting those that `needed_faults.rs` adds.
 const LINES_MAX: usize = 6;
 
-/// The kinds of clues. Each can cause those that follow it.
+/// The kinds of clues, from most to least likely to be the root cause. Each kind can cause those that follow it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     HeldLock,
     Exit,
     /// A thread waits for one peer's reply before it calls the next peer.
     BlockingCall,
-    /// A thread has work to do, such as a message in its channel.
+    /// A thread is blocked although it has work to do, such as a message in its channel.
     PendingWork,
     Silence,
     RaftExchange,
@@ -73,7 +72,7 @@ struct Clue<'a> {
 }
 
 impl Clue<'_> {
-    /// Moves the first line to the time of `event`.
+    /// Attaches the clue's first line to `event`, which determines the line's position in the story.
     fn at(mut self, event: Event<'_>) -> Self {
         (self.lines[0].event, self.lines[0].at) = (event.number, event.at);
         self
@@ -142,7 +141,7 @@ impl<'a> Stall<'a> {
     }
 
     fn best_clues(&self) -> Vec<Clue<'a>> {
-        // A held lock or a blocking call can make a server miss any deadline. The other searches assume a lack of progress.
+        // A held lock or a blocking call can explain any missed deadline. The other clues apply only to real stalls.
         let mut clues = self.held_locks();
         clues.extend(self.blocking_calls());
         let finding = self.run.finding;
@@ -151,14 +150,14 @@ impl<'a> Stall<'a> {
             clues.extend(others.into_iter().flatten());
         }
 
-        // A warning is about particular servers, and the others may be working as usual.
+        // If a warning is about one server, ignore the others, which may be working normally.
         let server = self.run.server();
         let is_warning = finding.class() == Class::Warning;
         clues.retain(|clue| !is_warning || server.is_none() || clue.node == server);
         let named = BTreeSet::from_iter(self.run.cited().map(|event| event.node).chain([server]));
         clues.sort_by_key(|clue| (clue.rank, !named.contains(&clue.node), clue.lines[0].event));
 
-        // Several machines often stall in the same way, and two of them are enough to show that.
+        // Several machines often stall at the same source line, so show at most two of them.
         let is_doubtful = clues.iter().all(|clue| clue.rank == Rank::Doubtful);
         let mut shown: Vec<Step> = Vec::new();
         clues.retain_mut(|clue| {
@@ -187,7 +186,7 @@ impl<'a> Stall<'a> {
         self.clues.iter().flat_map(|clue| clue.repetitions.iter().copied())
     }
 
-    /// Adds the clues to a story. They replace its lines about the same events, and its middle if it is too long.
+    /// Adds the clues to a story. They replace any steps about the same events, and middle steps if it gets too long.
     pub(crate) fn add_to(&self, story: &mut Story) {
         story.since_us = self.since.as_micros().try_into().ok();
         if !self.has_clues() {
@@ -196,7 +195,7 @@ impl<'a> Stall<'a> {
         let lines = Vec::from_iter(self.clues.iter().flat_map(|clue| clue.lines.iter().cloned()));
         let last = story.steps.pop_if(|last| last.event == self.run.end.number);
         let is_told = |step: &Step| lines.iter().any(|line| line.event == step.event || line.text == step.text);
-        // The fate of a client's single request matters only if its handler is stuck.
+        // Keep the steps about individual client requests only if the main clue is a blocked handler.
         let is_request = |step: &Step| self.trace.event(step.event)?.sent().map(|sent| !sent.is_of_raft());
         let needs_requests = self.clues[0].rank == Rank::BlockedHandler;
         story.steps.retain(|step| !is_told(step) && (needs_requests || is_request(step) != Some(true)));
@@ -215,7 +214,7 @@ impl<'a> Stall<'a> {
         event.at + self.long <= self.run.end.at
     }
 
-    /// Returns how much of the stall is covered by at least one of `periods`, which are in the order of their starts.
+    /// Returns how much of the stall is covered by at least one of `periods`, which must be sorted by start time.
     fn time_within(&self, periods: impl Iterator<Item = Range<Duration>>) -> Duration {
         let mut total = Duration::ZERO;
         let mut reached = self.since;

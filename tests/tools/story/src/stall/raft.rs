@@ -1,4 +1,4 @@
-//! Uses Raft's rules to tell which messages are overdue, which repetitions are normal, and whose turn it is to act.
+//! Uses Raft's rules to decide which messages are overdue, which repetitions are normal, and which side is at fault.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,14 +12,14 @@ use crate::events::Action::{Put, Spawn, Take};
 use crate::events::What::{Append, Apply, Commit, Deadline, Flow, Installed, Return, Send, Sync};
 use crate::events::{Body, Event, Key, Message, Wait};
 
-/// Returns true if a leader has moved on between two requests. New entries are no progress unless it commits some.
+/// Returns true if a leader made progress between two requests: its term changed, or its `prev` and commit indexes did.
 pub(super) fn differs(one: Message<'_>, other: Message<'_>) -> bool {
     let has_advanced = one.indexes().start != other.indexes().start && one.commit() != other.commit();
     one.is_of_leader() && (one.term != other.term || has_advanced)
 }
 
 impl<'a> Stall<'a> {
-    /// Returns the event in which the latest election in the group of `server` is won.
+    /// Returns the event in which a server in the group of `server` won the election with the highest term.
     pub(super) fn latest_leader(&self, server: ServerId) -> Option<Event<'a>> {
         let (group, _) = self.run.topology.locate(NodeId(server.0))?;
         let won = self.run.before.iter().filter(|it| it.won_term().is_some() && self.run.group_of(it) == Some(group));
@@ -31,22 +31,22 @@ impl<'a> Stall<'a> {
         let server = self.run.server()?;
         let mut own = self.events_of(Some(server));
         if matches!(self.run.finding.code, Code::NoElection | Code::NoNewElection) {
-            // If the timer has been reset since, the thread that watches it is right to wait.
+            // If the election timer was reset recently, the thread that watches it is right to wait.
             let is_reset = own.clone().any(|event| matches!(event.what, Deadline(_)) && !self.is_old(event));
             let last = own.rfind(is!(Send(Message { body: Body::VoteRequest { .. }, .. })));
             return self.silence(last.filter(|_| !is_reset)?, "");
         }
         let peer = self.run.peer()?;
         let won = self.latest_leader(server).filter(|won| won.node == Some(server))?;
-        // The request that ends the silence may be the event at which it is noticed.
+        // Skip the late request that ended the silence, if that is the event at which the finding was reported.
         let mut earlier = own.filter(|event| event.at < self.run.end.at);
         let last = earlier.rfind(is!(Send(request) if request.is_request && request.to == peer))?;
         let receiver = format!(" to {}", self.trace.name(peer));
         self.silence(last, &receiver).filter(|_| self.is_old(last) && last.number >= won.number)
     }
 
-    /// Decides whether the leader, the candidate or the receiver should have ended a repetition. Returns `None` for
-    /// ordinary heartbeats, and for requests to a server that cannot be reached.
+    /// Completes the clue for a repeated Raft request by marking the code that should have ended the repetition.
+    /// Returns `None` for ordinary heartbeats, and for requests that were never answered.
     pub(super) fn repeated_raft_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
         let last = all.iter().rfind(|exchange| exchange.answer.is_some())?;
         let first = all.iter().find(|exchange| exchange.outcome == last.outcome)?;
@@ -61,11 +61,11 @@ impl<'a> Stall<'a> {
         let is_rejected = last.answer?.arrived()?.is_rejection();
         clue.rank = Rank::RaftExchange;
         let mark = match request.body {
-            // The check has measured equal timeouts, or the elections succeed and are repeated anyway.
+            // Blame the candidate if the check measured equal timeouts, or if elections repeat although they succeed.
             Body::VoteRequest { .. } if self.run.finding.actual.is_some() => sender,
             Body::VoteRequest { .. } if self.latest_leader(request.to).is_some_and(|won| !self.is_old(won)) => sender,
             Body::VoteRequest { .. } if is_rejected => handler,
-            // A hint that does not lead back gives the leader nothing to act on.
+            // Blame the follower if its retry hint does not move the leader to an earlier index.
             Body::AppendRequest { prev, .. } if is_rejected && last.answer?.retry_hint() > Some(prev.index) => handler,
             Body::AppendRequest { prev, terms: [], commit } if !is_rejected => {
                 clue.rank = Rank::Heartbeat;
@@ -84,7 +84,7 @@ impl<'a> Stall<'a> {
         Some(Clue { mark: mark.or(clue.mark), ..clue })
     }
 
-    /// Returns true if a leader gains an entry in `event` that `heartbeat` should carry.
+    /// Returns true if `event` gives the leader an entry that it should have sent in place of `heartbeat`.
     fn appends_beyond(&self, event: Event<'_>, heartbeat: Message<'_>) -> bool {
         let end = heartbeat.end().index;
         match &event.what {
@@ -94,13 +94,14 @@ impl<'a> Stall<'a> {
         }
     }
 
-    /// Decides whether the client or the service should have ended a repetition. Only the leader's replies matter.
+    /// Completes the clue for a repeated client request by marking the client's or the service's code, whichever should
+    /// have ended the repetition. Only the leader's replies are considered.
     pub(super) fn repeated_service_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
         let won = self.latest_leader(all[0].request.to)?;
         clue.lines[0].text += &format!("; the latest leader is {}", self.trace.actor(won));
         let (served, others): (Vec<_>, Vec<_>) = all.iter().partition(|it| Some(it.request.to) == won.node);
         let Some(served) = served.iter().find(|it| it.answer.is_some() && it.send.at >= won.at.max(self.since)) else {
-            // If the client has tried several servers, the whole group may be the wrong one.
+            // If the client has tried the leader too, mark its retry loop, since it may be asking the wrong group.
             let is_rotating = all.iter().any(|exchange| Some(exchange.request.to) == won.node);
             return Some(Clue { mark: self.retry_loop(all[0].send).filter(|_| is_rotating).or(clue.mark), ..clue });
         };
@@ -108,7 +109,7 @@ impl<'a> Stall<'a> {
         let timeout = self.run.timeout_before(reply);
         let mut server = self.show_answering(served, &mut clue);
 
-        // A service that receives the entry during the handler's wait decides how that wait ends.
+        // If the service received the entry while the handler waited, the code that handled it should end the wait.
         let index = self.trace.request_for(reply)?.get(Key::ENTRY);
         let receipt = self.events_of(won.node).find(|event| index.is_some() && event.received_index() == index);
         let section = receipt.and_then(|receipt| self.trace.linked(receipt, Key::HANDLED_IN));
@@ -130,7 +131,7 @@ impl<'a> Stall<'a> {
                 applied.insert(event.node, index);
             }
             if event.does(Take) && event.is_apply_message() && !event.is_in_raft() {
-                applied.insert(event.node, event.received_index().unwrap_or(Index::MAX)); // It may be any entry.
+                applied.insert(event.node, event.received_index().unwrap_or(Index::MAX)); // Assume it is up to date.
             }
             appliers.extend((event.does(Put) && event.is_apply_message()).then(|| self.trace.thread_name(event)));
         }
@@ -144,7 +145,7 @@ impl<'a> Stall<'a> {
         let otherwise_busy = BTreeSet::from_iter(other_work.map(|event| self.trace.thread_name(event)));
         let clues = self.permanent_threads().into_iter().filter_map(|thread| {
             let due = *overdue.get(&thread[0].node).filter(|due| self.is_expected(due))?;
-            // Until a server has applied something, any thread that has done no other work anywhere may be the applier.
+            // If no thread has applied anything yet, any thread that has done no other work may be the applier.
             let last = thread.last().filter(|last| last.is_in_raft() && last.wait() != Some(Wait::Send))?;
             let name = self.trace.thread_name(last);
             let is_applier = appliers.contains(name) || appliers.is_empty() && !otherwise_busy.contains(name);

@@ -14,16 +14,15 @@ use crate::events::{Event, Message, Wait};
 
 /// How often a request must be sent to one server to count as repeated.
 const REPEATS_MIN: usize = 3;
-/// The most kinds of replies that a line lists.
+/// The maximum number of distinct replies that a line lists.
 const OUTCOMES_SHOWN: usize = 2;
 
-/// A request and its outcome.
 pub(super) struct Exchange<'a> {
     pub(super) send: Event<'a>,
     pub(super) request: Message<'a>,
     /// The event in which the reply reaches the caller.
     pub(super) answer: Option<Event<'a>>,
-    /// The reply's text without its numbers.
+    /// The reply's text with its digits removed, so that replies which differ only in a counter are equal.
     pub(super) outcome: Option<String>,
 }
 
@@ -34,7 +33,7 @@ impl<'a> Stall<'a> {
         for &event in &self.events {
             let is_in_stall = event.at >= self.since || open_calls.contains_key(&event.node);
             match event.what {
-                // One call may be part of another, as a lock's reads are. Only the return of the outer one is progress.
+                // Calls may be nested (a lock's acquire makes reads). Only the outer return is progress.
                 Invoke { .. } => _ = open_calls.entry(event.node).or_insert(event.number),
                 What::Result { invoke, .. } if open_calls.get(&event.node) == Some(&invoke) => {
                     open_calls.remove(&event.node);
@@ -58,7 +57,7 @@ impl<'a> Stall<'a> {
         Some(Exchange { send, request, answer, outcome: answer.map(|answer| without_numbers(&gist(answer))) })
     }
 
-    /// Describes the requests at the end of `sends` that bring nothing new.
+    /// Returns a clue if `sends` ends with a series of requests that make no progress.
     fn repetition(&self, sends: &[Event<'a>]) -> Option<Clue<'a>> {
         self.run.own_line(sends[0]).filter(|_| self.is_expected(sends[0]))?;
         let all = Vec::from_iter(sends.iter().filter_map(|send| self.exchange(send)));
@@ -79,8 +78,8 @@ impl<'a> Stall<'a> {
         if self.latest_leader(last.request.to).is_some() {
             return self.repeated_service_request(repeated, clue);
         }
-        // A client decides when its call is over. A machine that has no call, such as a worker, does as it is told,
-        // and polls even while all is well.
+        // Blame a client's retry loop, because a client decides when its call ends. A machine that makes no client
+        // calls, such as a worker, follows the server's instructions and polls even in a healthy run.
         let Some(answered) = repeated.iter().find(|exchange| exchange.answer.is_some()) else { return Some(clue) };
         let section = self.show_answering(answered, &mut clue);
         let is_client = self.events_of(first.node).any(is!(Invoke { .. }));
@@ -112,7 +111,7 @@ impl<'a> Stall<'a> {
         format!("{sender} sends {request} {} times to {everyone}{}", all.len(), String::from_iter(outcomes))
     }
 
-    /// Adds a line for the step in which a server answers `exchange`, and returns the mark for that step.
+    /// Adds a line to `clue` for the server's code that answered `exchange`, and returns a mark for that code.
     pub(super) fn show_answering(&self, exchange: &Exchange<'a>, clue: &mut Clue<'a>) -> Option<Origin> {
         let reply = self.trace.cause(exchange.answer?)?;
         let arrival = self.trace.request_for(reply)?;
@@ -125,7 +124,7 @@ impl<'a> Stall<'a> {
         Some(mark)
     }
 
-    /// Marks the line behind a request that most closely precedes the next sleep. The retry loop contains both.
+    /// Marks a request's retry loop: the line in its stack that most closely precedes the line of the next sleep.
     pub(super) fn retry_loop(&self, send: Event<'a>) -> Option<Origin> {
         let position = |place: &'a str| {
             let mut parts = place.split(':');
@@ -142,7 +141,7 @@ impl<'a> Stall<'a> {
     }
 }
 
-/// Quotes the first of `messages`, as an example if the others differ from it.
+/// Quotes the first of `messages`. If the others differ from it, the result has the form "requests like ...".
 fn quoted<'a>(plural: &str, mut messages: impl Iterator<Item = Event<'a>>) -> Option<String> {
     let first = gist(messages.next()?);
     Some(if messages.all(|other| gist(other) == first) { first } else { format!("{plural} like {first}") })

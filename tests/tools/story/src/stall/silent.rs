@@ -10,7 +10,7 @@ use crate::events::descriptions::seconds;
 use crate::events::{Event, Key};
 
 impl<'a> Stall<'a> {
-    /// Returns the threads that a server or a client spawned when it started. They usually run as long as it does.
+    /// Returns the *permanent* threads, which a server or client spawns at startup and usually keeps until it stops.
     pub(super) fn permanent_threads(&self) -> Vec<Thread<'_, 'a>> {
         let mut first_uses = BTreeMap::new();
         let mut spawns = BTreeMap::<_, usize>::new();
@@ -30,8 +30,9 @@ impl<'a> Stall<'a> {
         self.threads.values().map(Vec::as_slice).filter(|it| self.spawn_of(it).is_some_and(is_at_start)).collect()
     }
 
-    /// Describes the permanent threads that have exited. One that has never waited for input had only a single task, and
-    /// one whose line other threads reach later has been replaced, like a timer for one term.
+    /// Describes the permanent threads that have exited. It skips a thread that never waited for input, which had a
+    /// single task, and a thread that waited at the same line as a later thread, which replaced it (such as a per-term
+    /// timer).
     pub(super) fn exits(&self) -> Vec<Clue<'a>> {
         let mut threads = self.permanent_threads();
         let permanent = BTreeSet::from_iter(threads.iter().map(|thread| thread[0].thread));
@@ -44,7 +45,7 @@ impl<'a> Stall<'a> {
         threads.into_iter().filter_map(|thread| self.stopped(Rank::Exit, thread, None)).collect()
     }
 
-    /// Describes the servers that used to send requests, and have long neither sent nor received one.
+    /// Describes the servers that used to send requests, but have not sent or received one for a long time.
     pub(super) fn silences(&self) -> Vec<Clue<'a>> {
         if let Some(clue) = self.overdue_raft_request() {
             return vec![clue];
@@ -69,7 +70,7 @@ impl<'a> Stall<'a> {
         let lasted = seconds(self.run.end.at.saturating_sub(send.at));
         let text =
             format!("{} sends {}{receiver}, and then no other for {lasted} s", self.trace.actor(send), request.method);
-        // Raft's servers are never idle, but another server may have finished its work before the stall.
+        // A Raft server should never be silent, but another server may have finished its work before the stall.
         let rank = if request.is_of_raft() || send.at >= self.since { Rank::Silence } else { Rank::Doubtful };
         let mut clue = self.clue(rank, choice, text, "this leads to the last request").at(send);
         if !self.is_old(thread.last()?) && !thread.iter().any(is!(ThreadEnd)) {
@@ -81,7 +82,7 @@ impl<'a> Stall<'a> {
         Some(clue)
     }
 
-    /// Returns the critical section or other step that led to a request. It skips a thread that only carries one request.
+    /// Returns the critical section or other event that led to a request, skipping a thread spawned only to send it.
     pub(super) fn step_choosing(&self, send: Event<'a>) -> Event<'a> {
         let inputs = self.thread_of(send).unwrap_or_default().iter().filter(|it| it.is_input() && !it.does(Take));
         let step = self.trace.linked(send, Key::WAKER).filter(|_| inputs.count() == 1).unwrap_or(send);

@@ -15,12 +15,11 @@ impl<'a> Stall<'a> {
         self.threads.get(&event.thread).map(Vec::as_slice)
     }
 
-    /// Names the thread of `event`.
     pub(super) fn who(&self, event: Event<'_>) -> String {
         self.trace.full_name(self.trace.thread_name(event), event.node)
     }
 
-    /// Returns the event in which the program spawns `thread`. The test and the network spawn all other threads.
+    /// Returns the event in which the student's code spawned `thread`, or `None` if the test or the network spawned it.
     pub(super) fn spawn_of(&self, thread: Thread<'_, 'a>) -> Option<Event<'a>> {
         self.trace.linked(thread.iter().find(|event| event.is_for_tracing())?, Key::WAKER).filter(is!(Flow(Spawn)))
     }
@@ -31,13 +30,13 @@ impl<'a> Stall<'a> {
         !is_handler && thread.iter().any(is!(ThreadBegin | Invoke { .. })) && self.spawn_of(thread).is_none()
     }
 
-    /// Returns the waits at the student's line where `thread` has long been stuck. A thread that polls has several.
+    /// If `thread` has long been stuck at a line of the student's code, returns its waits there (several if it polls).
     pub(super) fn last_waits(&self, thread: Thread<'_, 'a>) -> Option<Vec<Event<'a>>> {
         let last = thread.iter().rfind(|event| event.wait().is_some())?;
         self.run.own_place(last).filter(|_| last.wait_end().is_none_or(|end| end >= self.run.end.at))?;
         let is_work = |event: Event<'a>| match event.what {
             Send(_) | Deliver(_) | Flow(Spawn) | Invoke { .. } | What::Result { .. } | Return { .. } => true,
-            // A poll may use Raft's channels, and a blocked send may be retried.
+            // Polling through Raft's channels and retrying a blocked send do not count as work.
             Flow(Take) => event.is_in_raft() == last.is_in_raft(),
             Flow(Put) => event.is_in_raft() == last.is_in_raft() && event.place() != last.place(),
             _ => event.is_change() || event.narration().is_some(),
@@ -50,14 +49,14 @@ impl<'a> Stall<'a> {
         self.is_old(waits.first()?).then_some(waits)
     }
 
-    /// Describes a thread that has exited or is stuck. `due` is an event of the critical section that gave it work to do.
+    /// Describes a thread that has exited or is stuck. `due` is an event of the critical section that gave it work.
     pub(super) fn stopped(&self, rank: Rank, thread: Thread<'_, 'a>, due: Option<Event<'a>>) -> Option<Clue<'a>> {
         let step = *thread
             .iter()
             .rfind(|event| matches!(event.what, Flow(_) | Waits(_)) && self.run.own_place(event).is_some())?;
         let who = self.who(step);
         if let Some(end) = thread.last().filter(is!(ThreadEnd)) {
-            // The last step may be in a helper, whereas the loop that has ended contains the wait for input.
+            // Mark the last wait for input, which is in the loop that ended. The very last event may be in a helper.
             let input =
                 thread.iter().rfind(|it| it.is_input() && it.is_in_raft() == step.is_in_raft()).unwrap_or(&step);
             let mark = self.mark(input, "the thread exits without coming back to this line");
@@ -98,7 +97,7 @@ impl<'a> Stall<'a> {
             return sections.rfind(|section| section.thread == due.thread && section.number <= due.number);
         }
 
-        // Other threads with the waiter's job, and the test's own polls, rarely change what it waits for.
+        // Skip threads with the waiter's job and the test's own polling, which rarely change the awaited condition.
         let mut by_line = BTreeMap::<_, Vec<_>>::new();
         sections.for_each(|section| by_line.entry(section.place()).or_default().push(section));
         let candidates = by_line.values().filter_map(|all| {
@@ -113,7 +112,7 @@ impl<'a> Stall<'a> {
     }
 }
 
-/// Says how often something happens, unless it happens only once.
+/// Formats a count as ` 3 times`, or as an empty string if it is 1.
 pub(super) fn times(count: usize) -> String {
     if count == 1 { String::new() } else { format!(" {count} times") }
 }

@@ -1,11 +1,11 @@
-//! Tests the stories and origins of different commands at one index, in a Raft without a view.
+//! Tests the stories and origins for servers without views that apply different commands at the same index.
 
 use super::*;
 
 const COMMIT: &str = "raft/src/commit.rs:1:1";
 const ELECTION: &str = "raft/src/election.rs:1:1";
 
-/// The messages of a group in which each command has its own number as its digest.
+/// Builds the events of a Raft group. Each command is a number, which also serves as its digest.
 #[derive(Default)]
 struct Run(Written);
 
@@ -33,12 +33,12 @@ impl Run {
         self.section(ends.0, if method == "RequestVote" { ELECTION } else { COMMIT })
     }
 
-    /// Lets `leader` win `term` with the vote of `voter`. Returns the section that handles the vote.
+    /// Records that `leader` gets the vote of `voter` in `term`. Returns the critical section that handles the vote.
     fn elects(&mut self, leader: u32, voter: u32, term: u64) -> u64 {
         self.exchange((leader, voter), "RequestVote", &numbers([("term", term)]), true)
     }
 
-    /// Sends entry 1, which has this term and this command.
+    /// Records an AppendEntries exchange that carries entry 1, with the given entry term and command.
     fn sends(&mut self, ends: (u32, u32), term: u64, (entry_term, command): (u64, u64), is_accepted: bool) -> u64 {
         let request = [("term", term.into()), ("terms", vec![entry_term].into()), ("digests", vec![command].into())];
         self.exchange(ends, "AppendEntries", &request, is_accepted)
@@ -55,7 +55,7 @@ impl Run {
         self.0.add(server, "apply", 0, &fields);
     }
 
-    /// Lets `leader` commit and apply its own command properly, with the copy of `follower`.
+    /// Records that `leader` is elected, replicates its own command to `follower`, and correctly applies it.
     fn commits(&mut self, leader: u32, follower: u32, term: u64, command: u64) {
         self.elects(leader, follower, term);
         self.starts(leader, term, command);
@@ -63,7 +63,7 @@ impl Run {
         self.applies(leader, command);
     }
 
-    /// Ends the run because `second` has applied another command than S0.
+    /// Ends the run with a finding that `second` applied a different command than S0, and explains it.
     fn explain(mut self, servers: usize, second: u32) -> (Story, Origin) {
         self.0.add(second, "fail", 0, &[("provided", Value::List(Vec::new()))]);
         let finding = finding(Code::CommandsAppliedDiffer, second).peer(ServerId(0)).index(1);
@@ -157,7 +157,7 @@ fn a_majority_of_copies_is_that_of_the_members() {
     assert_eq!(notes_about_commits(6, three_members, |_| ()), [""; 0]);
     assert!(notes_about_commits(6, |_| (), |_| ())[0].contains("no majority had acknowledged"));
 
-    // Without a view, nobody knows which configuration a server uses once there are several.
+    // Without views, a server's configuration is unknown once any change has been sent, so no commit is blamed.
     let change = |run: &mut Run| {
         _ = run.0.message("send", (0, 1), ("Other", "request", 0), 0, &[("has_configuration", true.into())])
     };

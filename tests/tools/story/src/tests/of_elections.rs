@@ -60,7 +60,7 @@ fn two_leaders_of_a_term_are_shown_with_their_votes() {
     assert_eq!(texts(&alone).last(), Some(&"S1 becomes the leader of term 2, with 1 of 3 votes"));
 }
 
-/// Returns the origin when S0, which has no view, leads with the votes of `voters`. Three of the six servers are members.
+/// Returns the origin when S0, which has no view, leads with the votes of `voters`. Three of six servers are members.
 fn origin_among_members(voters: &[u32]) -> Origin {
     let mut written = Written::default();
     written.add(0, "membership", 0, &numbers([("server", 0), ("first_members", 3)]));

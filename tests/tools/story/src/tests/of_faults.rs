@@ -12,7 +12,7 @@ fn shrunk() -> Written {
     written
 }
 
-/// Lets `server` restart in `term`, with a log of these `terms`. `cause` is the event that makes it take its lock.
+/// Records that `server` restarts in `term`, with a log of these `terms`. `cause` is the cause of its `boot` event.
 fn restarts(written: &mut Written, server: u32, term: u64, terms: &[u64], cause: u64) -> u64 {
     written.add(server, "restart", 0, &[]);
     let fields = [("term", term.into()), ("terms", terms.to_vec().into()), ("digests", terms.to_vec().into())];
@@ -41,12 +41,12 @@ fn loses_reply(written: &mut Written, method: &'static str, why: &'static str) {
 fn any_story_of_a_shrunk_run_has_its_crashes_snapshots_and_lost_replies() {
     let story = |mut written: Written| {
         let snapshot = numbers([("index", 9), ("term", 1)]);
-        written.add(0, "snapshot", 0, &numbers([("index", 4), ("term", 1)])); // Nobody reads it.
+        written.add(0, "snapshot", 0, &numbers([("index", 4), ("term", 1)])); // Never restored, so omitted.
         written.add(0, "snapshot", 0, &snapshot);
         let request = numbers([("term", 1), ("last", 9), ("last_term", 1)]);
         let arrival = written.message("deliver", (0, 1), ("InstallSnapshot", "request", 1), 0, &request);
         written.add(1, "snapshot", arrival, &snapshot);
-        loses_reply(&mut written, "AppendEntries", "cut"); // The cut is the fault.
+        loses_reply(&mut written, "AppendEntries", "cut"); // A reply of Raft on a cut link is omitted.
         loses_reply(&mut written, "Put", "lost");
         loses_reply(&mut written, "Put", "lost");
         written.add(2, "write", 0, &[("file", "log".into())]);
@@ -167,7 +167,7 @@ fn an_entry_that_no_client_has_offered_is_called_a_no_op() {
     let note = |is_offered: bool, is_shown: bool| {
         let mut written = begun();
         if is_offered {
-            written.add(2, "call", 0, &numbers([("server", 0)])); // It waits for the lock.
+            written.add(2, "call", 0, &numbers([("server", 0)])); // `start` is still waiting for the lock.
         }
         becomes(&mut written, 0, "leader", 1);
         if is_shown {

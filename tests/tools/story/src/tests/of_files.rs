@@ -10,7 +10,7 @@ fn written(version: u32) -> (Record, Vec<u8>) {
     let fields = [("text", "\u{fc} \"</script>".into()), ("due_us", Value::Fraction(1.5)), ("on", true.into())];
     written.add(1, "note", 1, &[&fields[..], &[("nested", vec![("a", Value::Nothing)].into())]].concat());
     let mut record = written.record();
-    // An object has no order.
+    // Sort the fields, because reading a JSON object does not preserve their order.
     record.events.iter_mut().for_each(|event| event.fields.sort_by_key(|(name, _)| *name));
     let mut header = Header { version, servers: 3, ..Header::default() };
     header.take(&record, Some(&Violation::new(Kind::Safety, "Leaders.4", "it did").since([record.events[0].at])));
@@ -32,7 +32,7 @@ fn an_impossibly_large_index_is_ignored() {
     let read = read_ndjson(text.as_bytes()).expect("the first line is a header");
     assert_eq!((read.record.events.len(), &read.ends_at), (3, &None));
     assert_eq!(read.record.events[0].number_of("base"), None);
-    // Overflows would end it.
+    // Building the story must not panic with an arithmetic overflow.
     crate::Story::of(&read.record, read.servers(), read.broken().as_ref());
 }
 
@@ -122,7 +122,7 @@ fn a_result_names_its_server_and_entry() {
     written.appends(2, request, 8, &[1]);
     let reply = written.message("deliver", (2, 5), ("Put", "reply", 1), 0, &[("delivery", request.into())]);
     let result = written.add(5, "result", reply, &[("invoke", invoke.into())]);
-    // The clerk answers the next call by itself.
+    // The next call returns without any reply from a server.
     let next = written.add(5, "invoke", result, &[]);
     written.add(5, "result", next, &[("invoke", next.into())]);
     let record = written.record();

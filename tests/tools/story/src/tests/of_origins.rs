@@ -18,7 +18,7 @@ fn a_missing_last_entry_is_traced_to_the_section_behind_a_background_snapshot() 
     assert_eq!(origin.label, "the snapshot is made here, and the missing write is its last entry, 1");
 }
 
-/// Returns a run in which a write passes through a snapshot of S0 and then through one of S1, with the first restore.
+/// Returns a run in which a write passes through snapshots of S0 and then S1, and the section that first restores it.
 fn passed_on() -> (Run, u64) {
     let mut run = Run::default();
     run.call(0, &[WRITE], "done");

@@ -414,7 +414,7 @@ fn the_table_of_servers_shows_where_each_term_of_a_log_begins() {
     }
 }
 
-/// Returns the origin when S1 accepts a request in spite of a gap, after its handler has entered these critical sections.
+/// Returns the origin when S1 accepts a request despite a gap, after its handler has entered these critical sections.
 /// Before that, the ticker of S2 has entered a section at `of_ticker`.
 fn origin_of_gap(code: Code, has_view: bool, sections: &[&'static str], of_ticker: &'static str) -> Option<Origin> {
     let mut written = if has_view { cluster() } else { Written::default() };

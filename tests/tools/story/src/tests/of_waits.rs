@@ -126,7 +126,7 @@ fn heartbeats_that_omit_a_started_entry_are_a_repetition_without_a_view() {
     assert_eq!(lead_up(&story), ["S0 sends AppendEntries(a heartbeat) 20 times to S1, and gets \"yes\""]);
 }
 
-/// Starts a thread of the test on node 0, and lets it take one step of the student's code. Returns the start's number.
+/// Starts a test thread on node 0 that performs `action` in the student's code. Returns the number of its first event.
 fn test_thread(written: &mut Written, thread: u32, action: &'static str) -> u64 {
     let begun = written.add(0, "thread", 0, &[]);
     written.add(0, "flow", 0, &[("action", action.into()), ("place", "src/lib.rs:7:1".into())]);

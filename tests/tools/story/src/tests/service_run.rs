@@ -1,6 +1,6 @@
-//! Writes the events of a service on Raft by hand. S0 and S1 are the servers, and node 2 is the client.
+//! Builds the events of a service on Raft for unit tests. S0 and S1 are the servers, and node 2 is the client.
 //!
-//! The events contain no views and no derived fields, so the tests also cover the links that `events::complete` derives.
+//! The events contain no views and no derived fields, so the tests also cover `events::complete`.
 
 use grading::check::WrongFact;
 
@@ -22,7 +22,7 @@ pub(super) struct Run {
 }
 
 impl Run {
-    /// Moves the events that `body` adds to a new thread.
+    /// Runs `body`, and assigns the events that it adds to a new thread.
     pub(super) fn in_thread<T>(&mut self, body: impl FnOnce(&mut Self) -> T) -> T {
         let first = self.written.0.len();
         let result = body(self);
@@ -56,7 +56,7 @@ impl Run {
         self.written.message("send", (2, server), call, 0, &[("says", format!("Ask({digest})").into())])
     }
 
-    /// Delivers the request that is sent in the event `sent`. Its server appends and replicates it. Returns its arrival.
+    /// Delivers the request of the event `sent`, which its server appends and replicates. Returns the `deliver` event.
     pub(super) fn deliver(&mut self, sent: u64) -> u64 {
         let [step, send] = [2, 1].map(|back| self.written.0[(sent - back) as usize].clone());
         let digest = step.number_of("digest").unwrap();
@@ -114,7 +114,7 @@ impl Run {
         );
     }
 
-    /// Makes a whole call whose attempts have these digests. Returns the sections that handle its entries.
+    /// Records a complete call whose attempts have these digests. Returns the events that handle its entries.
     pub(super) fn call(&mut self, server: u32, attempts: &[u64], ending: &'static str) -> Vec<u64> {
         self.invoke();
         let indexes = Vec::from_iter((self.log.len() + 1..).take(attempts.len()));

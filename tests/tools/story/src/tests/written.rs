@@ -65,7 +65,6 @@ impl Written {
         self.add(if kind == "send" { from } else { to }, kind, cause, &[&ends[..], fields].concat())
     }
 
-    /// Turns the events into a whole `Record`, with the names of nodes and threads.
     pub(crate) fn record(self) -> Record {
         let threads = (0..3).map(|node| ThreadName { name: "work".into(), node: Some(NodeId(node)) });
         let nodes = (0..3).map(|node| format!("S{node}"));

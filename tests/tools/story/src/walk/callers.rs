@@ -10,7 +10,7 @@ use crate::events::What::{self, Restart};
 use crate::events::{Action, Event, Key};
 
 impl<'a> Walk<'a> {
-    /// The function that the test called has turned the replies into this result.
+    /// Traces an incorrect `result` to the function that the test called, which computed it from the replies.
     pub(super) fn behind_result(&mut self, result: Event<'a>) -> Option<Hop<'a>> {
         let What::Result { invoke, .. } = result.what else { return self.behind_direct_call(result) };
         let last = self.run.call(self.trace.event(invoke)?)?.requests.last()?.send;
@@ -18,12 +18,12 @@ impl<'a> Walk<'a> {
         self.mark_line(event, line, "the call makes its last request here, and then returns the wrong result")
     }
 
-    /// Stops at the step that ended a call which the test has made on a server. `result` narrates its return.
+    /// Traces an incorrect result of a call that the test made directly on a server. `result` is its narrated return.
     fn behind_direct_call(&mut self, result: Event<'a>) -> Option<Hop<'a>> {
         let begun = self.trace.in_thread_before(result).find(|event| event.narration().is_some());
         let is_in_call =
             |waker: &Event<'_>| waker.does(Action::Lock) && begun.is_some_and(|it| it.number < waker.number);
-        // A wait that has timed out since was not ended by that section.
+        // If the thread's wait timed out after the waker's critical section, that section did not end the call.
         let timer = self.trace.in_thread_before(result).find(is!(What::Timer { .. }));
         let waker = self.trace.linked(result, Key::WAKER).filter(is_in_call).filter(|waker| !waker.is_in_raft());
         if let Some(waker) = waker.filter(|waker| timer.is_none_or(|timer| timer.number < waker.number)) {
@@ -64,7 +64,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// A worker that sends a request after its last change to a file has left that file unfinished.
+    /// Traces an unfinished file to the next request that its writer sent after `change`, the file's last change.
     pub(super) fn behind_file(&mut self, change: Event<'a>) -> Option<Hop<'a>> {
         let send = self.trace.in_thread_after(change).find(|event| event.sent().is_some())?;
         self.show(Weight::Path, send);

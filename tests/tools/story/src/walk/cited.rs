@@ -23,7 +23,7 @@ impl<'a> Walk<'a> {
         run.cited().filter(|event| event.narration().is_some()).for_each(|event| self.show(Cited, event));
     }
 
-    /// Shows a call and its notable requests. If its result is long, the line shows where that differs from `other`.
+    /// Adds a call and its notable requests to the story. A long result is shortened to where it differs from `other`.
     pub(crate) fn show_call(&mut self, call: &ClientCall<'a>, other: Option<&str>) {
         let ClientCall { invoke, client, what, .. } = *call;
         let mut notable = self.notable_requests(call);
@@ -31,7 +31,7 @@ impl<'a> Walk<'a> {
             Some((result, ending)) => {
                 let mut text = format!("C{client}'s {}, called at {}, returns", quote(what, None), seconds(invoke.at));
                 text.extend(outcome(ending).map(|value| format!(" {}", quote(&value, other))));
-                // A call that has gone smoothly needs only one line. After a retry, a clerk may reinterpret the reply.
+                // An uneventful call needs only one line. After a retry, a clerk's result may differ from the reply.
                 let may_differ = matches!(ending, Ending::Reply(_)) && call.requests.len() > 1;
                 if let [Request { arrivals, is_answered: true, .. }] = notable[..]
                     && !may_differ
@@ -52,7 +52,8 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Returns a call's last request, and the first and the last earlier one to that method that may have had an effect.
+    /// Returns the requests worth showing: the first and last earlier attempt that may have had an effect, and the
+    /// call's last request.
     fn notable_requests<'c>(&self, call: &'c ClientCall<'a>) -> Vec<&'c Request<'a>> {
         let Some(last) = call.last_request() else { return Vec::new() };
         let is_notable = |request: &&Request<'a>| {
@@ -73,7 +74,7 @@ impl<'a> Walk<'a> {
         notable
     }
 
-    /// Shows what became of a request and of its first duplicate. The quote shows where it differs from `other`.
+    /// Adds lines for a request and its first duplicate. A long request is shortened to where it differs from `other`.
     fn show_request(&mut self, send: Event<'a>, other: Option<Message<'a>>) -> Option<()> {
         let request = send.sent()?;
         let arrivals = self.run.request(send)?.arrivals;
@@ -94,7 +95,7 @@ impl<'a> Walk<'a> {
         Some(())
     }
 
-    /// Describes what a server does with the request that arrives in `arrival`, as a clause for the line of `told`.
+    /// Describes how a server handled the request in `arrival`, as a clause to append to the line of the event `told`.
     fn handling(&self, arrival: Event<'a>, told: Event<'a>) -> String {
         let when = |event: Event<'_>| match seconds(event.at) {
             time if time == seconds(told.at) => String::new(),
@@ -127,7 +128,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// Returns what a call has returned, as a story quotes it.
+/// Formats a call's result for a story, or returns `None` if the call returned no value.
 fn outcome(ending: Ending<'_>) -> Option<String> {
     match ending {
         Ending::Done | Ending::Reply("") => None,

@@ -10,7 +10,7 @@ use crate::events::What::{Boot, Deliver, Probe};
 use crate::facts::Verdict;
 
 impl<'a> Walk<'a> {
-    /// Stops at the section that handled the last message before a server acted as a leader without enough votes.
+    /// Ends the walk at the critical section that handled the last reply before a server led without enough votes.
     pub(super) fn behind_leadership(&mut self, server: ServerId) -> Option<Hop<'a>> {
         let term = self.run.finding.term?;
         let rival = self.run.peer().filter(|_| self.run.finding.code == Code::TwoLeaders);
@@ -18,7 +18,7 @@ impl<'a> Walk<'a> {
         stop.or_else(|| self.suspect("the code that grants or counts votes; a `View` would locate it"))
     }
 
-    /// Stops only if `leader` is known to have lacked the votes for `term`.
+    /// Ends the walk if `leader` is known to have lacked a majority of votes in `term`, and otherwise returns `None`.
     fn behind_win(&mut self, leader: ServerId, term: Term) -> Option<Hop<'a>> {
         let election = self.run.election(leader, term);
         let won = election.won.unwrap_or(self.run.end);
@@ -33,8 +33,9 @@ impl<'a> Walk<'a> {
         self.mark(section, "the candidate handles a reply here, and then acts as the leader")
     }
 
-    /// Examines `send`, a leader's request in a term for which `leader` has asked for no votes. Either the server has kept
-    /// its role when it learned of the term, or a sender has read the term after checking the role.
+    /// Examines `send`, a request that `leader` sent as the leader of a term in which it was never a candidate. Either
+    /// the server kept its role when it learned of the term, or the sending thread read the term after checking the
+    /// role.
     fn behind_unelected_request(&mut self, send: Event<'a>, leader: ServerId, term: Term) -> Option<Hop<'a>> {
         let run = self.run;
         let arrival = run.events_of(leader).find(is!(Deliver(message) if message.term == term))?;
@@ -54,14 +55,14 @@ impl<'a> Walk<'a> {
         )
     }
 
-    /// Returns the last of `replies` that a critical section has handled before `until`, and that section.
+    /// Returns the last of `replies` that was handled before `until`, with the critical section that handled it.
     pub(super) fn last_handled(&self, replies: &[Event<'a>], until: Event<'a>) -> Option<(Event<'a>, Event<'a>)> {
         let handled = replies.iter().rev().filter_map(|reply| Some((*reply, self.run.section_handling(reply)?)));
         handled.into_iter().find(|(_, section)| section.number < until.number)
     }
 
-    /// Returns a request that may have shortened the log on which a wrong `vote` is based, if neither a view nor a probe
-    /// shows that log. Such a request ends before one that the voter had already accepted in the same term.
+    /// Returns an outdated AppendEntries that may have truncated the voter's log before an incorrect `vote`: one that
+    /// ends before an earlier request of the same term. Returns `None` if a view or a probe shows the voter's log.
     pub(super) fn outdated_request_before(&self, vote: Event<'a>) -> Option<Event<'a>> {
         let is_log_known = self.trace.on_node_before(vote).any(is!(Boot(_) | Probe { .. }));
         if self.run.finding.code != Code::VoteForShorterLog || is_log_known {

@@ -18,7 +18,7 @@ const APPLY_DELAY: Duration = Duration::from_millis(20);
 const COMMITTING_CODE: &str = "the code that initializes or advances the commit index; a `View` would locate it";
 
 impl<'a> Walk<'a> {
-    /// Finds out which of two servers had no right to apply its command.
+    /// Determines which of two servers that applied different commands at one index did so incorrectly.
     pub(super) fn behind_commands(&mut self, applies: [Event<'a>; 2]) -> Option<Hop<'a>> {
         let index = self.run.finding.index?;
         let mut is_decided = true;
@@ -59,12 +59,12 @@ impl<'a> Walk<'a> {
         let accepted = run.accepted_before(apply);
         let mut commits = accepted.iter().filter(|(arrival, request)| is_current(arrival) && request.commit() >= index);
 
-        // A follower may apply an entry only after one leader has both confirmed and committed it, perhaps in two requests.
+        // A follower may apply an entry only once a single leader has confirmed and committed it, in any requests.
         let is_confirmed_in = |term| accepted.iter().any(|(_, it)| it.term == term && it.end().index >= index);
         let committing = commits.clone().rfind(|(_, request)| request.end().index >= index);
         let committing = committing.or_else(|| commits.clone().rfind(|(_, request)| is_confirmed_in(request.term)));
         let Some(&(committing, commit)) = committing else {
-            // A leader, or a former one, may have committed the entry itself.
+            // No leader's request justifies the apply, but the server may have committed the entry as a leader itself.
             let lacks_majority = || run.support(apply, index).verdict == Verdict::Wrong(());
             if let Some(&(arrival, request)) = commits.next_back().filter(|_| lacks_majority()) {
                 let end = request.end().index;
@@ -82,7 +82,7 @@ impl<'a> Walk<'a> {
             return self.check_commit(apply, index);
         };
 
-        // All requests of that leader vouch for the same entry.
+        // All requests from one leader agree on the entry at `index`, so any of them can be used.
         let mut of_leader = accepted.iter().filter(|(_, request)| request.term == commit.term);
         let Some(send) = self.trace.sending_of(commit) else { return Verdict::Unknown };
         let carrier =
@@ -113,10 +113,10 @@ impl<'a> Walk<'a> {
         })
     }
 
-    /// Checks that a leader which treats `index` as committed in `shown` had the right to.
+    /// Checks that a server which treats `index` as committed in the event `shown` was entitled to do so.
     pub(super) fn check_commit(&mut self, shown: Event<'a>, index: Index) -> Verdict<Hop<'a>> {
         let run = self.run;
-        // A server that has learned of the commit as a follower needs no majority of its own.
+        // If the server learned of the commit as a follower, check the leader that announced it instead.
         if let Some(learned) = run.announcement_before(shown, index) {
             return self.trace.sending_of(learned).map_or(Verdict::Unknown, |send| self.check_commit(send, index));
         }
@@ -137,7 +137,7 @@ impl<'a> Walk<'a> {
         wrong(back(Wrong::Commit(shown, index)))
     }
 
-    /// Stops at the section that handled the last reply before a leader revealed its commit in `shown`.
+    /// Traces the unjustified commit in `shown` to the handler of the last request or reply before it.
     pub(super) fn behind_commit(&mut self, shown: Event<'a>, index: Index) -> Option<Hop<'a>> {
         let run = self.run;
         if let Some(apply) = self.trace.since_restart(shown).find(is!(Apply { index: own, .. } if own == index)) {
@@ -166,7 +166,8 @@ impl<'a> Walk<'a> {
         recent.reverse();
         let Some((arrival, section)) = self.last_handled(&recent, shown) else { return self.suspect(COMMITTING_CODE) };
 
-        // A separate thread may commit instead. It then polls, or it is the one that wakes the applier.
+        // Do not blame the reply's handler if a timer expired since, or another thread woke the applier: a separate
+        // thread may have committed the entry.
         let mut between = self.trace.on_node_before(shown).take_while(|event| event.number > section.number);
         let waker = between.clone().find(is!(Flow(Action::Put))).and_then(|put| self.trace.linked(put, Key::WAKER));
         if between.any(is!(Timer { .. }))
@@ -178,15 +179,14 @@ impl<'a> Walk<'a> {
         self.mark(section, format!("the leader handles a reply here, and then treats entry {index} as committed"))
     }
 
-    /// Examines a commit for which only replies to requests of earlier terms complete a majority. Returns `None` for any
-    /// other commit.
+    /// Examines a commit whose majority depends on replies to requests from earlier terms. Returns `None` otherwise.
     fn behind_old_acknowledgments(&mut self, shown: Event<'a>, index: Index) -> Option<Hop<'a>> {
         let run = self.run;
         let leader = shown.node?;
         let mut incarnation = self.trace.since_restart(shown);
         let won = incarnation.clone().find(|event| event.won_term().is_some())?;
         let term = won.won_term()?;
-        // A restart erases the match indexes.
+        // Ignore replies from before the last restart, which erased the match indexes.
         let first = incarnation.by_ref().last()?;
         let mut acknowledgments = run.support(shown, index).acknowledgments;
         acknowledgments.retain(|(arrival, _)| arrival.number > first.number);
@@ -202,7 +202,7 @@ impl<'a> Walk<'a> {
             return None;
         }
 
-        // The latest come first.
+        // `stale` is sorted latest first, so the replies that arrived after the election form a prefix.
         let late = &stale[..stale.partition_point(|(arrival, _)| arrival.number > won.number)];
         if with(late) == Verdict::Right {
             return self.behind_late_acknowledgments(late, won);
@@ -216,7 +216,7 @@ impl<'a> Walk<'a> {
         self.mark(section, format!("the server wins term {term} here, after an acknowledgment from an earlier term"))
     }
 
-    /// Stops where a leader handles the last of these replies to earlier terms, which have arrived since it `won`.
+    /// Ends the walk at the handler of the last of `late`, the replies to requests from before the leader `won`.
     fn behind_late_acknowledgments(&mut self, late: &[(Event<'a>, Message<'a>)], won: Event<'a>) -> Option<Hop<'a>> {
         self.show(Weight::Path, won);
         let mut peers = BTreeSet::new();
@@ -236,7 +236,7 @@ impl<'a> Walk<'a> {
         stop.or(Some(Hop::Stop(Origin::unknown(None))))
     }
 
-    /// Returns the last request from a leader before the server applied an entry, unless it led a later term itself.
+    /// Returns the last request from a leader that the server received before `apply`, unless it has led a later term.
     fn last_request_as_follower(&self, apply: Event<'a>) -> Option<Event<'a>> {
         let requests =
             self.trace.on_node_before(apply).filter(is!(Send(message) | Deliver(message) if message.is_of_leader()));
@@ -245,7 +245,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-/// A step is known to be wrong even if the walk cannot continue from it.
+/// Returns a `Wrong` verdict. If there is no next hop, the walk ends with an unknown origin.
 fn wrong(hop: Option<Hop<'_>>) -> Verdict<Hop<'_>> {
     Verdict::Wrong(hop.unwrap_or(Hop::Stop(Origin::unknown(None))))
 }

@@ -1,4 +1,4 @@
-//! Shows where each [`Subject`] of a finding has come from.
+//! Adds story lines that show how each [`Subject`] of a finding, such as a server's term or vote, got its value.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,6 @@ use crate::facts::{Verdict, incoming_snapshot};
 use crate::{Fact, Field, Relation};
 use grading::check::Code;
 
-/// The most events that a story shows of one subject.
 const EVENTS_MAX: usize = 3;
 
 impl<'a> Walk<'a> {
@@ -24,7 +23,7 @@ impl<'a> Walk<'a> {
         let run = self.run;
         match subject {
             Subject::Cited => {
-                // The line of a request includes its reply.
+                // Show a reply as its request, because a request's line also describes the reply.
                 let cited = run.cited().filter(|event| event.is_evidence_for(run.finding));
                 self.show_latest(cited.map(|event| run.trace.request_for(event).unwrap_or(event)));
             }
@@ -128,7 +127,7 @@ impl<'a> Walk<'a> {
         (input.node == run.server() || matches!(input.what, Call { .. })).then_some(input)
     }
 
-    /// Shows the last of `events`, and only one for each instant.
+    /// Shows the last few of `events`, at most one per timestamp.
     fn show_latest(&mut self, events: impl DoubleEndedIterator<Item = Event<'a>>) {
         let trace = self.trace;
         let mut instants = BTreeSet::new();
@@ -145,7 +144,6 @@ impl<'a> Walk<'a> {
         self.show_change(self.run.last(server, |event| event.at < until.at && is_change(event))?)
     }
 
-    /// Shows a change of the role or the term.
     fn show_change(&mut self, change: Event<'a>) -> Option<()> {
         let state = self.run.cluster_after(|event| event.at <= change.at).server(change.node?).cloned();
         let Some(state) = state.filter(|_| matches!(change.what, Term { .. })) else {
@@ -175,7 +173,7 @@ impl<'a> Walk<'a> {
                 !reply.is_request && !reply.is_rejection() && run.peer().is_none_or(|peer| reply.from == peer);
             is_meant && (1..term).contains(&run.trace.term_asked(reply))
         };
-        // Of several such replies, the one that has changed the leader's progress matters.
+        // If there are several stale replies, prefer one that changed the leader's next or match indexes.
         let inputs = run.events_of(server).rev().filter(is!(Progress(_))).filter_map(|it| self.trace.trigger(it));
         let arrival = inputs.chain(run.events_of(server).rev()).find(|event| event.arrived().is_some_and(is_stale))?;
         let send = self.trace.sending_of(arrival.arrived()?)?;
@@ -207,12 +205,12 @@ impl<'a> Walk<'a> {
     fn show_election(&mut self, server: ServerId) -> Option<()> {
         let run = self.run;
         let term = run.finding.term.or_else(|| run.before.iter().rev().find_map(TypedEvent::won_term))?;
-        // A candidate that has not used its majority is found out by its next candidacy.
+        // An unused majority is detected at the server's next candidacy, so the election was one term earlier.
         let term = term.checked_sub((run.finding.code == Code::MajorityNotUsed).into())?;
         let election = run.election(server, term);
         if let Some(candidacy) = election.candidacy {
             self.show(Evidence, candidacy);
-            // The votes come first, however many refusals follow them.
+            // Show granted votes first, so that later refusals cannot crowd them out.
             let mut replies = Vec::from_iter(election.replies.iter().rev().copied());
             replies.sort_by_key(|reply| !is_granted(reply));
             for reply in replies.into_iter().take(EVENTS_MAX + 1) {
@@ -251,8 +249,8 @@ impl<'a> Walk<'a> {
         Some(())
     }
 
-    /// Shows where `server` got its entry at the finding's index, and when it committed or applied it. If the story is
-    /// about two entries, this one becomes the fact with the number `nth`.
+    /// Shows where `server` got its entry at the finding's index, and when it committed or applied it. If the story
+    /// compares two entries, `nth` is the position of this one in `Story::facts`.
     fn show_entry(&mut self, server: ServerId, nth: usize) -> Option<()> {
         let run = self.run;
         let mut section = self.trace.in_thread_before(run.end).take_while(|event| event.at == run.end.at);
@@ -262,7 +260,7 @@ impl<'a> Walk<'a> {
             (_, index) => index?,
         };
 
-        // A server may have had other entries there before and since. A command that it applied identifies the entry.
+        // The server may have had several entries at this index, so identify the entry by its commit or apply event.
         let mut own = run.events_of(server);
         let is_use = |event: &Event<'_>| match event.what {
             Apply { index: applied, .. } => applied == index && run.finding.code == Code::CommandsAppliedDiffer,
@@ -272,13 +270,13 @@ impl<'a> Walk<'a> {
             _ => false,
         };
         let used = if Some(server) == run.server() { own.rfind(is_use) } else { own.find(is_use) };
-        // The finding is about the server's present entry, unless it has applied another one.
+        // For the finding's own server, ignore earlier commits, because the finding is about its current entry.
         let used =
             used.filter(|it| Some(server) != run.server() || it.at == run.end.at || matches!(it.what, Apply { .. }));
         let until = used.or(removal).unwrap_or(run.end);
         self.show(Evidence, used.filter(|used| used.at < run.end.at || matches!(used.what, Apply { .. })));
 
-        // A log that is too short is explained by its last entry.
+        // If the log ends before `index`, show the source of its last entry instead.
         let state = run.cluster_after(|event| event.number < until.number).server(server).cloned();
         let held = state.as_ref().map_or(index, |state| index.min(state.log.last().index));
         let source = run.source_of(server, held, used.and_then(TypedEvent::digest), until);
@@ -304,7 +302,7 @@ impl<'a> Walk<'a> {
         Some(())
     }
 
-    /// Lets the page highlight an entry. The finding's own words for the two facts are kept, if it has any.
+    /// Records which entry the HTML page should highlight. The text of `fact` is used only if two entries are compared.
     fn set_entry_fact(&mut self, nth: usize, fact: Fact) {
         let is_pair = super::subjects::of(self.run).contains(&Subject::PeerEntry);
         let facts = &mut self.story.facts;
@@ -317,8 +315,8 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Shows the last changes of the next index or the match index that `leader` keeps for `peer`, and the replies behind
-    /// them. `index` selects one of the two.
+    /// Shows the last changes of the next index or the match index that `leader` keeps for `peer`, and the replies
+    /// behind them. `index` selects one of the two.
     pub(crate) fn show_progress(
         &mut self,
         leader: ServerId,
@@ -331,7 +329,7 @@ impl<'a> Walk<'a> {
             Some((event, all.iter().find(|progress| progress.server == peer).map(index)))
         }));
         let changes = shown.windows(2).rev().filter(|pair| pair[0].1 != pair[1].1 && pair[1].1.is_some());
-        // The line of a change already has the initial value.
+        // Skip the initialization if a later change is shown, because that line already states the previous value.
         for (_, pair) in changes.take(2).enumerate().filter(|(age, pair)| *age == 0 || pair[0].1.is_some()) {
             let (event, now) = (pair[1].0, pair[1].1.unwrap_or_default());
             let before = pair[0].1.map_or(String::new(), |before| format!(" from {before}"));
@@ -340,7 +338,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Shows the change that gave a term or an index the value from which it has decreased.
+    /// For a term or an index that has decreased, shows the event that set its earlier, higher value.
     fn show_decrease(&mut self, server: ServerId) -> Option<()> {
         let run = self.run;
         let sets_it = |event: Event<'_>| match run.finding.code {
@@ -366,7 +364,7 @@ impl<'a> Walk<'a> {
         self.show_latest(own.filter(is!(Snapshot(_) | Installed { .. } | Restart)));
     }
 
-    /// Shows the change that is not on the disk, its input, and the save that follows it.
+    /// Shows the change that is missing from the disk, the input that caused it, and the save that follows it.
     fn show_save(&mut self, server: ServerId) -> Option<()> {
         let run = self.run;
         let crash = run.restart_shown_by(run.end).and_then(|boot| self.trace.on_node_before(boot).find(is!(Crash)));
@@ -377,7 +375,8 @@ impl<'a> Walk<'a> {
 
         let disk = Vec::from_iter(run.disk_events_for(change));
         let save = disk.split_inclusive(|event| matches!(event.what, Sync { .. })).next().unwrap_or_default();
-        // A view appears at the unlock, so a line for a save in the same section would come before the change.
+        // A change is recorded at the unlock, so a save in the same critical section would appear to precede it. Such a
+        // save is mentioned in the change's own line instead.
         let is_inside = |event: &Event<'_>| event.thread == change.thread && event.number < change.number;
         let (inside, outside): (Vec<Event<'a>>, Vec<_>) = save.iter().copied().partition(|event| is_inside(event));
         outside.iter().rev().take(EVENTS_MAX).for_each(|event| self.show(Evidence, *event));
@@ -391,8 +390,8 @@ impl<'a> Walk<'a> {
         Some(())
     }
 
-    /// Shows how the last leader received, appended and committed its last command. Without views, shows the last entries
-    /// that reached each server instead.
+    /// Shows how the last leader received, appended and committed its last command. Without views, shows the last
+    /// entries that reached each server instead.
     fn show_last_command(&mut self) -> Option<()> {
         let run = self.run;
         let won = run.before.iter().rfind(|event| event.won_term().is_some())?;
@@ -412,7 +411,7 @@ impl<'a> Walk<'a> {
         Some(())
     }
 
-    /// Shows the last change of a server's watched values, its input, earlier changes, and the last crash.
+    /// Shows the last change to a test's own watched values, its input, earlier changes, and the last crash.
     fn show_values(&mut self) -> Option<()> {
         let run = self.run;
         let mut changes = run.before.iter().rev().filter(is!(Values { .. }));
@@ -434,7 +433,7 @@ impl<'a> Walk<'a> {
             return;
         }
         self.show_subject(Subject::Cited);
-        // If something was not done, the thread that noticed it is not to blame.
+        // If the finding is an omission, the running thread merely detected it, so start from the last cited event.
         let last = self.trace.cause(run.end).filter(|_| !run.finding.is_omission).or(run.cited().next_back());
         let causes = std::iter::successors(last, |event| self.trace.cause(event)).take(200);
         let is_notable = |event: &Event<'_>| match event.what {

@@ -6,17 +6,17 @@ use super::Walk;
 use crate::events::Event;
 use crate::{Step, Story};
 
-/// The most lines of a story, without the faults that the run needs. A race of two controllers needs this many.
+/// The maximum number of lines, not counting those that `needed_faults.rs` adds. A race of two controllers needs eight.
 const LINES_MAX: usize = 8;
 
-/// How much a story needs a line. If there is no room for all lines, the lightest go first.
+/// The importance of a line, in ascending order. If not all lines fit, the least important are omitted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Weight {
     Context,
     Evidence,
-    /// The wrong value has passed through this event.
+    /// The incorrect value passed through this event.
     Path,
-    /// The check has cited this event.
+    /// The finding cites this event.
     Cited,
 }
 
@@ -26,7 +26,7 @@ pub(super) struct Line {
 }
 
 impl<'a> Walk<'a> {
-    /// Adds the usual sentence for `event`, if there is such an event and such a sentence.
+    /// Adds a line with the default sentence for `event`. Does nothing if `event` is `None` or has no sentence.
     pub(super) fn show(&mut self, weight: Weight, event: impl Into<Option<Event<'a>>>) {
         let Some(event) = event.into() else { return };
         if let Some(known) = self.lines.iter_mut().find(|line| line.step.event == event.number) {
@@ -36,7 +36,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Adds a line in place of any other for `event`.
+    /// Adds a line with `text` for `event`, replacing any existing line for that event.
     pub(super) fn tell(&mut self, weight: Weight, event: Event<'a>, text: String) {
         let step = self.run.line(event, text);
         match self.lines.iter_mut().find(|line| line.step.event == event.number) {
@@ -45,7 +45,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Adds a line to the path of the wrong value. `words` follow the name of the event's node.
+    /// Adds a line with the weight `Path`. Its text is the name of the event's node, followed by `words`.
     pub(super) fn pass(&mut self, event: Event<'a>, words: impl AsRef<str>) {
         self.tell(Weight::Path, event, self.trace.actor(event) + words.as_ref());
     }
@@ -56,7 +56,7 @@ impl<'a> Walk<'a> {
         self.conclusion = Some(event.number);
     }
 
-    /// Returns true if the lines show the path of the wrong value.
+    /// Returns true if the lines trace the incorrect value through at least one event.
     pub(crate) fn has_path(&self) -> bool {
         self.lines.iter().any(|line| line.weight == Weight::Path)
     }
@@ -70,7 +70,7 @@ impl<'a> Walk<'a> {
         self.with_subjects(subjects)
     }
 
-    /// Returns the story with the evidence about `subjects`, which ends with the finding.
+    /// Adds the evidence about `subjects` and a final line for the finding, and returns the story.
     pub(crate) fn with_subjects(mut self, subjects: &[super::Subject]) -> Story {
         self.story.facts = self.run.contradiction();
         for subject in subjects {
@@ -86,11 +86,11 @@ impl<'a> Walk<'a> {
         self.added_to(Story::default())
     }
 
-    /// Adds what the walk has found to the story that an explainer has told.
+    /// Merges the walk's lines into `told`, a story from one of the explainers in `explain`.
     pub(crate) fn added_to(mut self, told: Story) -> Story {
         self.lines.retain(|line| told.steps.iter().all(|step| step.event != line.step.event));
         self.lines.sort_by_key(|line| line.step.event);
-        // The two ends of a story matter more than its middle, which only passes the value on.
+        // Among lines of equal weight, drop those in the middle first, since they only pass the value along.
         while self.lines.len() > LINES_MAX {
             let last = self.lines.len() - 1;
             let lightest = (0..last).min_by_key(|at| (self.lines[*at].weight, *at < 2, Reverse(last - at)));

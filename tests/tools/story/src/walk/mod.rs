@@ -1,10 +1,10 @@
 //! Tells the story of a finding and finds its origin, by walking backward through the run's events.
 //!
-//! The walk starts from what a check found to be [`Wrong`], such as a reply or a commit. For each kind of wrong thing, a
-//! function examines the step that produced it. If that step's input was already wrong, the walk continues from the
-//! input. Otherwise it marks the step. The mark is a place to start, unless `proof.rs` shows that it is the origin. If the
-//! record cannot tell, nothing is marked. The story consists of the events that the walk visits, and of the finding's
-//! evidence.
+//! The walk starts from what a check found to be [`Wrong`], such as a reply or a commit. For each variant, a `behind_*`
+//! function examines the code that produced it. If that code's input was already wrong, the walk continues from the
+//! input. Otherwise, it *marks* the code's source line. A mark is only a starting point for debugging, unless
+//! `proof.rs` proves that it is the origin. If the record is inconclusive, nothing is marked. The story consists of the
+//! events that the walk visits, and of the finding's evidence.
 //!
 //! | File | Purpose |
 //! |---|---|
@@ -17,12 +17,12 @@
 //! | `snapshots.rs` | Traces what Raft delivers to a service through InstallSnapshot requests and restarts |
 //! | `saves.rs` | Traces missing persistent state to the save that should have included it |
 //! | `proof.rs` | Decides whether a mark is the proven origin |
-//! | `subjects.rs`, `evidence.rs` | List the state that each of Raft's rules reads, and show where that state came from |
+//! | `subjects.rs`, `evidence.rs` | List the state that each of Raft's rules reads, and show where it came from |
 //! | `cited.rs` | Shows the calls and narrated events that a lab's check cites |
 //! | `lines.rs` | Collects the lines of the story |
 //! | `oracle.rs` | Checks the walk itself, by judging the steps of a correct program |
 //!
-//! Lines, notes and labels state what happened in the run. Only the guess says what the student's code probably does.
+//! Lines, notes and labels state what happened in the run. Only the hint guesses at what the student's code does.
 //!
 //! Boundary: The walk relies on [`facts`](crate::facts) and on the fields of a finding. It never parses the text of a
 //! message.
@@ -53,7 +53,7 @@ use crate::events::{Event, Trace};
 use crate::facts::{ClientCall, Run};
 use crate::{Origin, Story};
 
-/// The most hops of a walk. Each hop goes back in time, so only a damaged record reaches this limit.
+/// The maximum number of hops in a walk. Each hop goes back in time, so only a damaged record reaches this limit.
 const HOPS_MAX: usize = 200;
 
 /// Something that is known to be wrong, with the event that shows it.
@@ -62,18 +62,18 @@ enum Wrong<'a> {
     Result(Event<'a>),
     /// The reply that ended this call.
     Answer(ClientCall<'a>),
-    /// The file that is last changed in this event.
+    /// The file whose last change is this event.
     File(Event<'a>),
     Request(Event<'a>),
     Reply(Event<'a>),
     ServiceState(ServiceState<'a>),
     /// One of two different commands that were applied at the same index.
     Commands([Event<'a>; 2]),
-    /// The belief of the event's server that an index is committed.
+    /// The server of this event treats this index as committed.
     Commit(Event<'a>, Index),
-    /// The belief of a server that it is the leader of the finding's term.
+    /// This server acts as the leader of the finding's term.
     Leadership(ServerId),
-    /// The position of a message on Raft's apply channel.
+    /// The order in which this message was delivered on Raft's apply channel.
     Delivery(Event<'a>),
     /// The data of the snapshot that is delivered or sent in this event.
     Snapshot(Event<'a>),
@@ -85,24 +85,24 @@ enum Wrong<'a> {
     View(Event<'a>),
 }
 
-/// The result of examining the step behind something wrong. Functions return `None` in its place only if the record lacks
-/// a link, and never to say that the step was right.
+/// The result of examining the code that produced something [`Wrong`]. A function that returns `None` instead of a hop
+/// could not follow the record any further. `None` never means that the code was correct.
 enum Hop<'a> {
-    /// The step's input was already wrong.
+    /// The code's input was already wrong, so the walk continues from that input.
     Back(Wrong<'a>),
     Stop(Origin),
-    /// The step is the one that the finding already points to.
+    /// The walk ends at the location that the finding already reports.
     AsReported,
 }
 
-/// Collects what a report says about a finding.
+/// The state of a backward walk from a finding, including the story lines that it has collected so far.
 pub(crate) struct Walk<'a> {
     run: &'a Run<'a>,
     trace: &'a Trace<'a>,
     lines: Vec<Line>,
     /// The parts of the story other than its lines.
     story: Story,
-    /// The line that states the finding, if a subject has a better one than the headline.
+    /// The event whose line states the finding, if `conclude` has added one to replace the default final line.
     conclusion: Option<u64>,
 }
 
@@ -154,7 +154,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Stops at the location of `event`, unless that is not the student's code. `label` says what happened there.
+    /// Ends the walk at the location of `event`, with `label` as its description. Returns `None` for provided code.
     fn mark(&self, event: Event<'_>, label: impl Into<String>) -> Option<Hop<'a>> {
         self.mark_line(event, event.place()?, label)
     }
@@ -163,20 +163,20 @@ impl<'a> Walk<'a> {
         self.run.is_own(place).then(|| Hop::Stop(Origin::start(place, label, Some(event.number))))
     }
 
-    /// Stops at the section that handled a request, or names the handler if it takes no lock.
+    /// Ends the walk at the critical section that handled a request. If there is none, the hint names the handler.
     fn mark_handler(&mut self, arrival: Event<'a>, label: &str) -> Option<Hop<'a>> {
         self.show(Weight::Path, arrival);
         let stop = self.run.section_handling(arrival).and_then(|section| self.mark(section, label));
         stop.or_else(|| self.suspect(&format!("the code that handles {}", arrival.arrived()?.method)))
     }
 
-    /// Stops without a mark, and guesses that the bug is in `code`.
+    /// Ends the walk without a location, and sets the hint that the bug is in `code`.
     fn suspect(&mut self, code: &str) -> Option<Hop<'a>> {
         self.guess(format!("the bug is in {code}"));
         Some(Hop::Stop(Origin::unknown(None)))
     }
 
-    /// Says what the student's code probably does. A story has one guess, and the first is the most specific.
+    /// Sets the story's hint unless it already has one, because the first guess is the most specific.
     fn guess(&mut self, guess: impl Into<String>) {
         self.story.hint.get_or_insert(guess.into());
     }

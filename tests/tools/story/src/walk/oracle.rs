@@ -1,7 +1,7 @@
-//! Asks the walk's questions about every step of a run that has passed.
+//! Tests the walk's own checks by applying them to every election, commit, reply and snapshot of a passing run.
 //!
-//! A report relies on these answers to blame a step. In a correct program no step is wrong, so any such verdict is a bug
-//! in this crate, which would put a false sentence into some student's report.
+//! Reports rely on these checks to assign blame. A correct program does nothing wrong, so any `Wrong` verdict is a bug
+//! in this crate, which would put a false statement into a student's report.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +20,7 @@ use crate::facts::{Run, Verdict};
 #[derive(Default, Debug)]
 #[non_exhaustive]
 pub struct Judgments {
-    /// How many steps of each kind were judged to be right. Steps about which the record cannot tell are not counted.
+    /// For each kind of step, how many were judged to be right. Steps with an unknown verdict are not counted.
     pub right: BTreeMap<&'static str, u64>,
     /// A description of each step that was judged to be wrong.
     pub wrong: Vec<String>,
@@ -38,7 +38,7 @@ impl Judgments {
                 self.judge_log(&run);
             }
         }
-        // A call may pass through several groups.
+        // Client calls may span several groups, so they are judged on the whole record.
         let trace = Trace::new(record);
         if let Some(run) = Run::passed(&trace, topology(record, servers), &no_finding) {
             self.judge_calls(&run);
@@ -57,7 +57,7 @@ impl Judgments {
                     self.note(run, "vote", vote, run.trace.is_complete().then_some(is_asked == Some(true)).into());
                 }
             }
-            // A candidate sends the same request to each peer.
+            // A candidate sends the same request to each peer, so check only the first.
             if event.sent().is_some_and(|sent| sent.asks_for_vote() && requests.insert((sent.from, sent.term))) {
                 self.note(run, "vote request", event, run.check_last_entry(event));
             }
@@ -65,7 +65,7 @@ impl Judgments {
     }
 
     fn judge_commits<'a>(&mut self, run: &'a Run<'a>) {
-        // A report follows commits only in Raft's own tests, whose calls of `start` are recorded.
+        // Reports trace commits only in Raft's own tests, whose calls of `start` are recorded.
         if !run.records_starts() {
             return;
         }
@@ -85,7 +85,7 @@ impl Judgments {
         }
     }
 
-    /// Checks the notes that any report may add about the run as a whole.
+    /// Checks that no no-op or misplaced entry is detected, since any report may include a note about these.
     fn judge_log(&mut self, run: &Run<'_>) {
         if let Some((event, _)) = run.first_no_op() {
             self.note(run, "no-op", event, Verdict::Wrong(()));
@@ -138,14 +138,14 @@ impl Judgments {
     }
 }
 
-/// Returns the part of the record in which a report would follow the services.
+/// Returns the prefix of the record in which the services' commands can be traced. It may be empty.
 fn followed_events<'a>(run: &Run<'a>) -> &'a [TypedEvent<'a>] {
     let events = run.numbered_events();
     if events.last().is_some_and(|last| run.follows_services(last)) { events } else { &[] }
 }
 
-/// Returns true if `apply` is the last entry that its server applies before the next message arrives. One commit covers the
-/// whole batch, so judging its other entries would usually repeat the same verdict.
+/// Returns true if `apply` is the last entry that its server applies before the next message arrives. One commit covers
+/// the whole batch, so judging its other entries would usually repeat the same verdict.
 fn ends_batch<'a>(run: &Run<'a>, apply: Event<'a>) -> bool {
     let next = run.trace.on_node_after(apply).find(is!(Apply { .. } | Deliver(_)));
     !next.is_some_and(is!(Apply { .. }))

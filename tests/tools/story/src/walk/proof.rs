@@ -1,9 +1,10 @@
 //! Decides whether a mark is the proven origin of a failure.
 //!
-//! A step is the origin if its input was right and its output was wrong. The record proves that only if the rule depends
-//! on nothing but one input and the state in the server's view, and if one critical section has handled that input. In any
-//! other case, the step may have been misled by state that the record does not show, such as a set of votes or a cached
-//! last term. The step includes the code around the section, which may build the reply or save the state.
+//! A step is the origin if its input was right and its output was wrong. The record proves that only if the rule
+//! depends on nothing but one input and the state in the server's view, and if one critical section has handled that
+//! input. In any other case, the step may have been misled by state that the record does not show, such as a set of
+//! votes or a cached last term. The step includes the code around the section, which may build the reply or save the
+//! state.
 
 use grading::check::Code;
 
@@ -12,18 +13,18 @@ use crate::Origin;
 use crate::events::What::{Boot, Write};
 
 impl Walk<'_> {
-    /// Returns the proven origin, if that is the step whose critical section begins at `place`.
+    /// Returns a proven origin at `place`, if the record proves that the critical section there is at fault.
     pub(super) fn proven(&self, place: Option<&str>) -> Option<Origin> {
         let run = self.run;
         let noticed = run.noticed().filter(|_| run.is_traceable())?;
         let (input, section) = run.sole_section(noticed)?;
-        // The view must show the state before the input, and that state must have passed the checks.
+        // The server must have published a view before this section, so that its earlier state has passed the checks.
         let has_view = self.trace.since_restart(section).any(is!(Boot(_)));
         let is_wrong_here = match run.finding.code {
             code if is_local(code) => true,
-            // A leader computes its commit index from state that other steps have set.
+            // Only a request's handler qualifies, because a leader computes its commit index from state set elsewhere.
             Code::CommitPastLog => input.arrived().is_some_and(|message| message.is_request),
-            // A handler has changed the state and has answered, and nothing was written in between.
+            // The proof holds if one handler changed the state and replied without any write to disk in between.
             Code::TermNotSaved | Code::VoteNotSaved | Code::EntryNotSaved | Code::SnapshotNotSaved => {
                 let change = run.promised_change(noticed.node?, noticed)?;
                 let mut since = self.trace.on_node_after(input).take_while(|event| event.number < noticed.number);

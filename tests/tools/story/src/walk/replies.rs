@@ -15,7 +15,7 @@ use crate::facts::{ClientCall, Verdict};
 
 const BEFORE_REPLY: &str = "the last recorded step before the wrong reply";
 
-/// A reply, with the arrivals of the requests that it may answer for.
+/// A reply, with the `deliver` events of all requests of the same call that may have produced its result.
 pub(super) struct Answer<'a> {
     reply: Event<'a>,
     /// The arrivals of the answered request and of its identical copies.
@@ -33,7 +33,7 @@ impl<'a> Walk<'a> {
         let reply = call.reply?;
         self.show_call(call, None);
         if self.run.group_of(reply)?.is_raft {
-            // The write is cited last.
+            // The last cited call is the write that the reply contradicts.
             let earlier = others.last().and_then(Answer::of);
             return self.behind_replicated_reply(&Answer::of(call)?, earlier.as_ref());
         }
@@ -41,7 +41,7 @@ impl<'a> Walk<'a> {
         let requests = others.iter().flat_map(|other| &other.requests).filter(|request| request.is_answered);
         let earlier =
             Vec::from_iter(requests.flat_map(|it| &it.arrivals).filter_map(|arrival| self.trace.reply_to(arrival)));
-        // A clerk that has several replies, or has retried, may have drawn the wrong conclusion.
+        // Blame the server only if each call made one request. Otherwise, the clerk may have misread its replies.
         let is_passed_on = others.iter().chain([call]).all(|call| call.requests.len() == 1);
         self.lost_in_crash(reply, &earlier).or_else(|| self.behind_plain_reply(reply).filter(|_| is_passed_on))
     }
@@ -54,7 +54,7 @@ impl<'a> Walk<'a> {
                 self.show(Weight::Path, outdated);
                 return self.suspect("the up-to-date check, unless the outdated AppendEntries has removed entries");
             }
-            // Another section, or another thread, may have saved the state and sent the reply.
+            // Mark the request's handler, because the finding may point to other code that saved the state or replied.
             let section = run.section_handling(request)?;
             let is_reported = section.place() == run.finding.place.as_deref();
             return if is_reported { Some(Hop::AsReported) } else { self.mark(section, Origin::SECTION) };
@@ -76,10 +76,10 @@ impl<'a> Walk<'a> {
         self.behind_replicated_reply(&answer(reply), earlier.as_ref())
     }
 
-    /// Examines the reply of a server without Raft.
+    /// Examines the reply of a server that does not use Raft.
     fn behind_plain_reply(&self, reply: Event<'a>) -> Option<Hop<'a>> {
         let section = self.run.step_producing(reply)?;
-        // A provided server only does what it is asked to.
+        // If the server is provided code, it is correct, so continue from the request instead.
         let request = self.trace.sending_of(reply.sent()?)?;
         self.mark(section, BEFORE_REPLY).or(back(Wrong::Request(request)))
     }
@@ -101,8 +101,8 @@ impl<'a> Walk<'a> {
                 return self.mark(write, "the reply is sent after this write, and the server crashes before a sync");
             }
         }
-        // If the check has accepted such a reply since the restart, the state went wrong only later. A rejected request
-        // writes nothing, and proves little.
+        // If the server has since written to disk and replied to this method without a violation, the restart is not to
+        // blame. Replies without a write, such as rejections, prove little.
         let method = reply.sent()?.method;
         let is_restored = trace.since_restart(reply).any(|event| {
             event.sent().is_some_and(|sent| sent.method == method)
@@ -112,7 +112,7 @@ impl<'a> Walk<'a> {
         self.suspect("the code that saves or restores the state, since the server restarted between the replies")
     }
 
-    /// Examines the reply of a service on Raft. Its inputs are its own log entry, and the entry of the `earlier` call.
+    /// Examines the reply of a service on Raft, which depends on the log entries of this and the `earlier` call.
     fn behind_replicated_reply(&mut self, wrong: &Answer<'a>, earlier: Option<&Answer<'a>>) -> Option<Hop<'a>> {
         let run = self.run;
         if !run.follows_services(wrong.reply) {
@@ -129,7 +129,7 @@ impl<'a> Walk<'a> {
         let last = *entries.last()?;
         let is_doubled = run.finding.rule == Some(Rule::ExactlyOnce);
         let repeated = (is_doubled && entries.len() > 1).then_some(last);
-        // The difference may be a new ID or a harmless counter, so the clerk's line is only a place to start.
+        // The requests may differ by a new ID or only by a harmless counter, so the mark on the clerk is unproven.
         let mut variants = earlier.variants.iter().filter(|(arrival, _)| run.is_committed(arrival));
         if is_doubled && variants.any(|(_, is_answered)| !is_answered || repeated.is_none()) {
             let send = last.arrived().and_then(|request| self.trace.sending_of(request));
@@ -147,7 +147,7 @@ impl<'a> Walk<'a> {
         later.retain(|reply| (last.number..wrong.reply.number).contains(&reply.number) && is_in_group(reply));
         let read = wrong.copies.clone();
         if repeated.is_some() {
-            // Data that has moved to another group was last seen in a reply of its former group.
+            // The data may have moved since, so continue from a reply of the group that repeated the call.
             let seen = [wrong.reply].into_iter().chain(later).find(is_in_group).unwrap_or(earlier.reply);
             return back(Wrong::ServiceState(ServiceState { seen, effect: first, repeated, read }));
         }
@@ -166,7 +166,7 @@ impl<'a> Walk<'a> {
     fn behind_early_read(&mut self, read: &Answer<'a>, index: u64) -> Option<Hop<'a>> {
         let text = format!("{}, before its service has received entry {index}", self.trace.sentence(read.reply)?);
         self.tell(Weight::Path, read.reply, text);
-        // Without a view, a leader may have an entry that it never sent.
+        // Guess only if there are views. Without them, a leader may have an entry that the record does not show.
         if self.run.has_views() && read.attempts().all(|arrival| arrival.entry().is_none()) {
             self.story.mistake = Some("NotInLog".to_owned());
             self.guess("reads bypass the log, and the server does not first confirm that it leads and is up to date");
@@ -184,7 +184,7 @@ impl<'a> Walk<'a> {
             let server = answer.reply.node.into_iter().collect();
             self.run.may_have_configurations() && self.run.is_majority(answer.reply, &server) != Verdict::Wrong(())
         };
-        // A leader without a view that is cut off may never reveal its entry, but its handler's wait shows it.
+        // Without a view, an isolated leader's entry may be invisible, but a handler's timeout suggests one.
         (answer.is_write || has_entry || self.run.timeout_before(answer.reply).is_some())
             && !answer.attempts().any(is_applied)
             && !answer.attempts().any(|arrival| self.run.is_command_received(arrival, answer.reply))
@@ -204,7 +204,7 @@ impl<'a> Walk<'a> {
                 format!("no service has received the call's {}", entry(arrival.entry()?))
             }
             None => {
-                // A handler that another thread has woken may have an entry that the record does not connect with it.
+                // If another thread woke the handler, the call may have an entry that could not be linked to it.
                 let was_woken = self.trace.cause(reply)?.thread != self.trace.request_for(reply)?.thread;
                 let mut logged = self.trace.events.iter().filter(|event| event.entry().is_some());
                 if was_woken || !logged.any(|arrival| arrival.arrived().is_some_and(|request| request.method == method))
@@ -225,7 +225,7 @@ impl<'a> Walk<'a> {
         stop.or_else(|| self.suspect(&format!("the handler of `{method}`")))
     }
 
-    /// Examines a reply that no single entry contradicts. Without a snapshot, only the service's commands made its state.
+    /// Examines a reply that contradicts no particular entry. Marks the handler, unless a snapshot was restored.
     fn behind_unexplained_reply(&mut self, reply: Event<'a>) -> Option<Hop<'a>> {
         if let Some(restore) = self.run.restore_before(reply) {
             self.show_restore(restore);
@@ -242,8 +242,8 @@ impl<'a> Answer<'a> {
         Some(Self { reply: call.reply?, copies: call.copies(), variants: variants.collect(), is_write })
     }
 
-    /// Returns the arrivals that may be attempts of the answered request. A different request whose reply reached the
-    /// client is settled, like one that opens a session.
+    /// Returns the `deliver` events that may be attempts of the answered request. A different request that got its own
+    /// reply, such as one that opens a session, is not an attempt.
     fn attempts(&self) -> impl Iterator<Item = Event<'a>> + Clone {
         let unsettled = self.variants.iter().filter(|(_, is_answered)| !is_answered).map(|(arrival, _)| *arrival);
         self.copies.iter().copied().chain(unsettled)

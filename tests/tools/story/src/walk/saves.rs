@@ -9,11 +9,11 @@ use crate::events::descriptions::seconds;
 use crate::events::{Action, Event, Key, Promise, ServerState};
 
 impl<'a> Walk<'a> {
-    /// A probe runs after some of the replies that make a promise and after some syncs, so its cause is such a step.
+    /// Traces a failed disk probe to the reply or sync that triggered it.
     pub(super) fn behind_disk(&mut self, probe: Event<'a>) -> Option<Hop<'a>> {
         let step = self.trace.cause(probe)?;
         if step.sent().is_some() {
-            // A probe asks for a vote, so it also fails if the disk is right and the vote is granted wrongly.
+            // A probe requests a vote, so it also fails if the disk is correct but the server's voting logic is not.
             let is_voting_wrong = matches!(self.run.finding.code, Code::SecondVote | Code::VoteForShorterLog)
                 && !self.trace.on_node_after(step).any(is!(Restart));
             return if is_voting_wrong { Some(Hop::AsReported) } else { back(Wrong::Reply(step)) };
@@ -36,7 +36,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Examines a state that is already wrong when a server has restarted.
+    /// Examines a state that was already wrong when its server restarted.
     pub(super) fn behind_restart(&mut self, restart: Event<'a>) -> Option<Hop<'a>> {
         let finding = self.run.finding;
         if finding.code == Code::ApplyOutOfOrder {
@@ -70,7 +70,7 @@ impl<'a> Walk<'a> {
             ));
             self.guess("the term and the vote are saved separately, and the crash came between the two saves");
         }
-        // The check may already have traced the state to a save.
+        // If the finding already points to one of the server's saves, keep that location.
         let mut saves = self.trace.on_node_before(restart).filter(is!(Write { .. } | Sync { .. }));
         if saves.any(|save| save.place() == finding.place.as_deref()) {
             self.guess("the bug is in the code that saves the state, or in how `Raft::new` restores it");
@@ -93,8 +93,8 @@ impl<'a> Walk<'a> {
         self.trace.reply_to(request).filter(|_| !is_written).and(Some(change))
     }
 
-    /// Returns the first view in which a server that the finding involves misreported the length of its log. From then on,
-    /// the checks work with a wrong copy of that log.
+    /// Returns the first view in which a server that the finding involves misreported the length of its log. From then
+    /// on, the checks work with a wrong copy of that log.
     pub(super) fn view_mismatch(&self) -> Option<Event<'a>> {
         let run = self.run;
         run.finding.index.filter(|_| run.finding.class() == Class::Safety)?;
@@ -102,7 +102,7 @@ impl<'a> Walk<'a> {
         run.before.iter().find(|event| matches!(event.what, LogMismatch { .. }) && involved.contains(&event.node))
     }
 
-    /// A view belongs to the critical section that published it.
+    /// Ends the walk at the critical section that published the incorrect or unsaved state in `change`.
     pub(super) fn behind_view(&mut self, change: Event<'a>) -> Option<Hop<'a>> {
         let LogMismatch { last, expected } = change.what else {
             return self.mark(change, "nothing is written after this critical section's change");

@@ -12,9 +12,10 @@ use crate::events::Action::{Decode, Encode};
 use crate::events::What::{Flow, Invoke};
 use crate::events::{Event, Key};
 
-/// A state that does not reflect a committed entry. Entries are given by the arrivals of their requests.
+/// A service state that does not reflect the committed entry `effect`. Each entry is identified by the `deliver` event
+/// of the request that it was appended for.
 pub(super) struct ServiceState<'a> {
-    /// An event by which its server had the wrong state, unless the read itself was wrong.
+    /// An event at which its server already had the wrong state, unless the bug is in the read itself.
     pub(super) seen: Event<'a>,
     pub(super) effect: Event<'a>,
     /// A later entry of the same call, if the service has executed the call again.
@@ -37,7 +38,7 @@ impl<'a> Walk<'a> {
             return self.behind_execution(&state);
         };
 
-        // The server has the entry only from a snapshot. The snapshot's maker may already have had the wrong state.
+        // The server got the entry only through a snapshot, whose creator may already have had the wrong state.
         let last = restore.received_index()?;
         let Some((section, encoding)) = run.making_of(restore) else {
             return self.suspect("the code that makes or restores snapshots");
@@ -48,7 +49,7 @@ impl<'a> Walk<'a> {
             return back(Wrong::ServiceState(ServiceState { seen: encoding, ..state }));
         }
 
-        // The maker has executed the entry itself, but perhaps only after it copied its state.
+        // The snapshot's creator executed the entry itself, but perhaps only after it had copied its state.
         let is_too_early = !run.is_made_after((section, encoding), index);
         let is_ignored = self.trace.linked(restore, Key::DECODED_IN).is_none() && encoding.does(Encode);
         if !is_ignored && repeated.is_none() && (is_too_early || index == last) {
@@ -69,7 +70,7 @@ impl<'a> Walk<'a> {
         self.mark(run.handling_of(restore)?, format!("the service handles a snapshot that covers entry {index} here"))
     }
 
-    /// Stops where a server has itself executed the entry, or its repetition.
+    /// Ends the walk where the server executed the entry, or executed the same call for the second time.
     fn behind_execution(&mut self, state: &ServiceState<'a>) -> Option<Hop<'a>> {
         let first = state.effect.entry()?.index;
         let index = state.repeated.unwrap_or(state.effect).entry()?.index;
@@ -86,7 +87,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Guesses why a service has executed two entries of one call, and shows an older call that was logged between them.
+    /// Guesses why a service has executed two entries of one call, and shows any older call logged between them.
     fn suspect_duplicate_filter(&mut self, first: Event<'a>, second: Event<'a>) -> Option<()> {
         self.story.mistake = Some("Twice".to_owned());
         let request = first.arrived()?;
@@ -111,7 +112,7 @@ impl<'a> Walk<'a> {
         Some(())
     }
 
-    /// A reply contradicts the write at `index`. No event shows the state between the two, so either may be at fault.
+    /// Examines a read that contradicts the write at `index`. No state is recorded in between, so either may be wrong.
     fn behind_write_or_read(
         &mut self,
         state: &ServiceState<'a>,
@@ -129,7 +130,7 @@ impl<'a> Walk<'a> {
         }
         let why = "the tests cannot tell whether the service's state, its reply or the client's use of it is wrong";
         let read = reads.iter().rev().find_map(|read| self.show_handling(state.seen, *read));
-        // A read that is not in the log is not executed where entries are.
+        // If the read's handling was not found in the log, only the handling of the write can be marked.
         match (write, read.unwrap_or(write)) {
             (Some(write), Some(read)) if write.place() == read.place() => {
                 self.story.beside.push(why.to_owned());
@@ -144,7 +145,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Shows that the service of `seen` receives the entry at `index`. Returns the student's step that follows, if any.
+    /// Adds a line in which the service of `seen` receives entry `index`. Returns the event that handles it, if known.
     fn show_handling(&mut self, seen: Event<'a>, index: Index) -> Option<Option<Event<'a>>> {
         let receipt = self.run.received_before(seen).find(|receipt| receipt.received_index() == Some(index))?;
         let handling = self.run.handling_of(receipt);
@@ -152,11 +153,11 @@ impl<'a> Walk<'a> {
         Some(handling)
     }
 
-    /// Stops where the group of `repeated` decodes data that the group of `effect` has encoded since that entry.
+    /// Ends the walk where the group of `repeated` decodes data that the group of `effect` encoded after that entry.
     fn behind_transfer(&mut self, effect: Event<'a>, repeated: Event<'a>) -> Option<Hop<'a>> {
         let run = self.run;
         let executed = run.first_receipt(repeated)?;
-        // Other data may move at the same time. The finding cites the reply that confirms the relevant move.
+        // Several transfers may overlap. The finding cites the reply that confirms the relevant one.
         let is_its_move =
             |reply: &Event<'_>| run.group_of(reply) == run.group_of(repeated) && reply.number < executed.number;
         let moved = self.cited_replies().into_iter().find(is_its_move).unwrap_or(executed);

@@ -12,12 +12,12 @@ use crate::events::Event;
 use crate::events::What::{Apply, Boot, Crash, Flow, Installed, Restart, Snapshot, Sync};
 use crate::facts::incoming_snapshot;
 
-/// The most syncs after the arrival of a snapshot that count as part of its save.
+/// The maximum number of syncs that saving a received snapshot is assumed to take.
 const SYNCS_OF_A_SAVE: usize = 2;
 const BEFORE_DELIVERY: &str = "the last critical section before the delivery";
 
 impl<'a> Walk<'a> {
-    /// Finds out why a message is not the next one for its service.
+    /// Determines why Raft delivered a message to its service out of order.
     pub(super) fn behind_delivery(&mut self, delivery: Event<'a>) -> Option<Hop<'a>> {
         let trace = self.trace;
         let mut earlier = trace.on_node_before(delivery);
@@ -29,15 +29,15 @@ impl<'a> Walk<'a> {
         let snapshot = since.find(|event| event.arrived().is_some() && incoming_snapshot(event).is_some());
 
         if let Some(restart) = previous.filter(is!(Restart)) {
-            // Without a view, the applier may instead have skipped a snapshot, if there is one.
+            // Without a view, blame the restart only if there is no snapshot that the applier could have skipped.
             let has_snapshot = earlier.any(|event| incoming_snapshot(event).is_some());
             if boot.map_or(!has_snapshot, is!(Boot(ref whole) if whole.state.applied > whole.state.log.base.index)) {
                 return back(Wrong::Restart(restart));
             }
         }
 
-        // Two threads that send on the service's channel can overtake each other. The constructor finishes first. Raft may
-        // also pass these messages through a queue of its own.
+        // Look for two threads that send on the service's channel, since their messages can be reordered. Ignore the
+        // constructor, which finishes first, and any internal queue through which Raft passes these messages.
         let forwarded = incarnation.clone().filter(|event| event.does(Take) && event.thread != delivery.thread);
         let queues = BTreeSet::from_iter(forwarded.map(|take| take.channel()));
         let is_for_service = |put: &Event<'a>| put.is_apply_message() && !queues.contains(&put.channel());
@@ -46,13 +46,13 @@ impl<'a> Walk<'a> {
         let is_rival =
             |other: &Event<'a>| other.thread != put.thread && !trace.in_thread_before(other).any(is!(Flow(Load)));
         if let Some(other) = puts.take(2).find(is_rival) {
-            // The thread with fewer messages is the exception.
+            // Mark the thread that has sent fewer messages, since the other is probably the regular applier.
             let odd = [put, other]
                 .into_iter()
                 .min_by_key(|put| trace.in_thread_before(put).filter(is!(Flow(Put))).count())?;
             return self.mark(odd, "two threads send to the service, and this is one of them");
         }
-        // The rival may not have started yet.
+        // The second thread may have been spawned, but not have sent anything yet.
         let spawn = trace.in_thread_before(put).find(is!(Flow(Spawn)));
         if let Some((spawn, snapshot)) = spawn.zip(snapshot).filter(|(spawn, snapshot)| spawn.number > snapshot.number)
         {
@@ -63,7 +63,7 @@ impl<'a> Walk<'a> {
             return Some(Hop::AsReported);
         }
 
-        // Without a view, the applier is at fault only if no request can have moved its indexes.
+        // Without a view, blame the applier only if no request could have changed the commit or applied index.
         let (Apply { index: last, .. } | Installed { index: last }) = previous?.what else { return None };
         if let Some(arrival) = snapshot {
             if self.run.finding.index? <= last && incoming_snapshot(arrival)? <= last {
@@ -89,10 +89,10 @@ impl<'a> Walk<'a> {
             return back(Wrong::Snapshot(self.trace.cause(arrival)?));
         }
         if lineage.has_chunks {
-            return None; // The record cannot tell what the chunks add up to.
+            return None; // Digests of chunks cannot be compared with the digest of a whole snapshot.
         }
 
-        // The server was given the right data, if any. It may have mixed it up with that of another snapshot.
+        // The server received correct data, if any, but may have mixed it up with the data of another snapshot.
         let source = lineage.for_index;
         let other = lineage.with_data;
         let last_input = source.into_iter().chain(other).map(|event| event.number).max().unwrap_or(0);
@@ -131,8 +131,8 @@ impl<'a> Walk<'a> {
         self.mark_line(shown, site, "the snapshot's data and index disagree in this request")
     }
 
-    /// Examines a snapshot that is wrong after `crash`. `source` is the event in which the server got the right data, and
-    /// `last_input` is the number of the event after which it saved this snapshot or the one whose data it has.
+    /// Examines a snapshot that is wrong after `crash`. `source` is the event in which the server got the correct data.
+    /// `last_input` is the number of the last event that brought it a snapshot with the same index or the same data.
     fn behind_saved_snapshot(
         &mut self,
         crash: Event<'a>,

@@ -27,7 +27,7 @@ impl<'a> Walk<'a> {
         if let Some(fact) = &finding.wrong_fact {
             return back(self.named(**fact)?);
         }
-        // This check counts the calls that return while only a minority can be reached.
+        // This finding means that a call returned while only a minority was reachable, so the last reply is wrong.
         if finding.code == Code::MinorityAnswers {
             let What::Result { invoke, .. } = run.before.iter().rfind(is!(What::Result { .. }))?.what else {
                 return None;
@@ -41,7 +41,7 @@ impl<'a> Walk<'a> {
         Some(wrong.flatten().map_or(Hop::AsReported, Hop::Back))
     }
 
-    /// Stops where the check itself suspects the bug.
+    /// Ends the walk at the location that the check itself has blamed, or with its hint if it names no location.
     fn known_origin(&mut self, blame: &Blame) -> Option<Hop<'a>> {
         match (blame.at, &blame.place) {
             (Some(at), _) => self.narrations(at).find_map(|event| self.mark(event, &blame.label)),
@@ -68,8 +68,8 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Returns a request that has a command at the wrong index. A follower cannot detect this, so it is noticed later as a
-    /// wrong entry or a lack of progress.
+    /// Returns a request that has a command at the wrong index. A follower cannot detect this, so it is noticed later
+    /// as a wrong entry or a lack of progress.
     fn misplaced_entry(&mut self) -> Option<Event<'a>> {
         let finding = self.run.finding;
         let wrong_index = finding.index.filter(|_| finding.class() == Class::Safety);
@@ -122,12 +122,12 @@ impl<'a> Walk<'a> {
         self.trace.events.iter().filter(move |event| event.at == at && event.narration().is_some())
     }
 
-    /// Returns the replies that the finding cites by their narrations.
+    /// Returns the `send` events of the replies whose narrations the finding cites.
     pub(super) fn cited_replies(&self) -> Vec<Event<'a>> {
         self.run.finding.moments.iter().filter_map(|at| self.narrated_reply(*at)).collect()
     }
 
-    /// Returns the reply that a watcher narrated at this time, as it left or arrived.
+    /// Returns the `send` event of the reply whose sending or delivery a watcher narrated at the time `at`.
     fn narrated_reply(&self, at: Duration) -> Option<Event<'a>> {
         let mut own = self.trace.in_thread_before(self.narrations(at).next()?).take_while(|event| event.at == at);
         let message = own.find(|event| event.message().is_some())?;

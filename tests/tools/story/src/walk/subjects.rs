@@ -4,12 +4,12 @@ use grading::check::{Code, Finding};
 
 use crate::facts::Run;
 
-/// Something that a story shows the source of. Unless it says otherwise, it belongs to the finding's server.
+/// A piece of state or an event that a story explains. Unless stated otherwise, it belongs to the finding's server.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Subject {
     /// The message, timer or command that the server was handling.
     Input,
-    /// The role of the server that sent that message.
+    /// The role of the server that sent the input.
     Sender,
     /// The message that the server was sending.
     Output,
@@ -36,17 +36,17 @@ pub(crate) enum Subject {
     StaleReply,
     /// The message that has told the server of a higher term, or of its term's leader.
     HigherTerm,
-    /// A reply with a term that the server had already reached. Without a view, nothing shows whether it adopted that term.
+    /// A reply with a term that the server had already reached. It is shown only if there are no views.
     LowerTerm,
     /// The leader that has created the entry at the finding's index.
     Author,
     /// The leader's match index for the peer.
     MatchIndex,
-    /// The earlier value of the term or index that has decreased.
+    /// The earlier value of a term or index that has decreased.
     Decrease,
     /// The commit index and the applied index.
     Indexes,
-    /// What the service has received last.
+    /// The last messages that the service received from Raft.
     Deliveries,
     Snapshots,
     Configurations,
@@ -56,7 +56,7 @@ pub(crate) enum Subject {
     Disk,
     /// The last crash, and the state with which the server has restarted.
     Restart,
-    /// What has become of the last leader's last command.
+    /// How the last leader received, appended and committed its last command.
     LastCommand,
 }
 
@@ -95,7 +95,7 @@ fn of_code(code: Code) -> &'static [Subject] {
         CommandsAppliedDiffer => &[Entry, PeerEntry],
         EntriesSentDiffer => &[Cited, Entry, Output],
 
-        // A leader has counted wrongly.
+        // A leader has miscounted votes or replicas.
         CommitOfOldTerm => &[Author, Office, Entry, Acknowledgments, Configurations],
         CommitByNextIndex | CommitWithoutMajority | CommitUnjustified => &[Office, Entry, Acknowledgments, Input, Configurations],
         CommitByStaleReplies => &[StaleReply, Office, Entry, Input],
@@ -122,7 +122,7 @@ fn of_code(code: Code) -> &'static [Subject] {
         SnapshotNotDelivered => &[Snapshots, Restart, Deliveries],
         SnapshotDiffers | SnapshotHasOtherTerm | SnapshotNotAskedFor | SnapshotIgnored => &[Snapshots],
 
-        // A disk lacks something.
+        // Persistent state is missing or inconsistent.
         TermNotSaved | VoteNotSaved | EntryNotSaved | SnapshotNotSaved | OwnUnsavedEntryCounted | CommitNotDurable => {
             &[Save, Input]
         }

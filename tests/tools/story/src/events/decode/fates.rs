@@ -1,4 +1,4 @@
-//! Reads the fields with which labrpc explains what happens to a message. Its `call_trace.rs` lists them.
+//! Reads the fields in which labrpc records why a message was lost, delayed or duplicated. See its `call_trace.rs`.
 
 use std::time::Duration;
 
@@ -8,17 +8,17 @@ use super::fields::{from_micros, is};
 use super::{LossCause, TypedEvent, What};
 
 const LAYERS: [&str; 4] = ["link", "rules", "diversion", "arrival fault"];
-/// The stage in which a request is delivered and handled.
+/// The stage of an RPC, as labrpc numbers them, in which the request is delivered and handled.
 const HANDLING_STAGE: u64 = 4;
 
-/// Explains a loss, a delay, a duplicate or the failure of a call.
+/// The recorded reason for a loss, a delay, a duplicate or a failed call.
 #[derive(Clone, Copy)]
 pub(crate) struct Explanation<'a> {
     by: &'a str,
     /// A clause that can follow "because".
     pub(crate) reason: &'a str,
     pub(crate) stage: Option<u64>,
-    /// The line of labrpc that has decided.
+    /// The source line in labrpc that made the decision.
     pub(crate) place: Option<&'a str>,
     pub(crate) delay: Duration,
 }
@@ -76,18 +76,18 @@ impl<'a> TypedEvent<'a> {
         Explanation::nested(self.raw.field("duplicate_hold")?)
     }
 
-    /// Returns true if this event sends the reply of a server that lacks the method.
+    /// Returns true if this event sends a reply which says that the server has no such method.
     pub(crate) fn is_refusal(&self) -> bool {
         is(self.raw, "refused")
     }
 
-    /// Returns true if this is the loss of a request that has arrived, and to which no reply has been sent.
+    /// Returns true if this event records that a request reached its server, but no reply was sent.
     pub(crate) fn is_loss_in_server(&self) -> bool {
         let is_in_stage = self.explanation().is_some_and(|explanation| explanation.stage == Some(HANDLING_STAGE));
         is_in_stage && matches!(self.what, What::Loss { is_request: false, .. })
     }
 
-    /// Returns true if a request that has arrived turns out to be corrupt in this event, so its handler does not run.
+    /// Returns true if this event records that a request arrived corrupted, so that its handler did not run.
     pub(crate) fn is_corrupt_request(&self) -> bool {
         self.is_loss_in_server() && self.explanation().is_some_and(|explanation| explanation.layer().is_some())
     }
@@ -105,7 +105,7 @@ impl<'a> TypedEvent<'a> {
         }
     }
 
-    /// Returns the name of this decision, as a saved run spells it, if it is one that can lose a message.
+    /// Returns the decision's name in a `.run` file, if this event is a decision that can cause a message loss.
     pub(crate) fn losing_decision(&self) -> Option<&'a str> {
         let name = self.raw.text_of("name").filter(|_| matches!(self.what, What::Decision))?;
         (name.starts_with("loss ") || name.starts_with("fault ")).then_some(name)

@@ -13,20 +13,20 @@ use super::{Action, TypedEvent, What};
 /// The position of `Snapshot` among the variants of `ApplyMsg`.
 const SNAPSHOT_VARIANT: u64 = 1;
 
-/// A field that links an event to another event or to a log entry. [`events`](crate::events) describes the derived ones.
+/// The name of a field that links an event to another event or to a log entry. See [`events`](crate::events).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Key(pub(super) &'static str);
 
-/// How a client's call has ended.
+/// The outcome of a client's call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Ending<'a> {
-    /// A key-value clerk has acknowledged a write.
+    /// A key-value clerk completed a write.
     Done,
-    /// A key-value clerk has returned this value.
+    /// A key-value clerk returned this value.
     Value(&'a str),
-    /// A key-value clerk has returned something else, such as an error, which this text describes.
+    /// A key-value clerk returned something else, such as an error, which this text describes.
     Unusual(&'a str),
-    /// The client of any other service has returned this reply. A finding cites such a call by its return.
+    /// The client of any other service returned this reply. Findings identify such a call by its return time.
     Reply(&'a str),
 }
 
@@ -42,7 +42,6 @@ pub(crate) struct Thread {
     pub(crate) place: Option<String>,
 }
 
-/// What a thread waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Wait {
@@ -69,7 +68,7 @@ impl Thread {
 }
 
 impl Wait {
-    /// Returns the words that follow "waits".
+    /// Describes the wait as a phrase that can follow the verb "waits".
     pub(crate) fn words(self) -> &'static str {
         match self {
             Self::Lock => "for a lock",
@@ -106,7 +105,7 @@ impl<'a> TypedEvent<'a> {
         self.raw.text_of("place")
     }
 
-    /// Returns the line that makes the request which is sent in this event.
+    /// Returns the source location of the call that sends this event's request.
     pub(crate) fn site(&self) -> Option<&'a str> {
         self.raw.text_of("site")
     }
@@ -116,12 +115,12 @@ impl<'a> TypedEvent<'a> {
         texts(self.raw, "stack")
     }
 
-    /// Returns true if the event names its server, as a change of state does.
+    /// Returns true if the event has a `server` field, as changes to a server's state do.
     pub(crate) fn names_server(&self) -> bool {
         self.raw.number_of("server").is_some()
     }
 
-    /// Returns the digest of the bytes that this event handles.
+    /// Returns the digest of the event's payload, such as a command, a request or a snapshot.
     pub(crate) fn digest(&self) -> Option<u64> {
         self.raw.number_of("digest")
     }
@@ -136,17 +135,17 @@ impl<'a> TypedEvent<'a> {
         is(self.raw, "has_configuration")
     }
 
-    /// Returns the log entry that a server has appended for the client's request that arrives in this event.
+    /// If this event delivers a client's request, returns the log entry that the server appended for the request.
     pub(crate) fn entry(&self) -> Option<EntryId> {
         Some(EntryId { index: self.get(Key::ENTRY)?, term: self.get(Key::ENTRY_TERM)? })
     }
 
-    /// Returns what a scenario does to the message that is sent in this event.
+    /// Describes how a scenario dropped, delayed or duplicated the message that this event sends.
     pub(crate) fn diversion(&self) -> Option<&'a str> {
         self.raw.text_of("diverted")
     }
 
-    /// Returns the methods of a server that lacks the method whose reply arrives in this event.
+    /// If this event delivers the rejection of an unknown method, returns the methods that the server does have.
     pub(crate) fn known_methods(&self) -> Option<&'a str> {
         self.raw.text_of("known_methods")
     }
@@ -155,13 +154,13 @@ impl<'a> TypedEvent<'a> {
         self.raw.field("has_wrong_type").is_some()
     }
 
-    /// Returns true if this event completes a change of a group's partition.
+    /// Returns true if this is the last link event of a change to a group's partition.
     pub(crate) fn changes_partition(&self) -> bool {
-        // An event of a lab may have a field of the same name.
+        // A lab's own event may also have a field named `groups`.
         self.raw.field("groups").is_some() && self.narration().is_none()
     }
 
-    /// Returns the sentence with which a lab describes this event.
+    /// Returns the *narration*, a sentence that a lab attaches to one of its own events to describe it.
     pub(crate) fn narration(&self) -> Option<&'a str> {
         self.raw.text_of("narration")
     }
@@ -170,12 +169,12 @@ impl<'a> TypedEvent<'a> {
         self.raw.field("is_highlight").is_some()
     }
 
-    /// Returns true if this event says that a program has ended. The crash after it only ends the program's threads.
+    /// Returns true if this event records that a program exited. The crash that follows only stops its threads.
     pub(crate) fn is_exit(&self) -> bool {
         self.raw.field("is_exit").is_some()
     }
 
-    /// Returns true if the thread holds a lock during this step.
+    /// Returns true if the thread holds a lock during this event.
     pub(crate) fn is_locked(&self) -> bool {
         is(self.raw, "is_locked")
     }
@@ -200,13 +199,13 @@ impl<'a> TypedEvent<'a> {
         if let What::Waits(wait) = self.what { Some(wait) } else { None }
     }
 
-    /// Returns true if a thread may ask or wait for its next task in this way.
+    /// Returns true if the thread may get new work here, by receiving from a channel, making an RPC or waiting idly.
     pub(crate) fn is_input(&self) -> bool {
         let is_idle = self.wait().is_some_and(|wait| !matches!(wait, Wait::Lock | Wait::Send));
         is_idle || self.does(Action::Take) || self.does(Action::Request)
     }
 
-    /// Returns the time at which that wait ends, if it ever does.
+    /// Returns the time at which the wait that begins in this event ends, if it ever does.
     pub(crate) fn wait_end(&self) -> Option<Duration> {
         moment(self.raw, "until_us")
     }
@@ -220,7 +219,7 @@ impl<'a> TypedEvent<'a> {
         self.raw.number_of("channel")
     }
 
-    /// Returns true if this event moves an `ApplyMsg` through a channel.
+    /// Returns true if this event sends or receives an `ApplyMsg` on a channel.
     pub(crate) fn is_apply_message(&self) -> bool {
         self.raw.text_of("type").is_some_and(|name| name.ends_with("::ApplyMsg"))
     }
@@ -240,7 +239,7 @@ impl<'a> TypedEvent<'a> {
         self.place().is_some_and(|place| place.starts_with("raft/"))
     }
 
-    /// Returns the finding of a violation or a warning.
+    /// Returns the finding that a `violation` or `warning` event stores.
     pub(crate) fn finding(&self) -> Option<Finding> {
         structure(self.raw, "finding")
     }
@@ -250,7 +249,7 @@ impl<'a> TypedEvent<'a> {
         structure(self.raw, "threads").unwrap_or_default()
     }
 
-    /// Returns the threads whose lock order can deadlock.
+    /// Returns the threads whose lock acquisition orders form a cycle, and so could deadlock.
     pub(crate) fn lock_cycle(&self) -> Vec<Thread> {
         structure(self.raw, "cycle").unwrap_or_default()
     }
@@ -318,7 +317,6 @@ pub(super) fn texts<'a>(event: &'a Event, name: &str) -> Vec<&'a str> {
     texts.collect()
 }
 
-/// True if `event` has a boolean field called `name`, and its value is true.
 pub(super) fn is(event: &Event, name: &str) -> bool {
     event.field(name) == Some(&Value::Flag(true))
 }

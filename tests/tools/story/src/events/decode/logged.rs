@@ -1,4 +1,4 @@
-//! Describes the events whose fields only logs and pages show.
+//! Formats the kinds of events whose fields are used only in logs and HTML pages.
 
 use labsim::record::Event;
 

@@ -1,11 +1,11 @@
-//! Decodes recorded events into typed values. Only this module knows the names of their fields.
+//! Decodes recorded events into typed values. Only this module looks up their fields by name.
 //!
 //! | File | Purpose |
 //! |---|---|
 //! | `kinds.rs` | Decodes the fields that depend on an event's kind into a [`What`] |
 //! | `fields.rs` | Reads the fields that many kinds share, such as locations and links |
 //! | `fates.rs` | Reads the fields that explain a loss, a delay or a duplicate |
-//! | `logged.rs` | Describes the fields that only logs and pages show |
+//! | `logged.rs` | Formats the fields that are used only in logs and HTML pages |
 //! | `rewriting.rs` | Validates, renumbers and adds fields |
 //!
 //! If a field is missing because the file is old or corrupt, it defaults to zero or `None`.
@@ -29,7 +29,6 @@ pub(crate) use self::fields::{Ending, Held, Key, Thread, Wait, findings, from_mi
 pub(crate) use self::kinds::{role_of, server_id};
 use super::state_replay::ServerState;
 
-/// A decoded event.
 #[derive(Debug)]
 pub(crate) struct TypedEvent<'a> {
     pub(super) raw: &'a Event,
@@ -41,7 +40,8 @@ pub(crate) struct TypedEvent<'a> {
     /// Clients are numbered after the servers.
     pub(crate) node: Option<ServerId>,
     pub(crate) what: What<'a>,
-    /// The role and term that this event is the first to reveal, unless it is a role event. See `links/elections.rs`.
+    /// The role and term that the server is first seen to have here, if it starts an election or first acts as a
+    /// leader. `links/elections.rs` sets this field.
     pub(super) reveals: Option<(RoleName, Term)>,
 }
 
@@ -50,7 +50,7 @@ pub(crate) struct TypedEvent<'a> {
 #[derive(Debug)]
 #[rustfmt::skip] // One kind per line reads as a table.
 pub(crate) enum What<'a> {
-    // A server's view.
+    // Changes to a server's view.
     Boot(Box<WholeState>),
     State(Box<WholeState>),
     Term { term: Term, before: Term },
@@ -118,7 +118,7 @@ pub(crate) enum What<'a> {
     Other,
 }
 
-/// A step of the student's code. See `labsim::record::flow`.
+/// The action in a `flow` event, which traces how values move through the student's code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Action {
     Lock,
@@ -145,7 +145,7 @@ pub(crate) enum LossCause {
     Dropped,
     Cut,
     Crashed,
-    /// No thread was waiting for the reply. Its caller may have timed out, or may have had another copy of it.
+    /// No thread was waiting for the reply. The caller may have timed out, or already received another copy.
     Unawaited,
 }
 
@@ -154,14 +154,13 @@ pub(crate) enum LossCause {
 #[derive(Debug)]
 pub(crate) struct WholeState {
     pub(crate) state: ServerState,
-    /// The last log index on the server's disk, if the event has it.
+    /// The last log index on the server's disk, if it was recorded.
     pub(crate) saved: Option<Index>,
     pub(crate) deadline: Option<Duration>,
     /// The number of servers in the initial configuration, or `None` if all servers are members.
     pub(crate) first_members: Option<usize>,
 }
 
-/// A request or a reply.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Message<'a> {
     /// The ID that a request shares with its duplicates and its replies.
@@ -178,7 +177,6 @@ pub(crate) struct Message<'a> {
     pub(crate) body: Body<'a>,
 }
 
-/// The contents of a message.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[rustfmt::skip]
 pub(crate) enum Body<'a> {
@@ -198,22 +196,18 @@ impl<'a> TypedEvent<'a> {
         Self { raw, number: raw.number, at: raw.at, thread: raw.thread, node, what: kinds::decode(raw), reveals: None }
     }
 
-    /// Returns the message that is sent in this event.
     pub(crate) fn sent(&self) -> Option<Message<'a>> {
         if let What::Send(message) = self.what { Some(message) } else { None }
     }
 
-    /// Returns the message that is delivered in this event.
     pub(crate) fn arrived(&self) -> Option<Message<'a>> {
         if let What::Deliver(message) = self.what { Some(message) } else { None }
     }
 
-    /// Returns the message that is sent or delivered in this event.
     pub(crate) fn message(&self) -> Option<Message<'a>> {
         self.sent().or(self.arrived())
     }
 
-    /// Returns the number of the RPC that this event belongs to.
     pub(crate) fn call(&self) -> Option<u64> {
         use What::{Deliver, Diversion, Duplicate, Loss, NoReply, Send};
         match self.what {
@@ -240,7 +234,7 @@ impl<'a> TypedEvent<'a> {
         self.reveals.filter(|(role, _)| *role == RoleName::Candidate).map(|(_, term)| term)
     }
 
-    /// Returns the entry at `index` that a view gains in this event, by appending it or by loading it.
+    /// Returns the entry at `index`, if this event appends it to the server's log or loads it at startup.
     pub(crate) fn appended(&self, index: Index) -> Option<Shown> {
         match &self.what {
             What::Append { from, entries } => entries.get(usize::try_from(index.checked_sub(*from)?).ok()?).copied(),
@@ -249,7 +243,7 @@ impl<'a> TypedEvent<'a> {
         }
     }
 
-    /// Returns the entry that `start` returns in this event.
+    /// Returns the index and term that `Raft::start` returns in this event.
     pub(crate) fn returned_entry(&self) -> Option<EntryId> {
         if let What::Return { entry, .. } = self.what { entry } else { None }
     }
@@ -263,7 +257,7 @@ impl<'a> TypedEvent<'a> {
         }
     }
 
-    /// Returns true if a view shows a change of a server's Raft state in this event.
+    /// Returns true if this event changes a server's term, role, vote, log, snapshot or commit index.
     pub(crate) fn is_change(&self) -> bool {
         use What::{Append, Commit, Role, Snapshot, Term, Truncate, Vote};
         matches!(
@@ -272,7 +266,7 @@ impl<'a> TypedEvent<'a> {
         )
     }
 
-    /// Returns true for an event that exists only so that a failure can be explained. Logs and comparisons omit it.
+    /// Returns true if the event is recorded only to trace failures. Logs and run comparisons omit such events.
     pub(crate) fn is_for_tracing(&self) -> bool {
         use What::{Compact, Flow, Membership, Probe};
         matches!(self.what, Flow(_) | Probe { .. } | Compact { .. } | Membership { .. }) && self.narration().is_none()
@@ -311,7 +305,7 @@ impl<'a> Message<'a> {
         prev.index + 1..prev.index + 1 + terms.len() as Index
     }
 
-    /// The last entry that a leader's request vouches for.
+    /// Returns the last entry that a leader's request covers. For a heartbeat, this is its `prev` entry.
     pub(crate) fn end(&self) -> EntryId {
         match self.body {
             Body::AppendRequest { prev, .. } => {

@@ -12,9 +12,8 @@ use crate::events::{ClusterState, GroupRecord, Trace, TypedEvent, What, node_of}
 const TOGETHER: Duration = Duration::from_micros(200);
 
 /// Adds derived fields to the events of a finished run: the resulting partition (`groups`), the effect of a timer
-/// (`led_to`), what a scenario did to a message (`diverted`), and who answered a client with which log entry
-/// (`answered_by`, `entry`). They depend on later events.
-/// Fields that are already there stay. A `pause` that only begins a crash gets the kind `freeze`.
+/// (`led_to`), what a scenario did to a message (`diverted`), and which server answered a client with which log entry
+/// (`answered_by`, `entry`). Existing fields are kept. A `pause` that is part of a crash gets the kind `freeze`.
 pub fn complete(record: &mut Record, servers: usize) {
     mark_freezes(record);
     let trace = Trace::new(record);
@@ -24,9 +23,9 @@ pub fn complete(record: &mut Record, servers: usize) {
     add_fields(record, fields);
 }
 
-/// Gives the kind `freeze` to each pause that is immediately followed by a crash of the same server. A scenario cannot
-/// crash a server inside a critical section, so it pauses the server there, and another thread crashes it. That is one
-/// fault, not two.
+/// Changes the kind of each `pause` to `freeze` if the same server crashes immediately afterwards. A scenario cannot
+/// crash a server inside a critical section, so it pauses the server there and crashes it from another thread. Reports
+/// should show this as a single fault.
 fn mark_freezes(record: &mut Record) {
     for at in 0..record.events.len() {
         let (pause, later) = (&record.events[at], &record.events[at + 1..]);
@@ -37,11 +36,10 @@ fn mark_freezes(record: &mut Record) {
     }
 }
 
-/// A change of the network. A partition changes many links, each with an event of its own.
+/// A change to the network. One change, such as a partition, may consist of many link events.
 pub(crate) struct LinkChange<'a> {
     /// The last of the link events that make up this change.
     pub(crate) event: &'a TypedEvent<'a>,
-    /// The state of the links before the change.
     pub(crate) before: ClusterState,
     pub(crate) after: ClusterState,
 }

@@ -15,8 +15,9 @@ pub(in crate::events) fn mark(events: &mut [TypedEvent<'_>]) {
     }
 }
 
-/// A candidate that retries keeps its role, so its vote marks the election. A follower may have a vote for itself too, if
-/// it has failed to clear that vote, or if it changes its role only after saving the vote.
+/// Detects elections by a server's vote for itself, because a candidate that retries does not change its role. A
+/// follower's vote for itself counts only once it becomes a candidate in that term: it may have failed to clear an old
+/// vote, or it may save its vote before it changes its role.
 fn mark_own_votes(events: &mut [TypedEvent<'_>]) {
     let mut roles = BTreeMap::new();
     let mut votes_of_followers = BTreeSet::new();

@@ -1,6 +1,6 @@
 //! Derives the links between events that the recorder cannot know, because they depend on later events.
 //!
-//! Two events are linked only by an ID, by a digest, by a recorded cause, or by their order within one thread or channel.
+//! Two events are linked only by an ID, a digest, a recorded cause, or their order within one thread or channel.
 
 pub(super) mod derived_fields;
 pub(super) mod disk_owners;

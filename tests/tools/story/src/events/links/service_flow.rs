@@ -20,8 +20,8 @@ use crate::events::{Action, Body, Event, Key, Message, Trace, TypedEvent};
 /// Returns the inferred fields, each with the number of its event.
 pub(super) fn fields(trace: &Trace<'_>) -> Vec<(u64, Field)> {
     let mut inference = Inference::default();
-    // Counting commands gives wrong indexes if any are missing. A record that has dropped events still shows which handler
-    // appended an entry.
+    // Indexes are inferred by counting commands, so `flow` events are usable only if no event was dropped. The other
+    // events still show which handler appended an entry.
     let is_usable = |event: &Event<'_>| trace.is_complete() || !matches!(event.what, Flow(_));
     for event in trace.events.iter().filter(is_usable) {
         inference.step(trace, event);
@@ -36,7 +36,7 @@ struct Inference<'a> {
     threads: BTreeMap<u32, Thread<'a>>,
     /// The digests of all commands in any log.
     commands: BTreeSet<u64>,
-    /// The service's critical section behind each `spawn` event.
+    /// For each `spawn` event, the last critical section of the service's thread that did the spawning.
     spawning_sections: BTreeMap<u64, Event<'a>>,
 }
 
@@ -44,11 +44,11 @@ struct Inference<'a> {
 struct Server<'a> {
     /// The entries that the server has stored or sent, by their indexes.
     log: BTreeMap<Index, Shown>,
-    /// The unanswered requests whose handlers have encoded a command that is not in the log yet, with its digest.
+    /// The unanswered requests whose handlers have encoded a command that is not in the log yet, each with its digest.
     submitted: Vec<(Event<'a>, u64)>,
-    /// The arrivals of the clients' requests that have neither a reply nor an entry.
+    /// The `deliver` events of the client requests that have neither a reply nor a log entry yet.
     unassigned: BTreeSet<u64>,
-    /// The snapshots that the server may have had, in order. Without a view, any encoding may be one.
+    /// The server's possible snapshots, in order. Without a view, any value that the service encodes may be one.
     snapshots: Vec<KnownSnapshot>,
     /// The index at which the server's snapshot ends, according to its view.
     base: Index,
@@ -59,9 +59,9 @@ struct Server<'a> {
 #[derive(Default)]
 struct Service {
     channel: Option<u64>,
-    /// The messages that it has received, as the number of the event and whether it contains a snapshot.
+    /// The messages that the service has received from Raft, as `(event number, is a snapshot)`.
     received: Vec<(u64, bool)>,
-    /// The indexes of the snapshots that the view has counted as applied, and that the service has yet to receive.
+    /// The indexes of the snapshots that Raft's view counts as applied, but that the service has not received yet.
     offered: VecDeque<Index>,
 }
 
@@ -77,14 +77,14 @@ struct KnownSnapshot {
 struct Thread<'a> {
     /// The arrival of the request that the thread handles.
     request: Option<Event<'a>>,
-    /// Its last critical section outside Raft, or else that of its parent at the spawn.
+    /// The thread's last critical section outside Raft. A new thread inherits this from its parent.
     section: Option<Event<'a>>,
-    /// Its last encoding since that section began.
+    /// The thread's last `encode` event since `section` began.
     encoding: Option<Event<'a>>,
-    /// The messages from Raft that it has received since that section began.
+    /// The messages from Raft that the thread has received since `section` began.
     unhandled: Vec<Event<'a>>,
     undecoded: VecDeque<Event<'a>>,
-    /// The number of the event in which it last decoded a message from Raft.
+    /// The number of the event in which the thread last decoded a message from Raft.
     last_decoding: u64,
 }
 
@@ -124,7 +124,7 @@ impl<'a> Inference<'a> {
                 thread.request = Some(event);
                 server.unassigned.extend(is_from_client(event).then_some(event.number));
                 let Body::SnapshotRequest { last } = message.body else { return None };
-                // A leader passes on what is known about the making of its snapshot.
+                // The follower's copy inherits what is known about where the leader's snapshot was created.
                 let sent =
                     KnownSnapshot { index: Some(last.index), digest: event.digest(), ..KnownSnapshot::default() };
                 let of_leader = self.servers.get(&message.from)?.snapshots.iter();
@@ -170,9 +170,9 @@ impl<'a> Inference<'a> {
             Action::Encode => {
                 thread.encoding = Some(event);
                 server.submitted.extend(thread.request.zip(event.digest()));
-                // The state includes the commands that the service had received when it last held its lock.
+                // This may be a snapshot, which covers the commands received by the time the lock was last held.
                 let as_of = thread.section.filter(|_| !event.is_locked()).unwrap_or(event);
-                // It does not include the rest of a batch that is still to be decoded.
+                // The snapshot does not cover the rest of a batch that has not been decoded yet.
                 let rest = thread.undecoded.front().filter(|next| next.number < thread.last_decoding);
                 let unreached = rest.map_or(u64::MAX, |next| next.number);
                 let last =
@@ -191,7 +191,7 @@ impl<'a> Inference<'a> {
     fn note_receipt(&mut self, event: Event<'a>) -> Option<()> {
         let server = self.servers.get_mut(&event.node?)?;
         let thread = self.threads.get_mut(&event.thread)?;
-        // A service may pass the messages on through a channel of its own.
+        // Only the first channel counts, because a service may forward the messages through a channel of its own.
         let channel = event.channel()?;
         if *server.service.channel.get_or_insert(channel) != channel {
             return None;
@@ -210,7 +210,7 @@ impl<'a> Inference<'a> {
         self.number_commands_from(event)
     }
 
-    /// Matches a decoding with the oldest message that its thread has received and not yet decoded.
+    /// Matches a `decode` event with the oldest message that its thread has received and not yet decoded.
     fn note_decoding(&mut self, event: Event<'a>) -> Option<()> {
         let server = self.servers.get(&event.node?)?;
         let thread = self.threads.get_mut(&event.thread)?;
@@ -225,7 +225,7 @@ impl<'a> Inference<'a> {
         thread.last_decoding = event.number;
         let logged = index.and_then(|index| server.log.get(&index));
         if is_command && logged.is_some_and(|entry| Some(entry.digest) != event.digest()) {
-            // The count of commands is off, and no index is better than a wrong one.
+            // The counted index refers to a different command, so remove it rather than report a wrong one.
             self.fields.remove(&(received.number, Key::INDEX));
         }
 
@@ -249,7 +249,7 @@ impl<'a> Inference<'a> {
         }
     }
 
-    /// Gives each command that a service has received from `first` on the index after that of the previous message.
+    /// Assigns an index to each command that a service received from `first` on: the previous message's index plus one.
     fn number_commands_from(&mut self, first: Event<'_>) -> Option<()> {
         let Server { service: Service { received, .. }, log, .. } = self.servers.get(&first.node?)?;
         let start = received.partition_point(|(event, _)| *event < first.number);
@@ -266,8 +266,8 @@ impl<'a> Inference<'a> {
         Some(())
     }
 
-    /// Connects an entry that a view shows with the client's request that it was appended for. `handled` is the request of
-    /// the appending thread.
+    /// Links an appended entry to the client request that it was appended for. `handled` is the request that the
+    /// appending thread is handling, if any.
     fn note_append(
         &mut self,
         trace: &'a Trace<'a>,
@@ -278,13 +278,13 @@ impl<'a> Inference<'a> {
         let server = self.servers.get(&append.node?)?;
         let digest = append.appended(entry.index)?.digest;
         let encoder = server.submitted.iter().find(|(_, own)| *own == digest).map(|(request, _)| *request);
-        // A background thread that one request has woken may continue with the commands of others.
+        // A background thread may also append other requests' commands, so use its waker only if no other is pending.
         let waker = || waking_request(trace, append).filter(|it| server.unassigned.iter().eq([&it.number]));
         let request = handled.or(encoder).or_else(waker).filter(|request| is_from_client(request))?;
         self.assign_entry(request, entry)
     }
 
-    /// Connects a leader's new entries with the requests whose handlers encoded their commands.
+    /// Links a leader's new entries to the requests whose handlers encoded their commands.
     fn note_sent_entries(&mut self, send: Event<'a>, request: Message<'a>) {
         for (index, entry) in send.sent_entries() {
             let server = self.servers.entry(request.from).or_default();
@@ -301,7 +301,7 @@ impl<'a> Inference<'a> {
         let server = self.servers.get_mut(&request.node?)?;
         server.submitted.retain(|(other, _)| other.number != request.number);
         server.unassigned.remove(&request.number);
-        // A handler that submits its command again has further entries.
+        // If a handler submits its command more than once, keep the first entry.
         self.fields.entry((request.number, Key::ENTRY)).or_insert(entry.index);
         self.fields.entry((request.number, Key::ENTRY_TERM)).or_insert(entry.term);
         Some(())
