@@ -7,20 +7,20 @@ use super::checker::Breach;
 use super::history::{Operation, Outcome};
 use super::written_pieces::{ParsedText, Piece, Writes, returned};
 
-/// A write whose text is in the answer of a get, where it does not fit. All fields are indexes into the history.
+/// A write whose value appears in a get's result, but should not appear there. All fields are indexes into the history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct DisputedWrite {
     /// The put or the append.
     pub write: usize,
-    /// The get whose answer has the write's text.
+    /// The get whose result contains the written value.
     pub seen_by: usize,
-    /// A get whose answer lacks that text, and contradicts the answer of `seen_by`.
+    /// A get whose result lacks the written value, and so contradicts the result of `seen_by`.
     pub missed_by: Option<usize>,
 }
 
-/// Returns the write on which the wrong answer of a get depends. Returns `None` if `breach` names a write already, or if
-/// no single write is known. `breach` must be the result of a check of `history`.
+/// Returns the write on which a get's incorrect result depends. Returns `None` if `breach` already names a write, or if
+/// no single write can be identified. `breach` must come from checking `history`.
 pub fn disputed_write(history: &[Operation], breach: &Breach) -> Option<DisputedWrite> {
     let bad = breach.first_bad;
     let text = returned(&history[bad])?;
@@ -38,11 +38,11 @@ pub fn disputed_write(history: &[Operation], breach: &Breach) -> Option<Disputed
         Some(DisputedWrite { write: writes.writer(*piece)?, seen_by, missed_by: Some(missed_by) })
     };
     let both = [only_in((&theirs, other), (&own, bad)), only_in((&own, bad), (&theirs, other))];
-    // A write that its client knows to be done belongs into an answer, so the other write is the suspect.
+    // A completed write is expected to appear in results, so prefer a write whose outcome is unknown.
     both.into_iter().flatten().min_by_key(|disputed| history[disputed.write].is_over())
 }
 
-/// Returns the indexes of the operations that may have changed or shown the key of the operation `get`.
+/// Returns the indexes of the operations that may have changed or observed the key of the operation `get`.
 pub(super) fn on_the_key_of(history: &[Operation], get: usize) -> Vec<usize> {
     let key = history[get].call.key();
     (0..history.len())
@@ -50,7 +50,7 @@ pub(super) fn on_the_key_of(history: &[Operation], get: usize) -> Vec<usize> {
         .collect()
 }
 
-/// Returns the write with whose text `rest` begins, although it has failed or is for another key than the operation `get`.
+/// Finds a write whose value is a prefix of `rest`, but which failed or used a different key than the operation `get`.
 pub(super) fn stray_write(history: &[Operation], get: usize, rest: &str) -> Option<usize> {
     let fit = |(index, write): (usize, &Operation)| {
         let piece = Piece::of(write).filter(|piece| !piece.text.is_empty() && rest.starts_with(piece.text))?;
@@ -61,8 +61,8 @@ pub(super) fn stray_write(history: &[Operation], get: usize, rest: &str) -> Opti
     history.iter().enumerate().filter_map(fit).max().map(|(.., index)| index)
 }
 
-/// Returns the first write in the answer of `get` that the order `prefix` does not have in that place. If the order has
-/// them all, it returns the last write in the answer.
+/// Returns the first write in the result of `get` that is not at the same position in the order `prefix`. If all of
+/// them match, returns the last write in the result.
 pub(super) fn departing_write(history: &[Operation], prefix: &[usize], get: usize) -> Option<usize> {
     let writes = Writes::of(history, &on_the_key_of(history, get));
     let read = writes.divide(returned(&history[get])?).ok().filter(|read| read.is_only_way)?;

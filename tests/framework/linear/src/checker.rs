@@ -26,14 +26,12 @@ use super::search_tables::{Event, events};
 const SHORT_STEPS_PER_EVENT: u64 = 64;
 const SHORT_STEPS_MIN: u64 = 10_000;
 
-/// The check uses at most one thread for this many operations of the history, because less work is not worth starting a
-/// thread.
+/// The minimum number of operations per thread. Less work than this is not worth starting a thread for.
 const OPERATIONS_PER_THREAD: usize = 2000;
 
 /// The resource limits and options of a linearizability check.
 ///
-/// Without a deadline and on one thread, a history gets exactly the same judgement each time, on
-/// any machine.
+/// Without a deadline and on one thread, a history gets exactly the same judgement each time, on any machine.
 #[derive(Clone, Debug)]
 pub struct Limits {
     /// The time at which the linearizability check gives up, or `None` for never. In a simulated run the clock does not
@@ -191,7 +189,7 @@ impl Checker<'_> {
     fn verdict(&self) -> Verdict {
         let mut open: Vec<usize> = (0..self.parts.len()).collect();
         let mut why = None;
-        // If there is only one part, the short search is the beginning of the long one.
+        // With only one part, a short search first would just repeat the start of the long one.
         let rounds: &[bool] = if open.len() == 1 { &[false] } else { &[true, false] };
         for &is_short in rounds {
             let mut ends = self.round(&open, is_short);
@@ -275,27 +273,27 @@ impl Checker<'_> {
     /// Locates and explains the violation in `events`, which are not linearizable. It looks for the earliest return
     /// with which no valid order exists. The events before position `reached` are known to be linearizable.
     fn breach(&self, events: &[Event], reached: usize) -> Breach {
-        // Nearly always it is a return that reveals something of the state, for a write can be
-        // placed last. But a write must come before its client's next call, which may be made, and
-        // take effect, in the very moment of the write's return.
+        // The first bad return is nearly always that of an operation that observes the state, since a write can be
+        // placed last. Returns of writes cannot be skipped, though: a write must precede its client's next call, which
+        // may begin and take effect at the same time as the write returns.
         let returns: Vec<usize> = (0..events.len()).filter(|&at| events[at].is_return).collect();
         let (mut good, mut bad) = (returns.partition_point(|&at| at < reached), returns.len() - 1);
         let is_contradiction = good == bad;
         let mut prefix = Vec::new();
-        // It is seldom far from the point that the search has reached.
+        // The first bad return is usually close to `reached`, so use exponential search before binary search.
         let mut stride = 1;
         while good < bad {
             let middle = (good + stride - 1).min((good + bad) / 2);
             match self.search(&events[..=returns[middle]], u64::MAX).0 {
                 SearchEnd::Found(order) => (good, prefix, stride) = (middle + 1, order, 2 * stride),
                 SearchEnd::Exhausted => (bad, stride) = (middle, events.len()),
-                _ => break, // This return is bad, though perhaps not the first bad one.
+                _ => break, // A limit was hit. Report `bad`, although an earlier return may be bad too.
             }
         }
         let at = returns[bad];
         match self.search(&events[..at], u64::MAX) {
             (SearchEnd::Found(order), _) => prefix = order,
-            // An operation that contradicts earlier ones by itself need not be the first bad one.
+            // An obvious violation, found without a search, may be preceded by a subtler one.
             (SearchEnd::Exhausted, reached) if is_contradiction => return self.breach(&events[..at], reached),
             _ => {}
         }

@@ -35,8 +35,7 @@ impl Evidence<'_> {
         self.history[index].describe(self.clock)
     }
 
-    /// Returns the end of a sentence about a value that nobody wrote. It names a write that has this value, and that has
-    /// failed or is for another key.
+    /// Returns a clause which says that an unexplained value came from `write`, which failed or used another key.
     pub(super) fn describe_stray(&self, write: usize) -> String {
         let is_same_key = self.operation(write).call.key() == self.operation(self.bad).call.key();
         let flaw = if is_same_key { "was rejected" } else { "is for another key" };
@@ -130,7 +129,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
     let others = || evidence.indexes.iter().copied().filter(|index| *index != bad);
     let writers: Vec<usize> =
         others().filter(|index| written_value(evidence.operation(*index)) == Some(value)).collect();
-    // Before all others: was the value ever written?
+    // First, check whether the value had been written at all.
     let is_initial = value == evidence.object.initial();
 
     if !is_initial {
@@ -157,7 +156,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
         }
     }
 
-    // All writes of this value were over when another write began, and that write was over before the bad operation.
+    // Look for a write that began after all writes of this value had returned, and returned before `bad` began.
     let begun = writers.iter().filter(|writer| !evidence.is_to_come(**writer));
     let written = begun.map(|writer| evidence.operation(*writer).end()).max();
     let is_newer = |moment: u64| written.is_none_or(|written| written < moment);
@@ -171,7 +170,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
         return Some((BreachKind::Stale, Some(write), sentence));
     }
 
-    // Another operation met a newer value: one that was first written after all writes of this value were over.
+    // Look for an earlier operation that saw a newer value: one first written after all writes of this value returned.
     let mut begun: Table<&str, u64> = Table::from_iter([(evidence.object.initial(), 0)]);
     for (value, operation) in
         others().map(|index| evidence.operation(index)).filter_map(|it| Some((written_value(it)?, it)))
@@ -190,7 +189,7 @@ fn register(evidence: &Evidence<'_>) -> Option<Explanation> {
         return Some((BreachKind::Stale, Some(reader), sentence));
     }
 
-    // One write; then reads that saw its value, another value, and its value again.
+    // Finally, look for a value that was written only once, but was read both before and after a different value.
     let [writer] = writers[..] else { return None };
     let sees = |index: &usize| observed_value(evidence.operation(*index)) == Some(value);
     let first = others().filter(sees).map(|index| evidence.operation(index).end()).min().filter(|_| !is_initial)?;

@@ -42,7 +42,7 @@ pub(super) fn explain(evidence: &Evidence<'_>) -> Option<Explanation> {
 
 /// Detects a get's result that contains an appended string more often than clients wrote it.
 fn duplicated(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
-    // As many equal pieces come before it as there are writers of it.
+    // Find the first occurrence of a piece that exceeds the number of times that it was written.
     let is_too_much = |(position, piece): &(usize, &Piece<'_>)| {
         read.places(**piece).get(writes.writers(**piece).len()) == Some(position)
     };
@@ -77,13 +77,13 @@ fn from_the_future(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedTe
 /// Detects a get's result that lacks a write which had completed before the get began, and which no put can have
 /// overwritten.
 fn missing(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
-    // A write that surely came after every possible writer of the beginning is not hidden by it.
+    // A write may have been overwritten by the put that starts the result, unless it definitely came after that put.
     let hiders = read.base().map(|base| writes.writers(base));
     let is_hidden = |write: usize| match hiders {
         Some(hiders) => hiders.iter().any(|base| *base == write || !evidence.precedes(*base, write)),
-        None => may_be_put_after(evidence, write, str::is_empty), // No text shows an empty put.
+        None => may_be_put_after(evidence, write, str::is_empty), // An empty put leaves no trace in the result.
     };
-    // If several clients appended the same text, this append may be one of those in the text.
+    // If several clients appended the same string, any occurrence in the result may be from this append.
     let is_there = |piece: Piece<'_>| {
         if piece.is_put { read.text.starts_with(piece.text) } else { !read.places(piece).is_empty() }
     };
@@ -127,7 +127,7 @@ fn may_be_put_after(evidence: &Evidence<'_>, operation: usize, is_meant: fn(&str
 /// Detects a get's result that contains a text which a put had overwritten before the get began.
 fn overwritten(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     if read.base().is_none() && writes.starts(read.text).count() > 1 {
-        return None; // It can be taken apart in another way.
+        return None; // The result may also begin with a put, so the split is ambiguous.
     }
     let is_put = |index: &usize| Piece::of(&evidence.history[*index]).is_some_and(|piece| piece.is_put);
     let puts: Vec<usize> = evidence
@@ -166,8 +166,8 @@ fn overwritten(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'
 /// Detects a get's result that has the strings of two writes in the wrong order: the later string's write had returned
 /// before the earlier string's write began.
 fn reordered(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
-    // Of the pieces so far, the one whose writer began last: if any piece is wrong before a later
-    // one, that one is.
+    // Among the pieces so far, track the one whose write began last. If any of them is out of order with a later piece,
+    // then this one is too.
     let mut last: Option<(&Piece<'_>, usize)> = None;
     for piece in &read.pieces {
         let Some(writer) = writes.writer(*piece) else { continue };
@@ -207,7 +207,7 @@ fn contradicts_another_read(
             continue;
         };
         let Ok(seen) = writes.divide(text) else { continue };
-        // Two texts may be unrelated, unless they have grown from the same put.
+        // Two results can be compared only if both were built by appending to the same put.
         let start = writes.start_of(read);
         if !writes.puts.is_empty() && (start.is_none() || writes.start_of(&seen) != start) {
             continue;
@@ -252,7 +252,7 @@ fn contradicts_a_longer_read(evidence: &Evidence<'_>, read: &ParsedText<'_>) -> 
     Some((BreachKind::Stale, Some(other), sentence))
 }
 
-/// Detects a get's result that begins with the value of a put, although an earlier get had found a newer put in its place.
+/// Detects a result that begins with a put's value, although an earlier get saw that value replaced by a newer put.
 fn replaced_for_a_read(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &ParsedText<'_>) -> Option<Explanation> {
     let own = writes.start_of(read)?;
     let start_of = |get: &usize| {
@@ -260,7 +260,7 @@ fn replaced_for_a_read(evidence: &Evidence<'_>, writes: &Writes<'_>, read: &Pars
         Some((*get, writes.start_of(&seen)?))
     };
     let reads = Vec::from_iter(evidence.indexes.iter().filter_map(start_of));
-    // The put has taken effect when it returns, or when a get returns its value.
+    // The put has taken effect by the time that it returns, or that a get returns its value.
     let witnesses = reads.iter().filter(|(_, start)| *start == own).map(|(get, _)| *get).chain(own.put());
     let witness = witnesses.min_by_key(|witness| evidence.operation(*witness).end())?;
     let is_between =

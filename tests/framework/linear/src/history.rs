@@ -51,7 +51,7 @@ pub enum Call {
 }
 
 impl Call {
-    /// The key that the call is about. None if there is only one object.
+    /// Returns the key that the call accesses, or `None` if there is only one object.
     pub fn key(&self) -> Option<&Arc<str>> {
         match self {
             Self::Get { key } | Self::Put { key, .. } | Self::Append { key, .. } | Self::At { key, .. } => Some(key),
@@ -108,10 +108,10 @@ impl fmt::Display for Call {
     }
 }
 
-/// What the client knows about the end of its call.
+/// The outcome of a call, as far as its client knows.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Outcome {
-    /// The result of a get or a read. None is nil, which for a key is the same as "".
+    /// The result of a get or a read. `None` is nil, which for a key is the same as "".
     Value(Option<Arc<str>>),
     /// The call succeeded and has taken effect. This is the outcome of calls that return no value, such as a write.
     Done,
@@ -141,8 +141,7 @@ pub struct Operation {
 impl Operation {
     /// Returns true if this operation surely came before `other`, because it returned before `other` was called.
     ///
-    /// If both moments are equal, only calls of the same client have an order, which is not checked
-    /// here.
+    /// If the two times are equal, only calls of the same client are ordered, and this method does not check for that.
     pub fn precedes(&self, other: &Self) -> bool {
         self.end() < other.called_at
     }

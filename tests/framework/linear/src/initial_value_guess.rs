@@ -8,7 +8,6 @@ use std::sync::Arc;
 use super::checker::{Breach, Judgement, Limits, Verdict, check};
 use super::history::{Call, Model, Operation, Outcome};
 
-/// The most candidates for an initial value that are tried.
 const TRIED_MAX: usize = 8;
 
 /// The number of search steps allowed for checking the history again with one guessed initial value. Four times the

@@ -1,5 +1,5 @@
 //! Checks histories for linearizability, that is, whether a service appeared to its clients as a single store that
-//! handles one call at a time.
+//! handles one call at a time. Read `checker.rs` first.
 //!
 //! A history is linearizable if each call can be assigned a point in time between its invocation and its return, such
 //! that executing the calls one by one at those points gives the same results (Herlihy and Wing, 1990). This is the
@@ -39,9 +39,8 @@
 //! The only supported models are registers, mutexes and key-value stores of strings. Operations that read one key and
 //! write another are not supported.
 //!
-//! Sources: M. Herlihy and J. Wing, *Linearizability: a correctness condition for
-//! concurrent objects*, 1990. J. Wing and C. Gong, *Testing and verifying concurrent
-//! objects*, 1993. G. Lowe, *Testing for linearizability*, 2017.
+//! Sources: M. Herlihy and J. Wing, *Linearizability: a correctness condition for concurrent objects*, 1990. J. Wing
+//! and C. Gong, *Testing and verifying concurrent objects*, 1993. G. Lowe, *Testing for linearizability*, 2017.
 //!
 //! Boundary: this crate has no side effects and depends only on std, not on Raft, the simulator or anything else in
 //! `tests`. It reads the clock only to enforce a deadline.

@@ -29,7 +29,6 @@ pub(super) struct Object<'a> {
 }
 
 impl<'a> Object<'a> {
-    /// Returns the value that each register, key or mutex has before the history begins.
     pub(super) fn initial(self) -> &'a str {
         self.initial.unwrap_or(match self.model {
             Model::Register => NIL,
@@ -50,7 +49,6 @@ pub(super) const NIL: &str = "nil";
 const FREE: &str = "free";
 const HELD: &str = "held";
 
-/// The state number that stands for a key whose value is the empty string.
 const EMPTY: State = 0;
 
 /// The one state number for all values of a key that no get can have seen, because they are not a prefix of any get's
@@ -92,7 +90,7 @@ pub(super) fn step(operation: &Operation) -> (Option<&str>, Option<&str>) {
     }
 }
 
-/// Whether a call may have such an outcome: a read returns a value, and no other call does.
+/// Returns true if `call` can have this `outcome`: only reads return a value, and they never end in `Done`.
 pub fn may_end_in(call: &Call, outcome: &Outcome) -> bool {
     !matches!((outcome, call.is_read()), (Outcome::Value(_), false) | (Outcome::Done, true))
 }
@@ -117,7 +115,7 @@ pub(super) struct StateMachine {
     pieces: Vec<Arc<str>>,
     numbers: Table<Arc<str>, u32>,
 
-    // For keys only.
+    // The remaining fields are used only for key/value stores.
     /// The distinct strings that the history's gets returned, sorted. A key's value is represented as a prefix of
     /// these.
     texts: Vec<Arc<str>>,
@@ -135,8 +133,8 @@ impl StateMachine {
                 Outcome::Value(text) => Some(text.clone().unwrap_or_default()),
                 _ => None,
             }));
-            // Each text of a growing key begins the next one. So the order by length is nearly the
-            // final one, and few long texts have to be compared.
+            // When a key grows by appends, each result is a prefix of the next. Sorting by length first gives nearly
+            // the final order, so the second sort compares few long strings.
             texts.sort_by_key(|text| text.len());
             texts.sort();
             texts.dedup();
@@ -156,7 +154,6 @@ impl StateMachine {
         machine
     }
 
-    /// Returns the small number (`State`) that encodes `value` as the content of a register, mutex or key.
     fn state(&mut self, value: &str) -> State {
         if self.model == Model::KeyValue { self.grow(EMPTY, value) } else { self.number(value) }
     }
@@ -226,7 +223,7 @@ impl StateMachine {
     }
 
     /// Returns which gets' results begin with the key's value `state`, as a range in the sorted list of all results. It
-    /// is `None` for a register, and for `NOWHERE`, a value that begins no result.
+    /// is `None` for a register and for `NOWHERE`.
     pub(super) fn range(&self, state: State) -> Option<Range<u32>> {
         let prefix = self.prefixes.get(state as usize).filter(|_| self.model == Model::KeyValue)?;
         Some(prefix.low..prefix.high)

@@ -23,13 +23,13 @@ pub(super) fn first_contradiction(object: Object<'_>, history: &[Operation], eve
     if object.model == Model::KeyValue {
         return None;
     }
-    // Positions are counted from 1: the initial value was written at 0.
+    // Positions are counted from 1, so that the initial value can be treated as written at position 0.
     let mut ends: Table<usize, u32> = Table::default();
     ends.extend((1..).zip(events).filter(|(_, event)| event.is_return).map(|(at, event)| (event.index, at)));
 
-    // For each value, the end of its last write, among the writes that have begun so far.
+    // For each value, the latest return position among its writes that have begun so far.
     let mut written: Table<&str, u32> = Table::from_iter([(object.initial(), 0)]);
-    // Of the effects that have returned, the call of the one that began last.
+    // The latest call position among the writes that have returned so far.
     let mut newest = 0;
     let mut calls: Table<usize, (u32, u32)> = Table::default();
     for (at, event) in (1..).zip(events) {
@@ -45,7 +45,7 @@ pub(super) fn first_contradiction(object: Object<'_>, history: &[Operation], eve
         }
         let (call, before) = calls.remove(&event.index)?;
         if let Some(value) = observed_value(operation) {
-            // An effect that began after the last write of this value had another value.
+            // The value was never written, or a completed write began after its last write had returned.
             if written.get(value).is_none_or(|last| *last < before) {
                 return Some(at as usize - 1);
             }

@@ -32,7 +32,6 @@ use super::visited_states::{Lookup, Memo};
 /// The number of search steps between two checks of the deadline.
 const STEPS_PER_CHECK: u64 = 4096;
 
-/// The limits on the steps, memory and time of one linearizability search.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Budget {
     pub(super) steps: u64,
@@ -103,12 +102,12 @@ struct Search {
     plan: Plan,
     has_texts: bool,
 
-    // The list. Its ends meet in the position after the last event.
+    // The circular linked list of the remaining events. Its sentinel is at the position after the last event.
     next: Vec<u32>,
     previous: Vec<u32>,
 
-    // The placed operations, each with its key's state before; the set of those that must be
-    // placed, and of the optional ones; and the states of all keys.
+    // `placed` lists the placed operations, each with its key's previous state. `must` and `may` are bit sets of the
+    // placed completed and optional operations. `states` holds the current state of each key.
     placed: Vec<(u32, State)>,
     must: Vec<u64>,
     must_count: u32,
@@ -150,8 +149,7 @@ impl Search {
     }
 
     fn run(&mut self) -> SearchEnd {
-        // For each choice on the way here: how many operations were placed before it, and where to find the next one
-        // to try instead.
+        // The backtracking stack. Each choice has the number of operations placed before it, and its next alternative.
         let mut choices: Vec<(usize, Cursor)> = Vec::new();
         let mut cursor = Cursor::Returned(self.end());
         self.place_reads();
@@ -198,7 +196,7 @@ impl Search {
     /// Returns the index of the sentinel node of the circular linked list that holds the calls and returns not yet
     /// ordered. It precedes the first of them and follows the last.
     fn end(&self) -> u32 {
-        // There are as many positions as events, and events are counted in 32 bits.
+        // The cast cannot overflow, because event positions are 32-bit numbers.
         self.plan.owner.len() as u32
     }
 
@@ -227,16 +225,16 @@ impl Search {
                     let limit = self.first_return();
                     while let Some(equal) = self.plan.optional.get(*at as usize) {
                         if self.plan.ops[equal.ops[0] as usize].call > limit {
-                            break; // So are those after it.
+                            break; // The remaining queues begin even later.
                         }
-                        // Of equal operations, only the first that is free has to be tried.
+                        // Identical operations are interchangeable, so try only the first eligible one.
                         let free = equal.rest().iter().copied().find(|op| self.is_free(*op) && !self.is_placed(*op));
                         *at += 1;
                         let Some(op) = free.filter(|op| self.plan.ops[*op as usize].call < limit) else {
                             continue;
                         };
                         let state = self.states[self.plan.ops[op as usize].key as usize];
-                        // If it leads to no text that is read, no later operation needs it.
+                        // Skip an optional operation that changes nothing, or that produces a string which no get sees.
                         if let Some(to) = self.result(op, dangling)
                             && to != state
                             && to != NOWHERE
@@ -311,7 +309,7 @@ impl Search {
                 && twin.returned < this.returned
                 && self.may_follow(twin.after)
         };
-        // If it leads, the client's next operation may not have to follow the twin.
+        // If the client's next call must follow this operation (`leads`), the twin is not interchangeable with it.
         !this.leads && self.calls().any(is_better)
     }
 
@@ -323,7 +321,7 @@ impl Search {
             let Op { key, effect, call, .. } = self.plan.ops[op as usize];
             let state = self.states[key as usize];
             if effect.is_read() && self.is_free(op) && self.plan.machine.apply(state, effect).is_some() {
-                self.place(op, state); // `at` is left in the list, and the next call follows it.
+                self.place(op, state); // `at` stays in the list, and is now followed by the next event.
             } else {
                 at = call;
             }
@@ -349,8 +347,8 @@ impl Search {
     /// values), and records the state if it is new.
     fn visit(&mut self) -> Lookup {
         self.scratch.clear();
-        // All operations before the list's first are placed, so only the words from there on
-        // differ, up to the last that is not zero.
+        // All operations before the first one in the list are placed, so store only its number and the words of `must`
+        // from there up to the last nonzero one.
         let first =
             self.plan.owner.get(self.next[self.end() as usize] as usize).copied().unwrap_or(self.plan.returned_count);
         self.scratch.push(u64::from(first));
@@ -369,8 +367,8 @@ impl Search {
         self.memo.visit(self.hash, &self.scratch, &self.may)
     }
 
-    /// Returns true if its client's own order of calls allows `op` to come next. It does not if that client's previous
-    /// operation returned at the very time of this call, and is not ordered yet.
+    /// Returns false if `op` must wait for its client's previous operation, which returned at exactly the time of this
+    /// call and is not placed yet.
     fn is_free(&self, op: u32) -> bool {
         self.may_follow(self.plan.ops[op as usize].after)
     }
@@ -456,7 +454,7 @@ impl Search {
     /// the search state to match.
     fn enter(&mut self, key: u32, to: State) -> State {
         let from = std::mem::replace(&mut self.states[key as usize], to);
-        // No operation has such a number, and no other key such a state.
+        // The key and the rotation keep this hash term distinct from those of other keys and of operations (`flip`).
         let part = |state: State| mix(u64::from(key) << 32 | u64::from(state)).rotate_left(32);
         self.hash ^= part(from) ^ part(to);
         from
@@ -480,7 +478,7 @@ fn linked(owner: &[u32]) -> (Vec<u32>, Vec<u32>) {
     let (mut next, mut previous) = (vec![0; end + 1], vec![0; end + 1]);
     let mut last = end;
     for position in (0..end).filter(|position| owner[*position] != NONE).chain([end]) {
-        // A history has fewer than 2^32 events: its plan has counted them.
+        // The casts cannot overflow, because event positions are 32-bit numbers.
         next[last] = position as u32;
         previous[position] = last as u32;
         last = position;

@@ -82,27 +82,23 @@ pub(super) struct OpQueue {
 }
 
 impl OpQueue {
-    /// Returns the queue's first operation that the search has not placed in its order yet.
     pub(super) fn first(&self) -> Option<u32> {
         self.rest().first().copied()
     }
 
-    /// Returns the rest of the queue, starting at the first operation that the search has not yet added to its
-    /// candidate order.
+    /// Returns the rest of the queue, starting at the first operation that is not placed yet.
     pub(super) fn rest(&self) -> &[u32] {
         &self.ops[self.next..]
     }
 
-    /// Skips the operations at the front of the queue that the search has already added to its candidate order, as
-    /// `is_placed` tells.
+    /// Moves the cursor past the operations at the front of the queue for which `is_placed` is true.
     pub(super) fn advance(&mut self, is_placed: impl Fn(u32) -> bool) {
         while self.first().is_some_and(&is_placed) {
             self.next += 1;
         }
     }
 
-    /// Moves the front of the queue back to position `rank`, because the search has backtracked and removed the
-    /// operation there from its candidate order.
+    /// Moves the cursor back to position `rank`, because the search has undone the placement of the operation there.
     pub(super) fn retreat(&mut self, rank: u32) {
         self.next = self.next.min(rank as usize);
     }
@@ -144,7 +140,7 @@ impl Plan {
         returns.extend((0..).zip(events).filter(|(_, event)| event.is_return).map(|(at, event)| (event.index, at)));
         let mut keys: Table<Option<&str>, u32> = Table::default();
         let (mut ops, mut open): (Vec<Op>, _) = (Vec::new(), Vec::new());
-        // The last operation of each client that returned, and when.
+        // For each client, the return time and the number of its last completed operation.
         let mut last: Table<u64, (u64, u32)> = Table::default();
         for (call, event) in (0..).zip(events).filter(|(_, event)| !event.is_return) {
             let operation = &history[event.index];
@@ -223,7 +219,7 @@ fn mark_seen_appends(history: &[Operation], ops: &mut [Op], key_count: usize) {
     let mut seen = BTreeSet::new();
     for indexes in &indexes_by_key {
         let writes = Writes::of(history, indexes);
-        // A text that was also put may have come from that put.
+        // Skip a string that a put also wrote, because it may have come from that put.
         let is_only_appended = |piece: &&Piece<'_>| writes.writers(Piece { is_put: true, ..**piece }).is_empty();
         for text in longest_results(history, indexes) {
             let Some(read) = writes.divide(text).ok().filter(|read| read.is_only_way) else { continue };
@@ -234,7 +230,7 @@ fn mark_seen_appends(history: &[Operation], ops: &mut [Op], key_count: usize) {
     ops.iter_mut().for_each(|op| op.is_seen = seen.contains(&op.index));
 }
 
-/// Returns the results of the gets at `indexes`, except for those with which the next get's result begins.
+/// Returns the results of the gets at `indexes`, omitting any result that is a prefix of an adjacent one.
 fn longest_results<'a>(history: &'a [Operation], indexes: &[usize]) -> Vec<&'a str> {
     let mut results: Vec<&str> = Vec::new();
     for index in indexes {

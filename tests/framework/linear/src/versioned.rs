@@ -44,7 +44,7 @@ pub enum Answer {
     NoKey,
     /// A put is rejected, because its key has another version.
     WrongVersion,
-    /// A put has taken effect once or never.
+    /// A put's outcome is unknown: it took effect once or not at all.
     Maybe,
 }
 
@@ -152,7 +152,7 @@ impl Operation {
         self.returned.as_ref().map_or(u64::MAX, |(_, at)| *at)
     }
 
-    /// The version that a put writes if it takes effect, or that a get has found, with the value.
+    /// Returns the version and value that a put would write, or that a get found.
     fn contents(&self) -> Option<(u64, &str)> {
         match (&self.call, self.answer()) {
             (Call::Put { value, version, .. }, _) => Some((version.saturating_add(1), value)),
@@ -187,12 +187,11 @@ pub fn is_missed(history: &[Operation], put: usize) -> bool {
     })
 }
 
-/// The operations on one key.
 struct KeyHistory<'a> {
     history: &'a [Operation],
     /// The indexes of the operations, in the order of their returns.
     indexes: Vec<usize>,
-    /// Each operation that shows a higher version than all that have returned before it, with that version.
+    /// Each operation that proves a higher version than any operation that returned before it, with that version.
     records: Vec<(usize, u64)>,
 }
 
@@ -207,7 +206,7 @@ impl KeyHistory<'_> {
         }
     }
 
-    /// Fills `records`, up to the first operation that finds a version which the key had left before that operation began.
+    /// Fills `records`. Returns a violation if an operation observed a version that was already outdated when it began.
     fn find_records(&mut self) -> Option<Breach> {
         for &index in &self.indexes {
             let operation = &self.history[index];
@@ -241,7 +240,7 @@ impl KeyHistory<'_> {
         None
     }
 
-    /// Checks that each version up to the highest in `records` has a put that has written it.
+    /// Checks that each version, up to the highest in `records`, was written by some put.
     fn check_writers(&self) -> Option<Breach> {
         let mut by_version: BTreeMap<u64, Vec<usize>> = BTreeMap::new();
         for &index in &self.indexes {
@@ -262,8 +261,8 @@ impl KeyHistory<'_> {
         None
     }
 
-    /// Checks one version. `witness` is the first operation to show that the key has reached it, and `about` has the
-    /// gets that found it and the puts that would write it.
+    /// Checks that a put can have written `version`. `witness` is the first operation to prove that the key reached
+    /// this version. `about` lists the gets that found it and the puts that would write it.
     fn check_writer(&self, version: u64, witness: usize, about: &[usize]) -> Option<Breach> {
         let history = self.history;
         let with = |is_meant: fn(&Operation) -> bool| about.iter().copied().filter(move |at| is_meant(&history[*at]));
@@ -274,7 +273,7 @@ impl KeyHistory<'_> {
             return Some(self.breach(second, Some(first), reason));
         }
 
-        // A successful put, or else the first get, says which value the version has.
+        // The version's value is taken from the successful put, or else from the first get.
         let mut gets = with(|get| matches!(get.call, Call::Get { .. }));
         let source = success.or_else(|| gets.next());
         let has_value =

@@ -15,7 +15,6 @@ const NONE: u32 = u32::MAX;
 /// entry in its bucket, and the lengths of its two parts.
 const HEADER: usize = 3;
 
-/// The initial number of hash buckets.
 const BUCKETS_MIN: usize = 64;
 
 /// A hash set of the states that the linearizability search has visited, with a memory limit. Each state is a set of
@@ -79,12 +78,10 @@ impl Memo {
         Lookup::New
     }
 
-    /// Returns the number of visited search states that the memo holds.
     pub(super) fn entries(&self) -> usize {
         self.entries
     }
 
-    /// Returns the size of the memo in bytes.
     pub(super) fn bytes(&self) -> usize {
         self.words.capacity() * size_of::<u64>() + self.buckets.capacity() * size_of::<u32>()
     }
@@ -105,7 +102,7 @@ impl Memo {
             }
             self.words.reserve_exact(capacity - self.words.len());
         }
-        // Full buckets are slow but correct: they stay if memory is short.
+        // Long chains are slower but still correct, so add buckets only if the memory limit allows it.
         let doubled = self.bytes() + self.buckets.len() * size_of::<u32>();
         if self.entries >= self.buckets.len() && doubled <= self.bytes_max {
             self.double_buckets();
@@ -127,7 +124,7 @@ impl Memo {
     }
 
     fn bucket(&self, hash: u64) -> usize {
-        // The count is a power of two.
+        // The number of buckets is a power of two.
         hash as usize & (self.buckets.len() - 1)
     }
 }
@@ -140,7 +137,6 @@ fn lengths(word: u64) -> (usize, usize) {
     ((word >> 32) as usize, (word & u64::from(u32::MAX)) as usize)
 }
 
-/// Returns true if every bit that is set in `one` is also set in `other`.
 fn is_subset(one: &[u64], other: &[u64]) -> bool {
     one.len() <= other.len() && one.iter().zip(other).all(|(one, other)| one & !other == 0)
 }

@@ -13,7 +13,6 @@ pub(super) struct Piece<'a> {
 }
 
 impl<'a> Piece<'a> {
-    /// Returns the piece that an operation writes, if it is a put or an append.
     pub(super) fn of(operation: &'a Operation) -> Option<Self> {
         match operation.call.plain() {
             Call::Put { value, .. } => Some(Self { text: value, is_put: true }),
@@ -52,7 +51,6 @@ pub(super) struct Writes<'a> {
 }
 
 impl<'a> Writes<'a> {
-    /// Collects the writes among the operations at `indexes`.
     pub(super) fn of(history: &'a [Operation], indexes: &[usize]) -> Self {
         let mut writes = Self::default();
         for &index in indexes {
@@ -83,7 +81,7 @@ impl<'a> Writes<'a> {
         }
     }
 
-    /// Returns what a get's result has grown from, or `None` if there are several possibilities.
+    /// Returns the value to which the appends in a get's result were added, or `None` if that is ambiguous.
     pub(super) fn start_of(&self, read: &ParsedText<'_>) -> Option<Start> {
         let first = read.pieces.first().map_or("", |piece| piece.text);
         let is_also = |is_put| !self.writers(Piece { text: first, is_put }).is_empty();
@@ -124,13 +122,13 @@ impl<'a> Writes<'a> {
             return Err(is_reached.iter().rposition(|is_reached| *is_reached).unwrap_or(0));
         }
 
-        // For each place that was reached: the number of ways to divide the rest of the text.
+        // For each reachable offset, count the ways to split the rest of the text.
         let mut ways = vec![0_u8; text.len() + 1];
         ways[text.len()] = 1;
         for at in (0..text.len()).rev().filter(|at| is_reached[*at]) {
             ways[at] = self.ends(text, at).fold(0, |sum, end| sum.saturating_add(ways[end]));
         }
-        // A text that was both put and appended may be either, which makes no difference.
+        // If the first piece was both put and appended, count the two readings as one split.
         let is_other =
             |start: &usize| *start == 0 || self.writers(Piece { text: &text[..*start], is_put: false }).is_empty();
         let all = self.starts(text).filter(is_other).fold(0_u8, |sum, start| sum.saturating_add(ways[start]));
@@ -181,7 +179,7 @@ impl<'a> ParsedText<'a> {
     }
 }
 
-/// Returns the text that an operation returned, if it is a get with an answer.
+/// Returns the string that an operation returned, if it is a completed get.
 pub(super) fn returned(operation: &Operation) -> Option<&str> {
     match (&operation.call, &operation.outcome) {
         (Call::Get { .. }, Outcome::Value(text)) => Some(text.as_deref().unwrap_or_default()),

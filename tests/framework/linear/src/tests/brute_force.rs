@@ -7,7 +7,6 @@ use crate::{Call, Operation, Outcome};
 /// The current value of each object that has been used, by key. A single object has the key `None`.
 type Store = BTreeMap<Option<String>, String>;
 
-/// Returns true if the history is linearizable, by trying every order.
 pub(super) fn is_linearizable(history: &[Operation], initial: &str) -> bool {
     let left: Vec<usize> = (0..history.len()).collect();
     is_explained(history, &left, &Store::new(), initial)
@@ -27,7 +26,7 @@ fn is_explained(history: &[Operation], left: &[usize], store: &Store, initial: &
     })
 }
 
-/// Whether `one` must come before `other`.
+/// Returns true if operation `one` must be ordered before operation `other`.
 pub(super) fn is_before(history: &[Operation], one: usize, other: usize) -> bool {
     let (first, second) = (&history[one], &history[other]);
     first.outcome != Outcome::Unknown

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use crate::{Breach, BreachKind, Call, Clock, Limits, Model, Operation, Outcome, Verdict, check, missing_initial};
 
-/// The number of nanoseconds in a millisecond.
 const MS: u64 = 1_000_000;
 
 /// Builds a history from lines of the form `CLIENT CALL..RETURN OPERATION [-> RESULT]`, with times in ms. A RETURN of
@@ -115,7 +114,7 @@ fn texts_may_be_in_a_keyed_call() {
 #[test]
 fn a_mutex_has_one_holder() {
     passes(&["0 0..1 acquire", "1 2..9 acquire", "0 3..4 release", "1 10..11 release"]);
-    // A client may have the mutex, or may have released it, without an answer.
+    // A release without a reply may have taken effect, and a failed acquire has no effect.
     passes(&["0 0..1 acquire", "0 2..? release", "1 3..4 acquire", "2 5..6 acquire -> no"]);
     passes(&["0 0..1 acquire@a", "1 2..3 acquire@b"]);
     says(
@@ -144,7 +143,6 @@ fn a_mutex_has_one_holder() {
     assert_eq!(breach(&["0 0..9 acquire", "1 0..9 acquire"]).kind, BreachKind::Other);
 }
 
-/// The initial values of objects affect the verdict and the message.
 #[test]
 fn objects_may_have_initial_values() {
     let message = |lines: &[&str], initial: &str| {
@@ -187,7 +185,7 @@ fn a_missing_initial_value_is_found() {
         missing_initial(model, &history, &judgement, &limits).map(|value| value.to_string())
     };
     assert_eq!(found(&["0 0..1 read -> 0", "0 2..3 write 1", "0 4..5 read -> 1"]).as_deref(), Some("0"));
-    // The first wrong operation need not be the one that met the value.
+    // The offending operation need not be the one that observed the initial value.
     assert_eq!(found(&["0 0..? cas 0 1", "1 1..2 read -> 1", "2 0..9 read -> 0"]).as_deref(), Some("0"));
     assert_eq!(found(&["0 0..1 read@7 -> 5", "0 2..3 read@8 -> 5"]).as_deref(), Some("5"));
     assert_eq!(found(&["0 0..1 get k -> a", "0 2..3 append k b", "0 4..5 get k -> ab"]).as_deref(), Some("a"));
@@ -277,7 +275,7 @@ fn stale() {
         "client 2's Get(\"k\") at 0.004s..0.005s returned \"\", which is missing \"a\", although client 1's \
          Get(\"k\") at 0.002s..0.003s had already seen it",
     );
-    // A put that had returned is missing, and so is any that may have replaced it.
+    // The get misses a put that had returned, and returns the value that this put replaced.
     says(
         &["0 0..1 put k a", "1 2..3 put k b", "2 4..5 get k -> a"],
         BreachKind::Stale,
@@ -379,22 +377,22 @@ fn overwritten_by_an_empty_put() {
         "client 1's Get(\"k\") at 0.008s..0.009s returned \"pp\", which contains \"p\" 2 times, but only 1 of them \
          can be newer than client 0's Put(\"k\", \"\") at 0.004s..0.005s",
     );
-    // It does not hide a write that may have come after it.
+    // An empty put does not explain the absence of an append that came after it.
     let lines = ["0 0..1 put k \"\"", "0 2..3 append k p", "0 4..5 append k q", "1 6..7 get k -> p"];
     assert_eq!((breach(&lines).kind, breach(&lines).other), (BreachKind::Stale, Some(2)));
-    // A text that begins with a put does not have the same text that was appended before that put.
+    // If a result begins with a put's value, an earlier append of the same string does not count as part of it.
     let lines =
         ["0 0..1 append k a", "0 2..3 put k a", "1 4..9 append k b", "0 5..6 get k -> ab", "1 10..11 get k -> a"];
     assert_eq!((breach(&lines).kind, breach(&lines).other), (BreachKind::Stale, Some(2)));
     let lines =
         ["0 0..1 append k a", "0 2..3 put k a", "1 4..20 append k b", "0 5..6 get k -> ab", "2 10..11 get k -> a"];
     assert_eq!((breach(&lines).kind, breach(&lines).other), (BreachKind::Stale, Some(3)));
-    // Nor does a put hide or overwrite a write that has not begun, or not returned.
+    // An empty put explains nothing if it began after the get, and proves no overwrite until it has returned.
     let lines = ["0 0..1 append k a", "1 2..3 get k -> \"\"", "0 4..5 put k \"\""];
     assert_eq!((breach(&lines).kind, breach(&lines).other), (BreachKind::Stale, Some(0)));
     let lines = ["0 0..1 append k a", "0 2..3 append k b", "1 4..9 put k \"\"", "2 5..6 get k -> ba"];
     assert_eq!((breach(&lines).kind, breach(&lines).other), (BreachKind::Order, Some(0)));
-    // A piece that was written again is not overwritten.
+    // A string that was appended again after the put does not count as overwritten.
     let lines =
         ["0 0..1 append k p", "0 2..3 put k \"\"", "0 4..5 append k p", "0 6..7 append k q", "0 8..9 append k r"];
     let breach = breach(&[&lines[..], &["1 10..11 get k -> prq"]].concat());
@@ -433,7 +431,7 @@ fn order() {
 
 #[test]
 fn other() {
-    // Two swaps of one value: the loser should have failed.
+    // Two compare-and-sets both replace the value 1, but only one of them can have succeeded.
     says(
         &["0 0..1 write 1", "1 2..9 cas 1 2", "2 2..9 cas 1 3"],
         BreachKind::Other,
@@ -451,11 +449,11 @@ fn equal_writes_are_distinguished() {
     assert_eq!(breach(&lines).first_bad, 3);
     assert_eq!(breach(&[&lines[..], &["2 7..? write 1"]].concat()).first_bad, 3);
     passes(&[&lines[..], &["2 4..? write 1"]].concat());
-    // The second write that returns comes first, because its client continues immediately.
+    // Client 1's write must be ordered first, because that client's compare-and-set follows it immediately.
     passes(&["0 0..2 write 1", "1 0..2 write 1", "1 2..2 cas 1 2", "2 3..4 read -> 1"]);
 }
 
-/// Of several violations the earliest is reported, with a valid order of the operations before it.
+/// If there are several violations, the earliest is reported, with a valid order of the operations before it.
 #[test]
 fn the_first_breach_is_reported_with_its_prefix() {
     let lines = [
@@ -499,7 +497,7 @@ fn moments_may_be_lines() {
     );
 }
 
-/// Returns the disputed write of a history that is not linearizable, the get that has seen it, and the get that has not.
+/// Returns the disputed write of a non-linearizable history, the get that saw it, and the get that missed it.
 fn disputed(lines: &[&str]) -> Option<(usize, usize, Option<usize>)> {
     crate::disputed_write(&history(lines), &breach(lines)).map(|found| (found.write, found.seen_by, found.missed_by))
 }

@@ -25,7 +25,7 @@ fn hard(writes: u64) -> Vec<Operation> {
         outcome: Outcome::Done,
         returned_at: 1000 + client,
     };
-    // Each write is read twice at the end, which is once too often.
+    // The two reads come after all writes, so they cannot return different values.
     let read = |client: u64, value: u64, at| Operation {
         client,
         call: Call::Read,
@@ -98,7 +98,7 @@ fn each_key_gets_a_short_search() {
 #[test]
 fn a_judgement_is_the_same_each_time() {
     let mut history = Vec::new();
-    // Enough for the threads to be started.
+    // Add enough operations for the check to start several threads.
     history.extend((0..8000).map(|number| append(number % 10, "much", "", number, number + 5)));
     for key in ["a", "b", "c", "d"] {
         for client in 0..6 {
@@ -115,7 +115,6 @@ fn a_judgement_is_the_same_each_time() {
     }
 }
 
-/// Checking thousands of appends to one key takes only a few steps per operation.
 #[test]
 fn appends_to_a_long_text_take_few_steps() {
     let (clients, rounds) = (8, 500);
@@ -127,7 +126,7 @@ fn appends_to_a_long_text_take_few_steps() {
             let piece = format!("x {client} {round} y");
             history.push(append(client, "0", &piece, at, at + 900));
         }
-        // They take effect in the opposite order to their calls.
+        // The appends take effect in the reverse order of their calls.
         for client in (0..clients).rev() {
             text += &format!("x {client} {round} y");
         }
@@ -136,11 +135,11 @@ fn appends_to_a_long_text_take_few_steps() {
     let judgement = check(Model::KeyValue, &history, &Limits::default());
     assert_eq!(judgement.verdict, Verdict::Linearizable);
     let operations = (clients + 1) * rounds;
-    // Each order within a round may have to be tried, but no combinations of rounds.
+    // The search may try several orders within a round, but must not try combinations across rounds.
     assert!(judgement.steps < 20 * operations, "{} steps for {operations} operations", judgement.steps);
     assert!(judgement.memo_bytes < 4 << 20, "{} bytes", judgement.memo_bytes);
 
-    // An error at its very end takes few steps too.
+    // Finding a violation at the very end of the history takes few steps too.
     let last = history.last_mut().expect("it has some");
     last.outcome = Outcome::Value(Some(Arc::from(text.replacen("x 3 250 y", "", 1))));
     let judgement =

@@ -210,7 +210,7 @@ fn agrees(model: Model, initial: [&'static str; 2]) {
     if let Err(error) = result {
         panic!("{error}");
     }
-    // Both sorts have occurred often enough.
+    // Check that enough linearizable and non-linearizable histories were generated.
     assert!(broken.get() > cases / 6 && right.get() > cases / 2, "{} broken, {} right", broken.get(), right.get());
 }
 

@@ -46,7 +46,7 @@ fn a_breach_names_its_operations() {
     assert_eq!(check(&denied).expect("it is broken").refused_writers, [1]);
 }
 
-/// Returns true if the operations in `left` have an order that begins with the key at `version` and `value`.
+/// Returns true if the operations in `left` have a valid order, starting from a key with this `version` and `value`.
 fn has_order(left: &[&Operation], version: u64, value: &str) -> bool {
     let is_certain = |operation: &Operation| operation.answer().is_some_and(|answer| *answer != Maybe);
     let precedes = |one: &Operation, other: &Operation| {
