@@ -35,7 +35,7 @@ impl Kind {
     }
 }
 
-/// A call or a return of a client, as the history file has it.
+/// A client's call or return, as it appears in the history file.
 pub(super) struct Event<'a> {
     pub(super) client: u64,
     pub(super) kind: Kind,
@@ -62,7 +62,7 @@ pub(super) struct Operations {
     /// The number of the line that is being read, counted from 1.
     pub(super) line: u64,
     /// True as long as the events' values may be read as `[key value]` pairs, as in a history of several keys. The
-    /// first value that is no pair sets it to false, and the file must then be read again from its start.
+    /// first value that is not a pair sets it to false, and the file must then be read again from its start.
     pub(super) may_pair: bool,
     /// How the events name their keys. It is `None` until the first call is read.
     keys: Option<Keys>,
@@ -146,7 +146,7 @@ impl Operations {
             Call::Get { .. } | Call::Read if *value == Value::Nil => Outcome::Value(None),
             Call::Get { .. } => Outcome::Value(Some(text(value)?)),
             Call::Read => Outcome::Value(Some(value.to_string().into())),
-            // The return need not repeat the value, and that of a mutex may have more.
+            // A return need not repeat the call's value, and any value in a mutex's return is ignored.
             Call::Acquire | Call::Release => Outcome::Done,
             _ if *value == Value::Nil => Outcome::Done,
             _ if self::call(&event.function, call.key().cloned(), value).as_ref() == Ok(call) => Outcome::Done,
@@ -189,7 +189,6 @@ impl Operations {
         Ok((key.map(|key| key_name(&event.function, key)), value))
     }
 
-    /// Returns the finished history, with its operations in the order of their calls.
     pub(super) fn finish(mut self) -> History {
         let by_pairs = self.keys == Some(Keys::Pairs);
         if !self.lines.is_sorted_by(|one, next| one < next) {

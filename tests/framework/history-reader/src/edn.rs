@@ -18,7 +18,6 @@ const DEPTH_MAX: u32 = 200;
 /// The no-break space (U+00A0), which neither this reader nor Clojure treats as whitespace.
 const NO_BREAK_SPACE: char = '\u{a0}';
 
-/// The syntax of an input text: EDN or JSON.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Notation {
     Edn,
@@ -51,7 +50,6 @@ impl<'a> Reader<'a> {
         self.line
     }
 
-    /// Returns the text that is not read yet.
     pub(super) fn rest(&self) -> &'a str {
         &self.text[self.at..]
     }
@@ -114,7 +112,7 @@ impl<'a> Reader<'a> {
             '{' => self.map(),
             '#' => self.dispatch(),
             '\\' => self.character(),
-            // Quotes may have been replaced as well, which would change the text in them.
+            // Reject this instead of skipping it, because spaces inside strings may have been replaced too.
             NO_BREAK_SPACE => {
                 Err("expected a space, found a no-break space (common in text copied from web pages); replace all \
                  no-break spaces with ordinary spaces"
@@ -163,7 +161,7 @@ impl<'a> Reader<'a> {
         let rest = self.rest();
         match rest[1..].chars().next() {
             Some('{') => return self.items(2, '}').map(Value::Set),
-            // Infinity, and what is no number; and vars.
+            // `##Inf`, `##NaN`, and vars such as `#'name`.
             Some('#' | '\'') => return Ok(Value::Atom(self.token().into())),
             Some('"') => return Ok(self.pass_atom(2 + closing_quote(&rest[1..])?)),
             Some('<') => {
@@ -222,7 +220,7 @@ impl<'a> Reader<'a> {
     fn character(&mut self) -> Result<Value<'a>, String> {
         self.at += 1;
         let first = self.rest().chars().next().ok_or("expected a character after the \\, found the end of the file")?;
-        self.at += first.len_utf8(); // It may be a bracket.
+        self.at += first.len_utf8(); // Consume it separately, because it may be a delimiter.
         let start = self.at - first.len_utf8();
         self.token();
         let name = &self.text[start..self.at];
@@ -237,7 +235,7 @@ impl<'a> Reader<'a> {
             _ => {
                 let code = name.strip_prefix('u').and_then(|digits| u32::from_str_radix(digits, 16).ok());
                 let code = code.or_else(|| u32::from_str_radix(name.strip_prefix('o')?, 8).ok());
-                // Half of a surrogate pair is no character, but still a single value.
+                // A lone surrogate is not a valid `char`, so keep its spelling as the value.
                 match code.map(char::from_u32) {
                     Some(Some(char)) => char,
                     Some(None) => return Ok(Value::Atom(Cow::Owned(format!("\\{name}")))),

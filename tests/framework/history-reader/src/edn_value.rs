@@ -8,7 +8,6 @@
 use std::borrow::Cow;
 use std::fmt::{self, Write as _};
 
-/// A value of EDN or of JSON.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) enum Value<'a> {
     Nil,
@@ -34,19 +33,16 @@ impl<'a> Value<'a> {
         }
     }
 
-    /// Returns both elements if the value is a vector or list of exactly two.
     pub(super) fn pair(&self) -> Option<(&Self, &Self)> {
         let Self::List(items) = self else { return None };
         if let [first, second] = &items[..] { Some((first, second)) } else { None }
     }
 
-    /// Returns the value under the key `name`, if this value is a map that has that key.
     pub(super) fn get(&self, name: &str) -> Option<&Self> {
         let Self::Map(entries) = self else { return None };
         entries.iter().find(|(key, _)| key.word() == Some(name)).map(|(_, value)| value)
     }
 
-    /// Strips all EDN tags from the value.
     pub(super) fn untagged(self) -> Self {
         let mut value = self;
         while let Self::Tagged(_, inside) = value {
@@ -97,14 +93,14 @@ fn write_text(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     f.write_char('"')
 }
 
-/// Returns the canonical spelling of an EDN number, or `None` if `word` is no number.
+/// Returns the canonical spelling of an EDN number, or `None` if `word` is not a number.
 pub(super) fn number(word: &str) -> Option<Cow<'_, str>> {
     let digits = word.strip_prefix(['-', '+']).unwrap_or(word);
     if !digits.starts_with(|char: char| char.is_ascii_digit()) {
         return None;
     }
     if is_integer(digits) && !word.starts_with('+') && word != "-0" {
-        return Some(Cow::Borrowed(word)); // Nearly all are.
+        return Some(Cow::Borrowed(word)); // The common case: already canonical.
     }
     let sign = if word.starts_with('-') { "-" } else { "" };
     let signed = |digits: String| Cow::Owned(if digits == "0" { digits } else { format!("{sign}{digits}") });
@@ -129,7 +125,7 @@ pub(super) fn number(word: &str) -> Option<Cow<'_, str>> {
     let is_float = digits.contains(['.', 'e', 'E'])
         && digits.bytes().all(|byte| byte.is_ascii_digit() || b".eE+-".contains(&byte));
     let float = word.parse::<f64>().ok().filter(|float| is_float && float.is_finite())?;
-    Some(Cow::Owned(format!("{:?}", float + 0.0))) // Minus nought is nought.
+    Some(Cow::Owned(format!("{:?}", float + 0.0))) // Adding 0.0 turns -0.0 into 0.0.
 }
 
 /// Returns true if the text consists of decimal digits, without a redundant leading zero.

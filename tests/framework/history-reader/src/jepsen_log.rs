@@ -15,7 +15,7 @@ use super::edn::{Notation, Reader};
 use super::edn_value::Value;
 use super::{client, unknown_kind};
 
-/// A log line that has an operation, split into its parts.
+/// A log line that contains an operation, split into its parts.
 pub(super) struct Line<'a> {
     /// The logger's text before the operation.
     before: &'a str,
@@ -56,7 +56,7 @@ impl<'a> Line<'a> {
             Some(Value::Keyword(function)) => function,
             _ => return Err(format!("expected a function such as :read after {}", self.kind)),
         };
-        // An operation that failed, or may have failed, has an error here, or its original argument.
+        // Ignore the value of a `:fail` or `:info` event, which is an error or the original argument.
         let value = match kind {
             Kind::Fail | Kind::Info => Value::Nil,
             Kind::Invoke | Kind::Ok => {
@@ -72,7 +72,7 @@ impl<'a> Line<'a> {
     }
 }
 
-/// Finds the operation on a line. None if the line is about something else.
+/// Finds the operation on a line, or returns `None` if the line does not contain one.
 pub(super) fn operation(line: &str) -> Option<Line<'_>> {
     let mut before: Option<(usize, &str)> = None;
     for word in line.split_whitespace() {
@@ -103,7 +103,7 @@ fn is_of_jepsen(before: &str) -> bool {
     logger.ends_with("jepsen.util") || logger.ends_with("jepsen.print")
 }
 
-/// Converts a Jepsen log in JSON format to plain log lines. Returns `None` if the text is no such log.
+/// Converts a Jepsen log in JSON format to plain log lines. Returns `None` if the text is in another format.
 pub(super) fn from_json(text: &str) -> Option<String> {
     let first = text.lines().next()?;
     if !first.starts_with('{') || !first.contains("\"logger_name\"") {

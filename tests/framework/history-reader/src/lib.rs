@@ -1,4 +1,5 @@
-//! Parses histories of client operations, in Jepsen's formats and Raftlab's own, for the checker in `linear`.
+//! Parses histories of client operations for the checker in `linear`. Start with [`read`] in this file, which detects
+//! the format. The supported formats are:
 //!
 //! - EDN: maps with the keys `:process`, `:type`, `:f` and `:value`, either in sequence or in a single vector. Jepsen
 //!   and Maelstrom use this format for `history.edn`, and Knossos and Porcupine use it for their data files.
@@ -36,7 +37,7 @@ use linear::{Clock, Model, Operation, abbreviated, quoted};
 pub struct Malformed {
     /// The line of the error, counted from 1. It is 0 if the error is about the whole file.
     pub line: u64,
-    /// The text that says what is wrong and what was expected.
+    /// A description of what is wrong and what was expected.
     pub message: String,
 }
 
@@ -103,7 +104,7 @@ pub fn initial(model: Model, word: &str) -> Result<Arc<str>, String> {
     let mut reader = Reader::new(word, Notation::Edn);
     let value = reader.value()?.filter(|_| reader.peek().is_none());
     let value = match value {
-        // A shell removes quotes.
+        // The shell has removed any quotes, so treat several words or a bare symbol as a string.
         None => Value::Text(word.into()),
         Some(Value::Atom(symbol)) if symbol.starts_with(char::is_alphabetic) && !is_boolean(&symbol) => {
             Value::Text(symbol)
@@ -235,7 +236,7 @@ fn expected(what: &str, found: &dyn fmt::Display) -> String {
 
 /// Reads the events of a line-based history, such as a Jepsen log or `history.txt`.
 fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
-    // Whether a logger has written text before the operations; and the first other line.
+    // `is_log` is whether operations have a logger's prefix, once known. `other` is the first non-operation line.
     let (mut is_log, mut other) = (None, None);
     let mut has_error = false;
     let mut logged = HashSet::new();
@@ -244,7 +245,7 @@ fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
         let found = jepsen_log::operation(line);
         let operation = found.as_ref().filter(|found| is_log.is_none_or(|is_log| is_log == found.is_logged()));
         let Some(operation) = operation else {
-            // A test may print its operations again at the end, without a logger.
+            // A test may print its operations again at the end, without the logger's prefix. Skip those repetitions.
             if found.is_some_and(|found| !logged.contains(&found.words())) {
                 return Err(format!(
                     "expected an operation in the same format as the other lines, found {}",
@@ -258,7 +259,7 @@ fn lines(text: &str, operations: &mut Operations) -> Result<(), String> {
             if is_map(line) {
                 return Err(format!("expected PROCESS :TYPE :F VALUE, as on the other lines, found {}", quoted(line)));
             }
-            // An error may have several lines. A log has lines of other writers too.
+            // Other lines are allowed only in a log, or as the continuation of a multi-line error message.
             if is_log == Some(false) && !(has_error && may_be_continuation(line)) {
                 return Err(unexpected(line));
             }
@@ -291,8 +292,8 @@ fn is_map(line: &str) -> bool {
     line.starts_with(['{', '[']) && matches!(reader.value().map(|form| form.map(event)), Ok(Some(Ok(_))))
 }
 
-/// Returns true if a line may be the continuation of an operation's multi-line error message, and so may be skipped. A
-/// line that resembles an operation may not.
+/// Returns true if a line can be skipped as the continuation of a multi-line error message. Returns false for a line
+/// that resembles an operation.
 fn may_be_continuation(line: &str) -> bool {
     let mut words = line.split_whitespace();
     let process = words.next().filter(|word| word.parse::<i64>().is_ok());

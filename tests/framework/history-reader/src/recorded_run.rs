@@ -17,10 +17,10 @@ use super::{History, Malformed, abbreviated};
 use linear::may_end_in;
 use linear::{Call, Clock, Operation, Outcome};
 
-/// The newest format version of saved runs (`--ndjson`) that this reader supports.
+/// The newest format version of recorded runs (`--ndjson`) that this reader supports.
 const VERSION: u64 = 2;
 
-/// Parses a run that `cargo lab replay --ndjson` has saved. Returns `None` if the text is in another format.
+/// Parses the output of `cargo lab replay --ndjson`. Returns `None` if the text is in another format.
 pub(super) fn read(text: &str) -> Option<Result<History, Malformed>> {
     let first = text.lines().next().filter(|first| first.starts_with('{') && first.contains("\"fingerprint\""))?;
     let mut run = Run::default();
@@ -32,7 +32,6 @@ pub(super) fn read(text: &str) -> Option<Result<History, Malformed>> {
     Some(events.map(|()| History { operations: run.history, clock: Clock::Seconds, by_pairs: false }))
 }
 
-/// The state of the parser while it collects the client operations of a recorded run.
 #[derive(Default)]
 struct Run {
     /// The number of the run's last event, from the header.
@@ -84,7 +83,7 @@ impl Run {
     }
 
     fn event(&mut self, line: &str) -> Result<(), String> {
-        // Few events are about clients, and a record has many.
+        // Most events are not about clients, so skip them without parsing their JSON.
         if !["\"kind\":\"invoke\"", "\"kind\":\"result\""].iter().any(|kind| line.contains(kind)) {
             return if line.starts_with("{\"version\":") {
                 Err("another record begins here; put each record in its own file".to_owned())
@@ -148,7 +147,7 @@ fn outcome(fields: &Value<'_>) -> Result<Outcome, String> {
     }
 }
 
-/// Parses the outcome in the record of an older release.
+/// Parses an outcome from its `Debug` text, which is all that the records of older releases store.
 fn printed_outcome(words: &str) -> Result<Outcome, String> {
     Ok(match words {
         "Done" => Outcome::Done,
@@ -156,12 +155,11 @@ fn printed_outcome(words: &str) -> Result<Outcome, String> {
         "Value(None)" => Outcome::Value(None),
         _ => match words.strip_prefix("Value(Some(") {
             Some(rest) => Outcome::Value(Some(literal(rest)?.0.into())),
-            None => Outcome::Unknown, // An error: it may have taken effect or not.
+            None => Outcome::Unknown, // A call that returned an error may or may not have taken effect.
         },
     })
 }
 
-/// Parses one line of a saved run as a JSON object.
 fn object(line: &str) -> Result<Value<'_>, String> {
     let object = Reader::new(line, Notation::Json).value()?.filter(|value| matches!(value, Value::Map(_)));
     object.ok_or_else(|| "expected a JSON object describing an event".to_owned())

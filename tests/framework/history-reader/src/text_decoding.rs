@@ -1,4 +1,4 @@
-//! Decodes a history file, and recognizes the binary files that users pass in its place.
+//! Decodes a history file to text, and recognizes binary files that users may pass by mistake.
 
 #[path = "../../../../labsim/src/base/text.rs"]
 #[allow(dead_code, unreachable_pub, reason = "the file is a public module of labsim")]

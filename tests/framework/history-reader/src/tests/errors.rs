@@ -42,7 +42,7 @@ fn a_wrong_line_is_named_with_what_was_expected() {
         (&["[", get, "]\n[]"], "line 2: expected the end of the file, found \"[]\""),
         (&[get, "\n7"], "line 2: expected a map with :process, :type, :f and :value, found 7"),
         (&["{:valid? true}"], "line 1: expected a :process in the map"),
-        // Texts.
+        // Strings and characters.
         (&[r#"{:process 1, :value "a}"#], "line 1: expected a closing \", found the end of the file"),
         (&[r#"{:process 1, :value "\q"}"#], "found \\q"),
         (&[r#"{:process 1, :value "\u00g0"}"#], "line 1: expected four hex digits after \\u"),
@@ -59,7 +59,7 @@ fn a_wrong_line_is_named_with_what_was_expected() {
         ),
         (&["0 :invoke :write\u{a0}1"], "line 1: expected a space, found a no-break space (common in text copied from"),
         (&["{:process 1, :value “a b”}"], "line 1: expected \", found “; replace all typographic quotes"),
-        // Errors that several lines cause together.
+        // Errors that involve more than one event.
         (&[get, "\n", get], "line 2: process 1 starts a new call, but its Get(\"0\") on line 1 has not returned"),
         (
             &["\n", r#"{:process 1, :type :ok, :f :get, :key "0", :value "a"}"#],
@@ -92,7 +92,6 @@ fn a_wrong_line_is_named_with_what_was_expected() {
     assert_eq!(rejected(" \n\n"), "is empty: expected a history");
 }
 
-/// A value that is nested too deeply is rejected with an error before the parser overflows its stack.
 #[test]
 fn a_value_that_is_nested_too_deeply_is_rejected() {
     for (open, close) in [("[", "]"), ("{:a ", "}"), ("#a ", ""), ("#_ ", ""), ("^", "")] {

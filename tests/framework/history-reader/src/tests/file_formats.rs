@@ -87,7 +87,7 @@ fn each_logger_is_understood() {
     }
 }
 
-/// The reader ignores log lines that are no operations, and a final summary that repeats operations.
+/// The reader ignores log lines that are not operations, and a final summary that repeats operations.
 #[test]
 fn other_lines_of_a_log_are_ignored() {
     let text = "INFO  jepsen.core - Worker 0 starting\n\
@@ -101,7 +101,7 @@ fn other_lines_of_a_log_are_ignored() {
                 0\t:ok\t:write\t1\n";
     assert_eq!(describe(text), "0: Write(1) Done");
     assert_eq!(describe("INFO  jepsen.core - Worker 0 starting\n"), "");
-    // An error may have several lines, even in a file that is no log.
+    // An error message may span several lines, even in a file that is not a log.
     let text = "0\t:invoke\t:write\t1\n0\t:info\t:write\t1\tindeterminate: reset\nby peer\n1\t:invoke\t:read\tnil\n";
     assert_eq!(describe(text), "0: Write(1) Unknown, 1: Read() Unknown");
 }
@@ -216,7 +216,7 @@ fn keys_are_fields_or_halves_of_pairs() {
 }
 
 /// A value such as `[0 3]` is not always a key and its value. It is read as a plain value if another value in the file
-/// is no pair, or if it is the old and new value of a compare-and-set.
+/// is not a pair, or if it is the old and new value of a compare-and-set.
 #[test]
 fn pairs_may_be_values() {
     for (text, expected) in [

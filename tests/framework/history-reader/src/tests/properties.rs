@@ -211,8 +211,8 @@ fn a_damaged_file_causes_no_panic() {
     assert!(FILES.iter().all(|file| read(file, true).is_ok()));
 }
 
-/// Files of recorded events from older releases can be read. One is rejected if it lacks the run's early events, or has
-/// only a shortened form of a long value.
+/// Records from older releases can be read. Such a record is rejected if it lacks the run's early events, or has only a
+/// shortened form of a long value.
 #[test]
 fn older_records_are_read_as_far_as_they_go() {
     let record = |dropped: u32, what: &str| {
@@ -280,7 +280,7 @@ fn no_operation_is_skipped() {
     assert!(read(&other, false).expect_err("two forms").to_string().starts_with("line 1: expected PROCESS :TYPE"));
 }
 
-/// A saved run whose file is cut off is rejected, because checking a part of a run proves little about the whole.
+/// A truncated record is rejected, because checking a part of a run proves little about the whole.
 #[test]
 fn a_record_that_is_cut_off_is_rejected() {
     let header = r#"{"version":1,"fingerprint":"d5","rerun":"cargo lab replay a --seed 5","dropped":0,"events":4}"#;
@@ -301,7 +301,7 @@ fn a_record_that_is_cut_off_is_rejected() {
     assert!(read(&twice, true).expect_err("they are two").to_string().starts_with("line 6: another record begins"));
 }
 
-/// A saved run is rejected if a result does not fit its call, as may happen in a file that was edited by hand.
+/// A record is rejected if a result does not fit its call, as may happen in a file that was edited by hand.
 #[test]
 fn a_result_that_does_not_fit_its_call_is_rejected() {
     for (call, outcome, at, message) in [
@@ -318,7 +318,7 @@ fn a_result_that_does_not_fit_its_call_is_rejected() {
     }
 }
 
-/// The text for people may change, so it does not count where a result has its typed fields.
+/// The human-readable `outcome` text may change, so it is ignored if a result has the fields `ending` and `returned`.
 #[test]
 fn the_typed_fields_of_a_result_decide_its_outcome() {
     let outcome = |call: &str, fields: &str| {
