@@ -56,7 +56,7 @@ const SHOWN: [&str; 43] = [
     "vote",
     "warning",
 ];
-/// The framework's other kinds of events. A kind that is in neither list is a lab's own.
+/// The framework's kinds of events that the page omits. A kind that is in neither list belongs to a lab.
 const OMITTED: [&str; 15] = [
     "compact",
     "decision",
@@ -74,9 +74,10 @@ const OMITTED: [&str; 15] = [
     "timer",
     "write",
 ];
-/// The most events that the HTML page shows in full, which is as many as a browser loads in a second. In a longer run
-/// these are the last ones. Of the earlier ones, the page keeps only the kinds in `ALWAYS_SHOWN`, a lab's own events,
-/// and those that the failure report cites. A run with named groups has the same room again for the events outside them.
+/// The maximum number of events that the page shows in full, which is as many as a browser loads in a second. A longer
+/// run shows its last events in full. Before those, the page keeps only the kinds in `ALWAYS_SHOWN`, a lab's own
+/// events, and the events that the story cites. A run with named groups also keeps up to this many events outside the
+/// groups.
 const EVENTS_MAX: usize = 30_000;
 const ALWAYS_SHOWN: [&str; 14] = [
     "boot", "clock", "crash", "cut", "heal", "link", "members", "pause", "restart", "resume", "role", "term", "vote",
@@ -104,7 +105,7 @@ const LEFT_OUT: [&str; 18] = [
     "ending",
     "returned",
 ];
-/// The names that have a meaning on the page, each with the name that such a field of a lab's own event gets instead.
+/// The field names that the page reserves, each with the name to use instead if a lab's own event has such a field.
 const RENAMED: [(&str, &str); 9] = [
     ("at", "own_at"),
     ("causes", "own_causes"),
@@ -122,7 +123,7 @@ fn is_of_lab(event: &Event) -> bool {
     event.field("narration").is_some() || !(SHOWN.contains(&event.kind) || OMITTED.contains(&event.kind))
 }
 
-/// Returns true if the page has this event even when no story cites it.
+/// Returns true if the page includes this kind of event even when the story does not cite it.
 fn is_shown(event: &Event) -> bool {
     SHOWN.contains(&event.kind) || is_of_lab(event)
 }
@@ -193,11 +194,10 @@ impl<'a> Strings<'a> {
     }
 }
 
-/// Converts a recorded run and its header to the compact form that the page embeds.
 pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Result<Packed<'a>> {
     let mut header = serde_json::to_value(header)?;
     if let Some(header) = header.as_object_mut() {
-        header.remove("threads"); // Each event has the name of its own.
+        header.remove("threads"); // The `thread` column holds each event's thread name instead.
     }
     let mut strings = Strings::default();
     let mut columns = Columns::default();
@@ -209,7 +209,7 @@ pub(crate) fn pack<'a>(header: &impl Serialize, record: &'a Record) -> io::Resul
     let mut shown: Vec<&Event> = record.events.iter().filter(is_wanted).collect();
     if let Some(first) = first_whole(&shown, EVENTS_MAX) {
         header["whole_from_us"] = (first.at.as_micros() as u64).into();
-        // The states of all servers come one after the other.
+        // The `state` events of all servers are consecutive, and the state is complete only after the last of them.
         let states = shown.iter().skip_while(|event| event.number < first.number);
         let last = states.take_while(|event| event.kind == "state").last().unwrap_or(&first);
         header["whole_from"] = last.number.into();
@@ -254,8 +254,8 @@ fn first_whole<'a>(shown: &[&'a Event], events_max: usize) -> Option<&'a Event> 
     Some(shown[first])
 }
 
-/// Returns the numbers of the events that the page draws while all named groups are closed: the calls of clients, and
-/// the messages that enter or leave a group. The list is empty for a run without named groups.
+/// Returns the numbers of the events that the page draws while all named groups are collapsed: client calls, and the
+/// messages that enter or leave a group. The list is empty for a run without named groups.
 fn outside_groups(record: &Record, header: &serde_json::Value, shown: &[&Event]) -> Vec<u64> {
     if !header["groups"].as_array().is_some_and(|groups| groups.iter().any(|group| group["name"].is_string())) {
         return Vec::new();
@@ -274,7 +274,7 @@ fn outside_groups(record: &Record, header: &serde_json::Value, shown: &[&Event])
 
 /// Returns the earlier events that the page shows as the causes of `event`. A cause of a kind that the page omits is
 /// replaced by the nearest shown event in its own chain of causes. That chain ends at a timer, because what a thread
-/// did before it slept is no cause.
+/// did before it slept does not count as a cause.
 fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a Event> {
     let shown = |cause: &u64| {
         let mut cause = record.event(*cause)?;
@@ -291,7 +291,7 @@ fn causes<'a>(record: &'a Record, event: &'a Event) -> impl Iterator<Item = &'a 
 fn table<'a>(record: &'a Record, events: &[&'a Event], strings: &mut Strings<'a>) -> BTreeMap<&'a str, Column<'a>> {
     let mut table: BTreeMap<&str, Vec<Option<&Value>>> = BTreeMap::new();
     for (row, event) in events.iter().enumerate() {
-        // A message arrives as it was sent: only what differs is written.
+        // For a `deliver` event, store only the fields that differ from those of its `send` event.
         let sent = causes(record, event).next().filter(|cause| event.kind == "deliver" && cause.kind == "send");
         for (name, value) in &event.fields {
             let is_known = sent.is_some_and(|sent| sent.field(name) == Some(value));

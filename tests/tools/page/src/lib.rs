@@ -1,5 +1,6 @@
 //! Renders a recorded run as a single HTML page that shows what went wrong, every message, and each server's state over
-//! time. The page offers two views of the run: a diagram, and a player that animates the messages.
+//! time. The page offers two views of the run: a diagram, and a player that animates the messages. Read the function
+//! `write` in this file first, and then `scripts/main.js`.
 //!
 //! The page is self-contained and works offline. It consists of `page.html` with its styles, the scripts, and the run's
 //! data. The page is not tied to any lab, but a lab can supply a script that adds a chart and descriptions, as
@@ -83,7 +84,7 @@ const SCRIPTS: [&str; 32] = [
 ///
 /// If writing to `to` fails.
 pub fn write(header: &impl Serialize, record: &Record, lab_scripts: &[&str], to: &mut dyn Write) -> io::Result<()> {
-    // Within a script, only `<` could begin markup; in JSON it occurs in texts alone.
+    // Escape `<`, the only character that can begin markup inside a script. In JSON, it occurs only within strings.
     let run = serde_json::to_string(&pack(header, record)?)?.replace('<', "\\u003c");
     let script = format!("\"use strict\";\n{}", SCRIPTS.concat());
     let labs: String = lab_scripts.iter().map(|script| script_element(script)).collect();
@@ -97,13 +98,12 @@ pub fn write(header: &impl Serialize, record: &Record, lab_scripts: &[&str], to:
     to.write_all(rest.as_bytes())
 }
 
-/// Returns the HTML element for a lab's script. With an element and a block of its own, neither the script's names nor
-/// its syntax errors affect another lab.
+/// Wraps a lab's script in its own element and block, so that its names and syntax errors cannot affect other labs.
 fn script_element(script: &str) -> String {
     let mut element = "<script>\"use strict\";{\n".to_owned();
     for (at, character) in script.char_indices() {
         let is_next = |text: &str| script.get(at..at + text.len()).is_some_and(|next| next.eq_ignore_ascii_case(text));
-        // `</script` would end the element, and `<!--` can hide its end. In a string, the escape has the same value.
+        // `</script` would end the element, and `<!--` can hide its end tag. Within a string, `\x3c` still means `<`.
         if is_next("</script") || is_next("<!--") {
             element.push_str("\\x3c");
         } else {
