@@ -317,8 +317,8 @@ impl From<Run> for RunResult {
     }
 }
 
-/// Converts a flat `RunResult` to a `Run`, which also has the failure as a `Finding`. That is rebuilt from the result's
-/// violation, and so has only a rule, a kind, a message and a source location.
+/// Converts a flat `RunResult` to a `Run`. The `Finding` is rebuilt from the result's violation, so it has only a rule,
+/// a kind, a message and a source location.
 impl From<RunResult> for Run {
     fn from(result: RunResult) -> Self {
         let mut finding = result.broken.as_ref().map(Finding::from);
@@ -603,7 +603,7 @@ impl Card {
 #[doc(hidden)]
 impl RunLine {
     pub fn of(result: &RunResult) -> Self {
-        // A program may have named a rule that the course does not have.
+        // Keep the original rule id, because a caller may have used one that the course does not define.
         let rule = result.broken.as_ref().and_then(|broken| broken.rule).map(str::to_owned);
         Self { rule, ..RunSummary::from(&result.report().run).line }
     }

@@ -1,4 +1,4 @@
-//! Runs the lab tests and reports their results.
+//! Runs the lab tests and reports their results. Start with `run/mod.rs`, which explains how a test is executed.
 //!
 //! Each module depends only on the modules above it in this table.
 //!

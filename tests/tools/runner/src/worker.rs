@@ -40,10 +40,10 @@ pub fn serve(registry: &Registry) -> ExitCode {
             std::process::exit(0); // The pool is gone.
         }
     };
-    logger::install(); // A warning about `RUST_LOG` is not the output of the first run.
+    logger::install(); // Do this now, so that a `RUST_LOG` warning is not taken for a run's output.
     reply(&WorkerReply::Ready);
     for line in lines {
-        // Replies are also parsed from bytes, so the two share their compiled deserializers.
+        // Parse from bytes, as the pool does for replies, so that shared deserializers are compiled only once.
         let request: WorkerRequest = serde_json::from_slice(line.as_bytes()).expect("the pool sends requests");
         reply(&WorkerReply::Begin);
         let job = request.job(registry).expect("the pool has the same registry");
@@ -62,7 +62,6 @@ pub fn pool(setting: &Setting) -> Pool {
     if setting.workers == 0 { Pool::in_process(setting, execute) } else { Pool::new(setting) }
 }
 
-/// Runs a job in this process, in the way that `task` asks for.
 pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
     match task {
         Task::Seed | Task::Graded if mode != Mode::Recorded => Run::once(job, mode).into(),
@@ -83,7 +82,7 @@ pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
             run.into()
         }
         Task::Trial { trial, checks_disks, wanted } => {
-            // The search needs neither notes nor the decisions of a run that it will discard.
+            // To keep the reply small, drop the notes, and the decisions of a run that the search will discard.
             let mut run = once::run_trial(job, trial, *checks_disks);
             if let Some(failure) = run.failure_mut() {
                 failure.notes.clear();
@@ -114,7 +113,7 @@ fn with_page(job: Job, task: &Task, statement: Option<&Statement>) -> Report {
     Report { page: store_page(&report, &record), ..report }
 }
 
-/// Adds the change that the report is about, and marks the `statement` that makes it if an earlier run has found that.
+/// Adds the field change that the report is about. If an earlier run found the `statement` responsible, marks it too.
 pub(crate) fn locate_change(report: &mut Report, record: &Record, statement: Option<&Statement>) {
     let finding = explanation(&report.run).or(report.run.finding());
     let change = finding.and_then(|finding| Change::of(finding, report, record));

@@ -21,7 +21,6 @@ pub(super) enum NamedRuns {
     File(Job, Box<Saved>),
 }
 
-/// The options of `lab run --harm`.
 pub(super) struct HarmOptions {
     pub(super) setting: Setting,
     /// The budget of the search, in simulator operations.

@@ -44,7 +44,6 @@ pub(super) fn page(
     OutputFile::new(path, PAGE, other_files).map(Some)
 }
 
-/// Shows a page in the user's browser.
 pub(super) fn show(page: &OutputFile) {
     // The library's error is only a debug dump of the launcher and its exit status, so it is not printed.
     if open::that_detached(page.path()).is_err() {

@@ -14,7 +14,6 @@ use crate::run::{HarmSearch, HarmSearcher, PartSearch, Pool, Setting, interrupte
 pub(super) struct SearchLimits {
     /// The budget of each search in simulator operations, if the command line overrides the course's budget.
     pub(super) operations: Option<u64>,
-    /// The time at which all searches have to end.
     pub(super) deadline: Option<Instant>,
 }
 

@@ -132,7 +132,6 @@ struct Tests<'a> {
     encountered_skips: Vec<SkippedViolation>,
     /// The response to show if the student has asked this round to skip a failure.
     answer: Option<String>,
-    /// The first warning from a handout step that passed.
     step_warning: Option<StepWarning>,
 }
 

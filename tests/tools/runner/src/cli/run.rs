@@ -220,7 +220,6 @@ impl RunCommand {
         Ok(true)
     }
 
-    /// Returns the runs in which `--harm` looks for a first violation.
     fn named_runs(&self, registry: &Registry) -> Result<NamedRuns, String> {
         if !self.has_files()? {
             let seeds = match self.seeds {

@@ -16,7 +16,6 @@ use grading::check::Kind;
 use grading::suites::Registry;
 use grading::watch::Strictness;
 
-/// How `lab run` replays saved runs and reports them.
 pub(super) struct ReplayOptions {
     pub(super) setting: Setting,
     pub(super) shrinks: bool,

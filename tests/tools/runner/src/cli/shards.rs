@@ -17,7 +17,6 @@ struct Occurrence {
 }
 
 impl ShardList {
-    /// Records that `file` contains `runs` runs of the shard `label`.
     pub(super) fn add(&mut self, file: &str, label: ShardLabel, runs: u64) {
         let of_sweep = self.0.entry((label.sweep, label.shard.count)).or_default();
         let occurrence = Occurrence { file: file.to_owned(), is_complete: runs >= label.planned };

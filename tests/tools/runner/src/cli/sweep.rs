@@ -156,7 +156,6 @@ impl Sweep {
         self.jobs.len() == 1 && self.results.card.total().runs == 0
     }
 
-    /// Executes the remaining runs, and records and counts each result.
     fn execute_runs(&mut self, options: SweepOptions, progress: &Progress) -> Aftermath {
         let SweepOptions { workers, limits, json, debug, style, .. } = options;
         let shows_output = self.shows_output();

@@ -14,7 +14,7 @@ use crate::run::paths::latest_failure_file;
 use crate::run::sources::root;
 use crate::run::{Report, submission};
 
-/// The error for a missing or unreadable record.
+/// The error if the file is missing or unreadable.
 pub(crate) const NO_FAILURE: &str = "no run has failed yet; name a test and its --seed";
 
 /// Records the run of `report` as the most recent failure. Does nothing if the run passed.
@@ -27,7 +27,7 @@ pub(crate) fn record(report: &Report) {
     let _ = replace(&file, &report.command_arguments());
 }
 
-/// Replaces the contents of `file` in one step, because parallel tests and processes may fail at the same time.
+/// Replaces the contents of `file` atomically, because parallel tests and processes may fail at the same time.
 fn replace(file: &Path, text: &str) -> io::Result<()> {
     static TURN: Mutex<()> = Mutex::new(());
     let _turn = TURN.lock();
@@ -55,7 +55,7 @@ pub(crate) fn process_tag() -> &'static str {
 ///
 /// # Errors
 ///
-/// If no run has failed, or if any of several runs may have ended their process.
+/// If no run has failed, or if a process died during several runs, any of which may be the cause.
 pub(crate) fn arguments() -> Result<String, String> {
     let text = root().and_then(|root| fs::read_to_string(root.join(latest_failure_file())).ok());
     arguments_in(&text.unwrap_or_default())

@@ -47,7 +47,7 @@ impl Debugger {
 
     /// Returns the command that opens the session in `folder`.
     pub(crate) fn command(self, folder: &Path) -> Command {
-        // Rust's wrapper loads the pretty-printers.
+        // Prefer `rust-gdb` or `rust-lldb`, which load Rust's pretty-printers.
         let wrapper = on_path(&format!("rust-{}", self.name()));
         let mut command = Command::new(wrapper.unwrap_or_else(|| self.name().into()));
         let mut modules = vec![folder.to_owned()];
@@ -79,7 +79,7 @@ fn program_in(folder: &Path) -> PathBuf {
     folder.join("lab")
 }
 
-/// Writes the program, the scripts and the plan of a session, and returns their folder. `arguments` select the run.
+/// Writes the executable, scripts and `plan.json` for a session, and returns their folder. `arguments` select the run.
 pub(crate) fn prepare(root: &Path, arguments: &[String], stops: &Stops) -> Result<PathBuf, String> {
     let metadata = metadata(root)?;
     let mut crates = student_crates(&metadata);
@@ -92,7 +92,8 @@ pub(crate) fn prepare(root: &Path, arguments: &[String], stops: &Stops) -> Resul
     let folder = root.join(lab_folder()).join("debug");
     let write = || -> io::Result<()> {
         fs::create_dir_all(&folder)?;
-        // The next `cargo lab` replaces the built program, and an earlier session may still run the old copy.
+        // Use a copy, because the next `cargo lab` replaces the executable. Unlink the old copy, which may still be
+        // running.
         let _ = fs::remove_file(program_in(&folder));
         fs::copy(&program, program_in(&folder))?;
         let sources = Vec::from_iter(crates.values());
@@ -104,7 +105,6 @@ pub(crate) fn prepare(root: &Path, arguments: &[String], stops: &Stops) -> Resul
     Ok(folder)
 }
 
-/// Returns cargo's description of the workspace.
 fn metadata(root: &Path) -> Result<Value, String> {
     let output = output_of(cargo::command().current_dir(root).args(["metadata", "--no-deps", "--format-version=1"]))?;
     serde_json::from_str(&output).map_err(|error| format!("cannot read cargo's metadata: {error}"))
@@ -121,7 +121,7 @@ fn student_crates(metadata: &Value) -> BTreeMap<String, PathBuf> {
     for package in elements(&metadata["packages"]) {
         let source = Path::new(package["manifest_path"].as_str().unwrap_or_default()).with_file_name("src");
         let relative = source.strip_prefix(root).unwrap_or(&source).to_string_lossy();
-        // The framework depends on a lab's interface, and would be rebuilt with it.
+        // Exclude a lab's interface crates, because changing their profile would rebuild the framework too.
         let is_interface = ["config/src", "interface/src"].iter().any(|folder| source.ends_with(folder));
         if !course_config::layout::is_given(&relative) && !is_interface {
             crates.insert(package["name"].as_str().unwrap_or_default().to_owned(), source);
@@ -145,8 +145,8 @@ fn with_dependents<'a>(metadata: &'a Value, crates: &BTreeMap<String, PathBuf>) 
     names
 }
 
-/// Builds `lab`, or the test program that `own_test` selects, and returns its path. Cargo keeps the usual build of each
-/// `unoptimized` crate beside this one.
+/// Builds `lab`, or the test executable that `own_test` selects, and returns its path. The `unoptimized` crates are
+/// built for debugging. Cargo caches that build separately from their normal one.
 pub(crate) fn build(root: &Path, own_test: Option<&[String; 2]>, unoptimized: &[&str]) -> Result<PathBuf, String> {
     let mut command = cargo::command();
     match own_test {
@@ -154,7 +154,7 @@ pub(crate) fn build(root: &Path, own_test: Option<&[String; 2]>, unoptimized: &[
         None => command.arg("build").args(Program::LAB.selection()),
     };
     command.current_dir(root).arg("--message-format=json-render-diagnostics");
-    // A debugger needs the dev profile. Any other command tests the build that the user has chosen.
+    // Unless the build is for a debugger, which needs the dev profile, use the same build options as this executable.
     if unoptimized.is_empty() {
         command.args(env::current_exe().ok().and_then(|program| build_options(&program)).unwrap_or_default());
     }
@@ -164,7 +164,7 @@ pub(crate) fn build(root: &Path, own_test: Option<&[String; 2]>, unoptimized: &[
         );
     }
     let messages = output_of(&mut command)?;
-    // Together with an integration test, cargo builds the binaries of its package.
+    // Cargo also builds a package's binaries along with its integration tests, so filter by the kind of target.
     let artifacts = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
     let mut wanted = artifacts.filter(|artifact| artifact["profile"]["test"] == own_test.is_some());
     let program = wanted.find_map(|artifact| artifact["executable"].as_str().map(PathBuf::from));

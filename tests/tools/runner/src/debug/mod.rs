@@ -11,7 +11,6 @@ pub(crate) mod launch;
 pub(crate) mod moments;
 pub(crate) mod stops;
 
-/// Returns whether `lab debug` works on this system.
 pub(crate) fn is_available() -> bool {
     check_system(std::env::consts::OS).is_ok()
 }

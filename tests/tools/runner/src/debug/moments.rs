@@ -7,7 +7,7 @@ use labsim::moments::Moment;
 use labsim::node::{Node, NodeId};
 use parking_lot::Mutex;
 
-/// A moment, with the thread that has reached it.
+/// A moment, with the thread that reached it and that thread's node.
 pub(crate) struct Visit {
     pub(super) moment: Moment,
     pub(super) thread: u32,
@@ -29,10 +29,10 @@ pub(crate) fn collect<T>(stop: Option<usize>, record: impl FnOnce() -> T) -> (T,
     (result, VISITS.lock().take().map_or_else(Vec::new, |visits| visits.all))
 }
 
-/// Observes the current run, if it was started inside [`collect`].
+/// Starts collecting the current run's moments, if the run was started inside [`collect`].
 pub(crate) fn install() {
     if let Some(visits) = &mut *VISITS.lock() {
-        // A run that fills its record may be recorded a second time.
+        // A run that overflows its record may be repeated, so discard the moments of any earlier attempt.
         visits.all.clear();
         labsim::moments::observe(visit);
     }

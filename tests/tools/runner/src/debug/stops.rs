@@ -53,14 +53,13 @@ pub(crate) struct Stop {
     lists_threads: bool,
 }
 
-/// The stops of a session, in the order of the run.
+/// The stops of a debugging session, in chronological order.
 #[derive(Default, Debug, Serialize)]
 pub(crate) struct Stops {
     all: Vec<Stop>,
     first: usize,
 }
 
-/// A recorded run with its moments.
 pub(crate) struct Timeline<'a> {
     pub(crate) report: &'a Report,
     pub(crate) record: &'a Record,
@@ -101,7 +100,7 @@ impl Timeline<'_> {
         Ok(Stops { first: all.partition_point(|stop| stop.moment < first_moment), all })
     }
 
-    /// Returns the stop for the main location of the report, or else for the end of the run.
+    /// Returns the stop for the source line that the report marks, or else for the end of the run.
     fn marked(&self, finding: &Finding, story: &Story) -> Option<Stop> {
         let end = self.record.events.iter().rfind(|event| event.kind == "fail")?;
         let mut title = format!("{}: {}", finding.definition(), story.headline);
@@ -122,7 +121,8 @@ impl Timeline<'_> {
                 ..self.stop(event, section, node_of(event), title)?
             });
         }
-        // A history is judged in the test's own code, where there is nothing to inspect.
+        // A history is checked in the test's code, which has nothing to inspect. Stop at the story's last source line
+        // instead.
         let is_unmarked = finding.class() == Class::Safety && self.report.marked_place().is_none();
         if let Some(step) = story.steps.iter().rfind(|step| is_unmarked && step.place.is_some()) {
             title = format!(
@@ -138,7 +138,8 @@ impl Timeline<'_> {
             return Some(Stop { lists_threads, ..self.stop(end, None, None, title)? });
         }
 
-        // A finding without a thread marks an earlier event, which the story may cite.
+        // If the finding names no thread, its location belongs to an earlier event, so look for that event in the
+        // story.
         let place = finding.place.as_deref();
         let groups = story::events::topology(self.record, self.report.run.stats.servers).groups;
         let first_node = groups.iter().find(|group| group.name == finding.group).map_or(0, |group| group.first);
@@ -149,14 +150,14 @@ impl Timeline<'_> {
     }
 
     fn at_event(&self, event: &Event, title: String) -> Option<Stop> {
-        // A change of state has the place of its critical section.
+        // For a state change or a lock event, `place` is the start of the critical section.
         let is_section = event.field("server").is_some() || event.text_of("action") == Some("lock");
         let place = event.text_of("place").filter(|_| is_section);
         self.stop(event, place.or_else(|| self.sending_section(event)), node_of(event), title)
     }
 
-    /// Returns the critical section behind a message that a check has narrated. A handler returns before its reply is
-    /// sent, so the narration itself has no frame to inspect.
+    /// Returns the critical section that produced a message, given the event in which a check describes that message. A
+    /// handler returns before its reply is sent, so its stack frame is gone by the time of that event.
     fn sending_section(&self, narration: &Event) -> Option<&str> {
         narration.field("narration")?;
         let simultaneous = self.record.events.iter().filter(|event| event.at == narration.at);
@@ -165,9 +166,9 @@ impl Timeline<'_> {
 
     /// Returns the stop at the last critical section that began at `place` before `event`, or else at that event.
     fn stop(&self, event: &Event, place: Option<&str>, node: Option<u64>, title: String) -> Option<Stop> {
-        // A wait on a Condvar shares its line with the sections that follow earlier waits.
+        // For a `Condvar` wait, stop at the event. Matching by line would find the section after an earlier wait.
         let place = place.filter(|_| event.text_of("action") != Some("wait"));
-        // A printed line is an event without a moment, so the next event stands in for it.
+        // Some events, such as printed lines, are not moments, so use the next event that is.
         let is_event = |visit: &Visit| matches!(visit.moment, Moment::Event(number) if number >= event.number);
         let at_event = self.visits.iter().position(is_event)?;
         let sections = self.visits[..at_event].iter().enumerate().rev().filter_map(|(moment, visit)| {

@@ -32,7 +32,6 @@ const WARNINGS_BESIDE_ERROR: usize = 2;
 /// How many other source locations the report of an error lists.
 const PLACES_SHOWN: usize = 2;
 const TESTS_SHOWN: usize = 2;
-/// The largest number of occurrences that are stored for one bug.
 const OCCURRENCES_MAX: usize = 64;
 
 /// The findings of several runs, grouped so that those with the same code and rule count as one bug. The bugs are in
@@ -60,7 +59,6 @@ struct Bug {
     name: String,
     rule: Option<String>,
     class: Class,
-    /// True if the bug's findings are warnings, which do not stop a run.
     is_warning: bool,
     /// The stub that the runs reached, if that is why they failed. A stub gets a notice instead of a report.
     stub: Option<Stub>,

@@ -21,7 +21,6 @@ pub(super) fn description(step: &HandoutStep, report: &Report) -> Note {
     Note::of("step", [about.trim_end()], 0)
 }
 
-/// Returns the note with the command that prints the step's hints.
 pub(super) fn hints(step: &HandoutStep) -> Note {
     Note::verbatim("hints", [format!("cargo lab explain {}", step.test.name)])
 }

@@ -124,7 +124,6 @@ fn shortened(note: &Line) -> String {
     text.char_indices().nth(NOTE_CHARS_MAX).map_or(text.clone(), |(end, _)| format!("{} ..", &text[..end]))
 }
 
-/// Formats the last notes for a verbose report.
 fn with_threads(notes: &[Line]) -> Vec<String> {
     let last = &notes[notes.len().saturating_sub(VERBOSE_NOTES_MAX)..];
     last.iter().map(|note| format!("{} `{}` {}: {}", label(note), note.thread, note.topic, note.text)).collect()

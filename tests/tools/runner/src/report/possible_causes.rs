@@ -12,7 +12,6 @@ use super::source_excerpt::split_place;
 use crate::run::Run;
 use crate::units::seconds;
 
-/// How many of the warnings before a failure are listed.
 const WARNINGS_SHOWN: usize = 3;
 /// The maximum time between an event and the check that it causes to fail.
 const CHECK_DELAY_MAX: Duration = Duration::from_millis(100);

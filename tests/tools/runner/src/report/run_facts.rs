@@ -10,7 +10,6 @@ use super::test_command::{Runs, test_command};
 use crate::run::{Report, Run};
 use crate::units::{seconds, timestamp};
 
-/// How many threads with the same stack are named.
 const STACK_THREADS_SHOWN: usize = 4;
 
 /// If the finding depends on the student's `View`, says so and states the requirement that the view must meet.
@@ -111,7 +110,6 @@ pub(super) fn page(report: &Report) -> Option<String> {
     report.page.clone().or_else(command)
 }
 
-/// Returns the command that repeats the run.
 pub(super) fn command(report: &Report, style: Style) -> String {
     if style.is_cargo_test {
         // If the transcript lacks the printed lines, only `--nocapture` shows them all. Omit the flag for a saved run,

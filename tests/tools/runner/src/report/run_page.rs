@@ -62,7 +62,6 @@ pub(crate) fn write_run_record(report: &Report, record: &Record, to: &mut dyn Wr
     write_events(&header.header.evidence, record, to)
 }
 
-/// Writes an HTML page that shows the run.
 pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Write) -> io::Result<()> {
     let mut header = header(report, record);
     let of_steps = report.story.iter().flat_map(|story| &story.steps).filter_map(|step| step.place.as_ref());

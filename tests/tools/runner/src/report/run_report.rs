@@ -20,7 +20,6 @@ const WARNING_LINES_MAX: usize = 8;
 const SOURCE_ROWS_MAX: usize = 8;
 const CALLERS_MAX: usize = 3;
 
-/// Formats the full report of a failed run.
 pub(crate) fn full_report(report: &Report, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     report_of(report, finding, false, Vec::new(), style)
@@ -108,7 +107,6 @@ struct Context<'a> {
     leading: Option<&'a Finding>,
 }
 
-/// Formats a report with the notes that `is_shown` accepts.
 fn render(
     report: &Report,
     finding: &Finding,

@@ -5,9 +5,7 @@
 
 use std::collections::VecDeque;
 
-/// How many of the first lines are kept.
 const FIRST_LINES: usize = 4;
-/// How many of the last lines are kept.
 const LAST_LINES: usize = 8;
 /// How much of a line is kept, in characters.
 const LINE_CHARS_MAX: usize = 160;
@@ -26,7 +24,7 @@ pub struct Output {
 }
 
 impl Output {
-    /// Adds a line, which has no line end.
+    /// Adds a line, given without its line ending.
     pub fn add(&mut self, line: &[u8]) {
         self.bytes += line.len() as u64 + 1;
         if self.first.len() < FIRST_LINES {
@@ -67,7 +65,7 @@ pub(super) fn printable(line: &[u8], chars_max: usize) -> String {
     shown
 }
 
-/// Replaces the characters that could move the cursor of the reader's terminal.
+/// Replaces control characters other than tabs with `?`, so that they cannot affect the user's terminal.
 pub(crate) fn without_controls(text: &str) -> String {
     text.replace(|c: char| c.is_control() && c != '\t', "?")
 }

@@ -16,18 +16,19 @@ use super::result::Run;
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Continuation {
-    /// True if the test then passes, so that the run keeps its share of the test's points.
+    /// True if the continued run passes, in which case the run keeps its share of the test's points.
     pub passed: bool,
-    /// The code of the finding that then fails the run.
+    /// The code of the finding that fails the continued run.
     pub code: Option<String>,
-    /// The harm that the run then shows.
+    /// The harm that occurs in the continued run.
     pub harm: Option<Harm>,
-    /// The code of a later violation that has come close to the harm, if the first violation has not.
+    /// The code of a later violation that came close to the harm, if the first violation did not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) harm_from: Option<String>,
-    /// True if the run then shows harm, or breaks a safety rule that needs no harm, such as a rule of lab 4.
+    /// True if the part's score must be capped, because the continued run causes harm or violates a safety rule that is
+    /// not one of Raft's, such as a lab 4 rule.
     pub limits_part: bool,
-    /// True if the run then hangs or dies, and has to be stopped.
+    /// True if the continued run hangs or crashes, and has to be aborted.
     #[serde(skip)]
     pub(crate) was_stopped: bool,
 }
@@ -44,8 +45,8 @@ impl Continuation {
         run.finding().is_some_and(Self::can_follow).then_some(Job { strictness: Strictness::UntilHarm, ..run.job })
     }
 
-    /// Adds the result of `continued` to the failing run that it continues. The points depend on both runs, so if the
-    /// machine gave `continued` no verdict, `failing` has none either.
+    /// Adds the result of `continued` to the failing run that it continues. The score depends on both runs, so if
+    /// `continued` has no verdict, `failing` loses its verdict too.
     pub(crate) fn attach(failing: &mut Run, continued: Run) {
         failing.stats.cpu += continued.stats.cpu;
         if continued.is_unknown() {
@@ -58,7 +59,7 @@ impl Continuation {
     /// Evaluates `continued`, the run that continued after the violation that ended `failing`.
     fn of(failing: &Run, continued: &Run) -> Self {
         let end = continued.finding();
-        // A run whose process has died leaves no findings but its end.
+        // If the process died, the continued run's violations were lost, so use the violation from `failing`.
         let after_violation = || {
             Harm::after(failing.finding()?, end?).filter(|_| continued.process.has_died() && !continued.is_cut_short())
         };
@@ -72,7 +73,7 @@ impl Continuation {
             other => other.fatal_code() == Some(code),
         };
         let has_fatal_warning = continued.warnings.iter().any(|warning| is_fatal(warning.definition()));
-        // That violation is either a consequence of the first one, or a second bug.
+        // Find the first violation that came close to harm. A later one may follow from the first, or be a second bug.
         let mut violations = failing.finding().into_iter().chain(&continued.warnings);
         let cause = violations.find(|violation| Harm::is_near(violation)).map(Finding::definition);
         let cause = cause.filter(|cause| harm.is_some() && Some(*cause) != failing.finding().map(Finding::definition));
@@ -92,7 +93,7 @@ mod tests {
     use super::*;
     use crate::run::{Outcome, ProcessState};
 
-    /// Judges a run that breaks the rules of `violations` one after the other, and then ends with `end`.
+    /// Evaluates a continued run that has these `violations`, in order, and ends with the finding `end`.
     fn judged(violations: &[Code], end: Option<Code>) -> (bool, Option<Harm>, bool) {
         let failing = Run::sample("adversary_2b", 0, Some(Finding::new(violations[0])));
         assert!(Continuation::job_after(&failing).is_some());
@@ -149,7 +150,7 @@ mod tests {
         assert_eq!(harm(Code::TooFewVotes), Some(Harm::StoppedServer));
     }
 
-    /// Returns a failing run whose continuation has lost its process with this outcome.
+    /// Returns a failing run whose continuation's process died with `outcome`.
     fn continued_until(outcome: Outcome) -> Run {
         let mut failing = Run::sample("adversary_2b", 0, Some(Finding::new(Code::AcceptsInPastTerm)));
         let continued = Run { outcome, process: ProcessState::Died { runs_before: 0 }, ..failing.clone() };

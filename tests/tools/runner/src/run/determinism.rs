@@ -22,8 +22,8 @@ use super::pool::{FailFast, Pool, Setting};
 use super::result::{Outcome, Report, Run};
 use super::trace_diff::{self, Processes};
 
-/// How many runs per worker `--check-determinism` makes in one batch, before new processes repeat the batch for
-/// comparison. Results are shown only after the comparison, so an interruption loses the current batch.
+/// The number of runs per worker in each batch. New processes repeat the batch for comparison, and results are shown
+/// only after that, so an interruption loses the current batch.
 const BLOCK_RUNS: usize = 25;
 
 /// Runs each job twice in worker processes and compares the two runs, for [`Pool::sweep`].
@@ -35,7 +35,7 @@ pub(super) fn sweep(
     each: &mut dyn FnMut(Report) -> ControlFlow<()>,
 ) -> Result<(), String> {
     let first_pass = Setting { mode: Mode::Simulated, ..setting.clone() };
-    // The output of a job is shown once.
+    // Show each job's output only in the first pass.
     let second_pass = Setting { shows_output: false, ..first_pass.clone() };
     let mut second_fail_fast = FailFast::default();
     let mut requests = jobs.requests().peekable();
@@ -70,14 +70,14 @@ pub(super) fn run_twice(job: Job) -> Run {
     })
 }
 
-/// True if `--check-determinism` should repeat this run. Its result must be fit for comparison, and it must not have
-/// left a stuck thread, since the second run would waste time in the same way.
+/// True if `--check-determinism` should repeat this run. It must be comparable, and must not have left a stuck thread,
+/// because the second run would waste time in the same way.
 fn is_repeatable(run: &Run) -> bool {
     is_comparable(run) && !run.process.is_thread_abandoned()
 }
 
 /// True if a run can be compared with its repetition: it was not skipped, and the host machine did not end it. A time
-/// or memory limit strikes at a different point each time, through no fault of the program.
+/// or memory limit is reached at a different point each time, even by a deterministic program.
 fn is_comparable(run: &Run) -> bool {
     let was_skipped = run.finding().is_some_and(|finding| finding.code == Code::NotTried);
     let was_killed = run.process.has_died() && matches!(run.kind(), Some(Kind::Stuck | Kind::Limit));
@@ -148,7 +148,7 @@ fn compare(mut first: Run, second: Run, first_difference: impl FnOnce() -> io::R
     let finding = Finding::quoting(Code::NotDeterministic, message);
     match &mut worse.outcome {
         Outcome::Failed(failure) => {
-            // If both runs failed, the operation that failed one of them is of no interest.
+            // If both runs failed, the location of either failure does not explain why they differ.
             failure.caused_by.take_if(|_| both_ended && other.failure().is_some());
             failure.finding = finding;
             failure.finding.place = failure.caused_by.as_ref().and_then(|by| by.place.clone());

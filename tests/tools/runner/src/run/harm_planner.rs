@@ -22,21 +22,21 @@ use super::paths::scenario_of;
 use super::result::Run;
 use super::scenario::ScenarioFile;
 
-/// How many runs are chosen at a time, before their results change the choice.
+/// The number of runs that are chosen at a time. Their results affect only later batches.
 const BATCH_RUNS: usize = 16;
 /// The assumed cost, in operations, of a run whose cost is not known yet.
 const UNTRIED_OPERATIONS: u64 = 30_000;
-/// How many times as valuable as another violation a violation is that comes near to harm.
+/// The weight of a violation that comes close to causing harm. Any other violation has weight 1.
 const NEAR_WEIGHT: u64 = 4;
-/// The ending of the name of a scenario file with aimed faults.
+/// The file name suffix of scenarios whose faults target a violation.
 const AIMED: &str = "-aimed.scenario";
 
-/// Iterates over the safety violations of a run that continues after its violations, from the first to the last.
+/// Iterates, in order, over the safety violations of a run that continues after its violations.
 pub(super) fn violations(run: &Run) -> impl Iterator<Item = &Finding> {
     run.warnings.iter().chain(run.finding()).filter(|finding| finding.class() == Class::Safety)
 }
 
-/// Returns the scenario file of a job that adds aimed faults to a run, or `None` for any other job.
+/// Returns the job's scenario file if it was generated to target a violation, or `None` for any other job.
 pub(super) fn aimed_file(job: Job) -> Option<&'static ScenarioFile> {
     job.case.file.filter(|file| file.path.ends_with(AIMED))
 }
@@ -65,29 +65,28 @@ impl Cost {
 struct Source {
     case: TestCase,
     cost: Cost,
-    /// The sum of the runs' scores. A run scores if it breaks a rule, and scores more if it comes near to harm.
+    /// The sum of the runs' scores. A run's score is the highest weight among its violations, or 0 if it has none.
     score: u64,
 }
 
 impl Source {
-    /// Returns the source's cost divided by its share. The source with the lowest load supplies the next run.
+    /// Returns the source's cost relative to its share of the budget. The source with the lowest load runs next.
     fn load(&self) -> u64 {
-        // A source whose runs never score keeps a small share.
+        // The constant terms give a small share of the budget even to a source that never finds a violation.
         self.cost.estimate(1) / (10 + 100 * (self.score + 1) / (self.cost.finished + 1))
     }
 }
 
-/// A violation in a run, at which faults can be aimed.
+/// A violation in a run, which the search tries to exploit by adding faults to that run.
 struct Target {
     job: Job,
     violation: Finding,
-    /// The cost of the run, in operations.
     operations: u64,
     attempts: u64,
 }
 
 impl Target {
-    /// Returns the target's cost divided by its share. The target with the lowest load is attacked next.
+    /// Returns the target's cost relative to its weight. The target with the lowest load is tried next.
     fn load(&self) -> u64 {
         (self.attempts + 1) * self.operations / weight(&self.violation)
     }
@@ -97,23 +96,22 @@ fn weight(violation: &Finding) -> u64 {
     if Harm::is_near(violation) { NEAR_WEIGHT } else { 1 }
 }
 
-/// The sources and the targets of one search for harm.
 pub(super) struct HarmPlanner<'a> {
     registry: &'a Registry,
-    /// The run with the violation whose harm is searched for.
+    /// The run whose violation started the search.
     violating: Job,
-    /// New runs get the seeds after this seed.
+    /// New runs use seeds greater than this one.
     seeds_after: u64,
     sources: Vec<Source>,
     targets: Vec<Target>,
     aimed: Cost,
-    /// The cost of the generated scenarios, or `None` if the search may only use the test that has failed.
+    /// The cost of the generated scenarios, or `None` if they are disabled because the parts have no swarm test.
     scenarios: Option<Cost>,
 }
 
 impl<'a> HarmPlanner<'a> {
-    /// Plans a search for the harm of `violation`, which the run `violating` has. It uses only the tests of `parts`,
-    /// and new runs get the seeds after `seeds_after`.
+    /// Plans a search for harm caused by `violation`, which occurred in the run `violating`. Besides that run's test,
+    /// it uses only the tests of `parts`. New runs use the seeds after `seeds_after`.
     pub(super) fn new(
         registry: &'a Registry,
         parts: &[Part],
@@ -125,7 +123,7 @@ impl<'a> HarmPlanner<'a> {
         let mut cases = vec![violating.case];
         for test in registry.all().filter(is_drawn) {
             let mut scenarios = Vec::from_iter((0..).zip(test.scenarios()));
-            // A scenario that the adversary plays twice is one source.
+            // Treat consecutive repeats of an adversary's scenario as one source.
             scenarios.dedup_by_key(|(_, name)| *name);
             let numbers = scenarios.into_iter().map(|(number, _)| Some(number)).chain([None]);
             let all = numbers.map(|scenario| TestCase { scenario, ..TestCase::whole(test) });
@@ -134,7 +132,7 @@ impl<'a> HarmPlanner<'a> {
         let sources = cases.into_iter().map(|case| Source { case, cost: Cost::default(), score: 0 }).collect();
         let targets =
             vec![Target { job: violating, violation: violation.clone(), operations: UNTRIED_OPERATIONS, attempts: 0 }];
-        // Scenarios run the program under test in the same way as the swarm tests.
+        // Generated scenarios drive the program as swarm tests do, so use them only if a swarm test is available.
         let has_swarm = registry.all().filter(is_drawn).any(|test| test.generated_script(0).is_some());
         let scenarios = has_swarm.then(Cost::default);
         Self { registry, violating, seeds_after, sources, targets, aimed: Cost::default(), scenarios }
@@ -156,7 +154,7 @@ impl<'a> HarmPlanner<'a> {
         is_due.then(|| self.next_aimed(election_timeout)).flatten().unwrap_or_else(|| self.next_seed())
     }
 
-    /// Returns a run of a scenario for the next target in turn, or `None` if its part has no such scenarios.
+    /// Generates a scenario for the next target in round-robin order. Returns `None` if there is none for that target.
     fn next_scenario(&mut self, election_timeout: Duration) -> Option<Job> {
         let cost = self.scenarios.as_mut()?;
         let target = &self.targets[cost.chosen as usize % self.targets.len()];
@@ -175,7 +173,7 @@ impl<'a> HarmPlanner<'a> {
         Job { case: source.case, seed: self.seeds_after.wrapping_add(source.cost.chosen), ..self.violating }
     }
 
-    /// Returns a run with faults that are aimed at the next target, or `None` if no faults can be aimed at that target.
+    /// Returns a rerun of the next target's run with added faults, or `None` if no faults can be generated for it.
     fn next_aimed(&mut self, election_timeout: Duration) -> Option<Job> {
         // Steps can be added to a test, but not to a scenario file.
         let targets = self.targets.iter_mut().filter(|target| target.job.case.file.is_none());

@@ -34,40 +34,40 @@ use super::shrink::{CALL_OPERATIONS, overhead};
 
 /// The cost, in operations, charged for a run that had to be aborted. Such a run takes seconds.
 const STOPPED_OPERATIONS: u64 = 8_000_000;
-/// After this many runs of a test had to be ended by force, the search for a first violation leaves the test out.
+/// The search for a first violation skips a test once this many of its runs had to be aborted.
 const STOPPED_MAX: u32 = 3;
-/// How far from its first violation's seed a part's search draws new seeds. The graded runs have tried the nearer seeds.
+/// The offset from the first violation's seed at which a part's search starts, to skip seeds that grading has tried.
 const GRADED_SEEDS_MAX: u64 = 1_000_000;
 
 /// The result of a search for harm.
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct HarmSearch {
-    /// The first of the named runs that breaks a safety rule. `None` if there is no such run.
+    /// The first of the user's selected runs that violates a safety rule, if any.
     pub violating: Option<Job>,
-    /// The violation of that run, whose harm was searched for.
+    /// The violation in that run, which the search tries to turn into harm.
     pub violation: Option<Finding>,
-    /// The run that ends in harm, shrunk if that was asked for.
+    /// The run that ends in harm, shrunk if shrinking was requested.
     pub harmful: Option<Report>,
-    /// The first of the named runs that fails without breaking a safety rule.
+    /// The first of the user's selected runs that fails without violating a safety rule.
     pub other_failure: Option<Run>,
-    /// The first run that a panic has ended after its violation, and the number of such runs.
+    /// The first run that panicked after its violation, and the number of runs that did so.
     pub panics: Option<(Run, u64)>,
-    /// The test that has shown a later part to be unfinished, so that the search has not used that part.
+    /// The failing test that showed a later part to be unfinished. The search skips that part and those after it.
     pub unfinished: Option<&'static LabTest>,
-    /// The number of runs of each test, without the runs with aimed faults.
+    /// The number of runs of each test, excluding those counted in `aimed_runs`.
     pub runs: BTreeMap<&'static str, u64>,
-    /// The number of runs to which faults were added that are aimed at a violation.
+    /// The number of runs with faults that target a violation.
     pub aimed_runs: u64,
-    /// The number of runs that have broken a safety rule.
+    /// The number of runs that violated a safety rule.
     pub violating_runs: u64,
     /// The cost in simulator operations of the runs after the first violation.
     pub steps: u64,
     /// The CPU time of all runs, including the trials of shrinking.
     pub cpu: Duration,
-    /// The longest election timeout that the program declares, as its runs have reported it.
+    /// The longest election timeout that the program declares, as reported by its runs.
     election_timeout: Duration,
-    /// The reason why a run was cut short, if any was. That run might have shown harm.
+    /// Why a run was cut short, if any was. That run might otherwise have caused harm.
     cut_short: Option<String>,
 }
 
@@ -75,7 +75,7 @@ impl HarmSearch {
     /// The default budget in simulator operations. With shrinking it takes up to about 30 seconds of CPU time.
     pub const STEPS: u64 = 20_000_000;
 
-    /// Returns the number of all runs of the search, without the trials of shrinking.
+    /// Returns the total number of runs in the search, excluding shrinking trials.
     pub fn all_runs(&self) -> u64 {
         self.runs.values().sum::<u64>() + self.aimed_runs
     }
@@ -126,7 +126,6 @@ pub struct HarmSearcher<'a> {
     budget: u64,
     /// The time at which the search ends, even in the middle of a run.
     deadline: Option<Instant>,
-    /// The callback that shows progress after each run.
     on_progress: &'a dyn Fn(&HarmSearch),
     result: HarmSearch,
 }
@@ -138,7 +137,7 @@ impl<'a> HarmSearcher<'a> {
         Self { pool, registry, budget, deadline: None, on_progress, result: HarmSearch::default() }
     }
 
-    /// Runs `cases` under `seeds`, or else under the seeds of a graded run, up to the first run that breaks a safety rule.
+    /// Runs `cases` until a run violates a safety rule. If `seeds` is `None`, each test uses its default seeds.
     ///
     /// # Errors
     ///
@@ -153,7 +152,7 @@ impl<'a> HarmSearcher<'a> {
             result.note_named(run.into());
             result.violation.is_some()
         })?;
-        // A recorded run checks the disks more thoroughly, and may find a violation before the other failure.
+        // Recording enables extra disk checks, so a rerun may find a violation that precedes the other failure.
         let failed = self.result.other_failure.as_ref().filter(|run| run.has_ended_cleanly());
         if self.result.violation.is_none()
             && let Some(rerun) = failed.and_then(|run| self.pool.rerun(run.job))
@@ -163,7 +162,7 @@ impl<'a> HarmSearcher<'a> {
         Ok(())
     }
 
-    /// Replays a saved run, and takes its first violation as the violation whose harm is searched for.
+    /// Replays a saved run, and makes its first violation the starting point of the search.
     ///
     /// # Errors
     ///
@@ -176,13 +175,12 @@ impl<'a> HarmSearcher<'a> {
         Ok(())
     }
 
-    /// Returns the violation that was found so far.
     pub(crate) fn violation(&self) -> Option<&Finding> {
         self.result.violation.as_ref()
     }
 
-    /// Searches for the harm of the violation that was found, if there is one. If `shrinks` is true, a harmful run is
-    /// shrunk and written to a `.run` file.
+    /// Searches for harm caused by the violation that was found, if any. If `shrinks` is true, a harmful run is shrunk
+    /// and written to a `.run` file.
     ///
     /// # Errors
     ///
@@ -198,15 +196,15 @@ impl<'a> HarmSearcher<'a> {
         if let Some(Report { run, .. }) = self.result.harmful.take_if(|report| report.saved.is_none()) {
             let shrunk = shrinks.then(|| self.pool.shrink(&run)).flatten();
             self.result.cpu += shrunk.as_ref().map_or(Duration::ZERO, |shrunk| shrunk.cpu);
-            // A panic is harm only after its violation, and shrinking keeps only the panic.
+            // A panic counts as harm only after a violation, which shrinking may have removed.
             let shrunk = shrunk.filter(|shrunk| harm_of(&shrunk.report.run).is_some());
             self.result.harmful = Some(shrunk.map_or_else(|| self.pool.explain(run), |shrunk| shrunk.report));
         }
         Ok(self.result)
     }
 
-    /// Searches the tests of a part for harm, from the run `first`, which breaks a safety rule. If that run is of a step,
-    /// only the step is searched, since the rest of its part may not be written yet. The search ends at `deadline`.
+    /// Searches a part's tests for harm, starting from the violating run `first` and ending by `deadline`. If `first`
+    /// is a handout step, only that step is searched, because the rest of its part may not be implemented yet.
     ///
     /// # Errors
     ///
@@ -236,8 +234,8 @@ impl<'a> HarmSearcher<'a> {
         })
     }
 
-    /// Spends the budget on the runs that `planner` chooses, up to the first run that ends in harm. If `preferred` is
-    /// given, a run that begins with a violation of the same rule is worth a little more search.
+    /// Executes the runs that `planner` chooses until one ends in harm or the budget is spent. If the harmful run's
+    /// first violation breaks a different rule than `preferred`, the search continues for up to a tenth of the budget.
     fn search(&mut self, mut planner: HarmPlanner<'_>, preferred: Option<&Finding>) -> Result<(), String> {
         let budget = self.budget;
         let mut limit = budget;
@@ -258,7 +256,7 @@ impl<'a> HarmSearcher<'a> {
                 result.steps >= limit
             })?;
         }
-        // The commands in the report name the scenario files of these runs.
+        // Write the scenario file of the reported run, because the report's commands refer to it.
         let HarmSearch { harmful, panics, .. } = &self.result;
         let reported = harmful.as_ref().map(|report| &report.run).or(panics.as_ref().map(|(run, _)| run));
         if let Some(file) = reported.and_then(|run| aimed_file(run.job)) {
@@ -267,8 +265,8 @@ impl<'a> HarmSearcher<'a> {
         Ok(())
     }
 
-    /// Returns the parts up to `own`, and the later parts of its lab whose first test the program passes. In a part that
-    /// is not written yet, harm would come from the missing code: a Raft that saves nothing loses entries in any crash.
+    /// Returns the parts up to `own`, and the later parts of its lab whose first test passes. In an unimplemented part,
+    /// the missing code would cause harm by itself: a Raft that persists nothing loses entries in any crash.
     fn finished_parts(&mut self, own: Part) -> Result<Vec<Part>, String> {
         let (earlier, later): (Vec<Part>, Vec<Part>) = self.registry.parts.iter().partition(|part| **part <= own);
         let mut parts = earlier;
@@ -310,7 +308,7 @@ impl<'a> HarmSearcher<'a> {
 }
 
 impl HarmSearch {
-    /// Returns true if the search has found harm, or has spent `budget` on runs that all reached their end.
+    /// Returns true if the search found harm, or spent `budget` without any run being cut short.
     fn is_complete(&self, budget: u64) -> bool {
         self.harm().is_some() || self.steps >= budget && self.cut_short.is_none()
     }
@@ -336,7 +334,7 @@ impl HarmSearch {
         }
     }
 
-    /// Notes the result of a run that the user has named.
+    /// Records the result of a run that the user selected.
     fn note_named(&mut self, report: Report) {
         let run = &report.run;
         if let Some(violation) = first_violation(run) {

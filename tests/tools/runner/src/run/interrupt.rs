@@ -12,7 +12,7 @@ static SIGNALS: LazyLock<Signals> = LazyLock::new(Signals::default);
 pub fn note_signals() -> std::io::Result<()> {
     let is_second = Arc::new(AtomicBool::new(false));
     for &signal in STOP {
-        // In this order: the first signal finds it unset.
+        // The order matters: the first signal must check `is_second` before the next handler sets it.
         signal_hook::flag::register_conditional_shutdown(signal, exit_code_of(signal), Arc::clone(&is_second))?;
         signal_hook::flag::register(signal, Arc::clone(&is_second))?;
     }
@@ -24,8 +24,8 @@ pub fn interrupted() -> Option<u8> {
     SIGNALS.exit_code()
 }
 
-/// Forgets a SIGINT or SIGTERM that has arrived, so that worker pools can run tests again, and returns its exit code. A
-/// second signal still ends the process.
+/// Clears a pending SIGINT or SIGTERM, so that worker pools can run tests again, and returns its exit code. A second
+/// signal still ends the process.
 pub(super) fn take_signal() -> Option<u8> {
     SIGNALS.take()
 }

@@ -103,7 +103,7 @@ impl TestCase {
         }
     }
 
-    /// Returns the seeds to run unless a command names others: the seed of a scenario file, or those of a graded run.
+    /// Returns the default seeds: the seed that a scenario file specifies, or else the seeds used for grading.
     pub(crate) fn seeds(self) -> SeedRange {
         let own = self.file.and_then(|file| file.script.seed);
         own.map_or(SeedRange { first: 0, end: self.test.seeds() }, SeedRange::only)
@@ -152,7 +152,7 @@ impl Job {
         Self { case: TestCase::whole(test), seed, strictness: Strictness::Lenient }
     }
 
-    /// Returns the script that this job plays, if it is a run of a swarm test without added steps.
+    /// Returns the script generated from this job's seed, if the job runs a swarm test without added steps.
     pub(crate) fn generated_script(self) -> Option<Script> {
         self.case.test.generated_script(self.seed).filter(|_| self.case.file.is_none())
     }
@@ -222,7 +222,7 @@ impl Jobs {
         (offset < seeds.len()).then(|| Job { case, seed: seeds.first + offset, strictness: self.strictness })
     }
 
-    /// Iterates over the jobs in order, each with what a worker is to do with it.
+    /// Iterates over the jobs in order, each paired with the task that a worker should perform.
     pub(super) fn requests(&self) -> impl Iterator<Item = (Job, Task)> {
         self.iter().map(|job| (job, if self.is_graded { Task::Graded } else { Task::Seed }))
     }

@@ -15,13 +15,12 @@ use super::captured_output::without_controls;
 use super::logger_detection::{Logging, logging};
 use super::variable;
 
-/// The filter that applies if `RUST_LOG` is not set.
 const DEFAULT_FILTER: &str = "debug";
 
-/// How much of a record is formatted. So a record that shows a whole Raft log costs no more than a short record.
+/// The length at which formatting stops, so that logging a large value, such as a whole Raft log, stays cheap.
 const TEXT_BYTES_MAX: usize = 480;
 
-/// Installs the logger, once in a process, and returns how the program logs.
+/// Installs the logger if appropriate, at most once per process. Returns how the student's code uses `log`.
 pub(crate) fn install() -> &'static Logging {
     static LOGGING: LazyLock<Logging> = LazyLock::new(|| {
         let logging = logging();
@@ -37,7 +36,7 @@ pub(crate) fn install() -> &'static Logging {
     &LOGGING
 }
 
-/// True if a note with this topic was a record of `log`.
+/// True if a note with this topic came from the `log` crate.
 pub(crate) fn is_topic_of_record(topic: &str) -> bool {
     topic.split_once(' ').is_some_and(|(word, _)| Level::iter().any(|level| level.as_str() == word))
 }
@@ -45,7 +44,7 @@ pub(crate) fn is_topic_of_record(topic: &str) -> bool {
 struct NoteLogger(Filter);
 
 impl Log for NoteLogger {
-    /// The code behind `if log_enabled!(..)` is a part of the run too.
+    /// Always returns true, so that code guarded by `log_enabled!` runs regardless of `RUST_LOG`.
     fn enabled(&self, _: &Metadata<'_>) -> bool {
         true
     }
@@ -56,11 +55,11 @@ impl Log for NoteLogger {
             text.0.push_str(" ..");
         }
         let BoundedText(text) = text;
-        // A filter with a pattern formats the record, so it gets the finished text.
+        // A filter with a pattern formats the record. Pass it the finished text, so the arguments are formatted once.
         if self.0.matches(&Record::builder().metadata(record.metadata().clone()).args(format_args!("{text}")).build()) {
             let topic = format!("{} {}", record.level(), record.target());
             let (topic, text) = (without_controls(&topic), without_controls(&text.replace('\n', " ")));
-            // A flood of records must not push the run's messages out of its record.
+            // Use a low-priority class, so that heavy logging cannot evict RPC events from the run's record.
             labsim::note::write_as(labsim::record::Class::Detail, &topic, format_args!("{text}"));
         }
     }
@@ -68,7 +67,7 @@ impl Log for NoteLogger {
     fn flush(&self) {}
 }
 
-/// A text that ends the formatting with an error once it is full.
+/// A string buffer that aborts formatting with an error once it reaches `TEXT_BYTES_MAX`.
 struct BoundedText(String);
 
 impl Write for BoundedText {

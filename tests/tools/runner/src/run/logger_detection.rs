@@ -24,10 +24,10 @@ use super::sources;
 /// The functions of `log` that install a logger. The first name also finds `set_logger_racy`.
 const INSTALLERS: [&str; 2] = ["set_logger", "set_boxed_logger"];
 
-/// This crate only turns its events into records. The grader adds it to every submission.
+/// `tracing` depends on `log` only to emit its events as log records. The grader adds it to every submission.
 const TRACING: &str = "tracing";
 
-/// The first handout which says that the arguments of a record are evaluated in every run.
+/// The first handout version that tells students that the arguments of `log` macros are evaluated in every run.
 const HANDOUT_WITH_LOGGER: i64 = 3;
 
 static HAS_COMMAND_LINE: AtomicBool = AtomicBool::new(false);
@@ -35,12 +35,12 @@ static HAS_COMMAND_LINE: AtomicBool = AtomicBool::new(false);
 /// How a program uses the `log` crate.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Logging {
-    /// The program does not depend on `log`, or its `Cargo.lock` cannot be read. Or it was written for a handout without a
-    /// logger, so that its records may have arguments that must not be evaluated, and `RUST_LOG` does not ask for them.
+    /// The program does not depend on `log`, or `Cargo.lock` cannot be read. This also applies if `RUST_LOG` is unset
+    /// and the program was written for an older handout, because evaluating its log arguments may be unsafe.
     Unused,
     /// The program may write records, and installs no logger.
     WithoutLogger,
-    /// The program may install a logger, in the package or the file that is named.
+    /// The program may install its own logger. The string names the package or file that may do so.
     OwnLogger(String),
 }
 
@@ -66,12 +66,12 @@ pub(super) fn logging() -> Logging {
     .unwrap_or(Logging::Unused)
 }
 
-/// Notes that this program is `lab`, or a student's test that acts as `lab`.
+/// Records that this process is `lab`, or a student's test that acts as `lab`.
 pub(crate) fn note_command_line() {
     HAS_COMMAND_LINE.store(true, Ordering::Relaxed);
 }
 
-/// Returns the folder of the package whose tests and dev-dependencies are in this program. `lab` contains none.
+/// Returns the folder of the package whose tests and dev-dependencies are in this executable, or `None` for `lab`.
 fn tested_folder(root: &Path) -> Option<PathBuf> {
     if let Some(test) = OwnTest::current() {
         let package = test.selection[0].strip_prefix("--package=")?;
@@ -101,7 +101,8 @@ fn logging_in(inputs: &Inputs, folders: &BTreeSet<&Path>, running: &Path) -> Opt
     Some(logger.map_or(if users.is_empty() { Logging::Unused } else { Logging::WithoutLogger }, Logging::OwnLogger))
 }
 
-/// Removes the dependencies that only the tests of `package` use. They are not in this program, or in the grader's.
+/// Removes the dev-dependencies of `package` from `lock`. They are linked into neither this executable nor the
+/// grader's.
 fn remove_dev_dependencies(lock: &mut DocumentMut, package: &str, manifest: &DocumentMut) -> Option<()> {
     let mut locked = lock.get_mut("package")?.as_array_of_tables_mut()?.iter_mut();
     let locked = locked.find(|locked| locked.get("name").and_then(Item::as_str) == Some(package))?;
@@ -113,14 +114,13 @@ fn remove_dev_dependencies(lock: &mut DocumentMut, package: &str, manifest: &Doc
     Some(())
 }
 
-/// Returns the name of the package in `folder`.
 fn package_in(inputs: &Inputs, folder: &Path) -> Option<String> {
     let manifest: DocumentMut = inputs.read(folder.join("Cargo.toml"))?.parse().ok()?;
     Some(manifest.get("package")?.get("name")?.as_str()?.to_owned())
 }
 
-/// Returns the packages that depend on `log`, among `packages` and all their dependencies, except for this crate's. A
-/// direct dependency, which a student knows, comes before its own dependencies.
+/// Returns those of `packages` and their transitive dependencies that depend directly on `log`, ignoring the runner.
+/// The search is breadth-first, so that direct dependencies, which the student will recognize, come first.
 fn users_of_log(lock: &DocumentMut, mut packages: VecDeque<String>) -> Option<Vec<String>> {
     let locked = lock.get("package")?.as_array_of_tables()?;
     let (mut seen, mut users) = (BTreeSet::from([env!("CARGO_PKG_NAME").to_owned()]), Vec::new());
@@ -141,14 +141,14 @@ fn users_of_log(lock: &DocumentMut, mut packages: VecDeque<String>) -> Option<Ve
     Some(users)
 }
 
-/// Returns a Rust file at or below `path` that names one of the [`INSTALLERS`], in a line that is no comment.
+/// Returns a Rust file at or below `path` that mentions one of the [`INSTALLERS`] outside a comment line.
 fn installer_in(inputs: &Inputs, path: &Path) -> Option<PathBuf> {
     if let Some(entries) = inputs.list(path) {
         return entries.iter().find_map(|entry| installer_in(inputs, entry));
     }
     let source = path.extension().filter(|extension| *extension == "rs").and_then(|_| inputs.read(path))?;
     let mut code = source.lines().filter(|line| !line.trim_start().starts_with("//"));
-    // A method of the program's own may have the same name.
+    // Ignore the student's own functions and methods that have the same name.
     let is_method = |before: &str| before.ends_with('.') || before.ends_with("fn ");
     let names = |line: &str, name| line.match_indices(name).any(|(start, _)| !is_method(&line[..start]));
     code.any(|line| INSTALLERS.into_iter().any(|name| names(line, name))).then(|| path.to_owned())

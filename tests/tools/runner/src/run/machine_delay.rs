@@ -15,8 +15,8 @@ use super::result::{Outcome, Run};
 /// How long each sleep of the probe thread lasts. That thread detects an overloaded machine by how late it wakes up.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
-/// The longest scheduling delay that is tolerated. With a longer one, a run that was too slow gets no verdict. It is
-/// half of the heartbeat interval, and a fifth of the shortest election timeout.
+/// The longest scheduling delay that is tolerated. After a longer delay, a run that was too slow gets no verdict. The
+/// value is half the heartbeat interval, and a fifth of the shortest election timeout.
 const DELAY_MAX: Duration = Duration::from_millis(50);
 
 /// Calls `run`, which runs a test on OS threads, and meanwhile measures how late the OS schedules threads. If the test

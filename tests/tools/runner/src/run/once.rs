@@ -25,17 +25,15 @@ use super::statement::{Change, Probe, Statement};
 use super::transcript::Transcript;
 use super::{determinism, logger, machine_delay, printed_lines, variable};
 
-/// How many threads a run may have at once. Linux lets a process map some 32,000 stacks, and
-/// another run may be in the same process.
+/// The maximum number of threads in a run. Linux lets a process map about 32,000 stacks, which concurrent runs share.
 const THREAD_LIMIT: usize = 10_000;
 
 /// How long to wait after the OS refuses to start a thread, so that other threads can end.
 const REFUSED_PAUSE: Duration = Duration::from_secs(1);
 
-/// How often a run is tried if the machine does not let it finish.
+/// The maximum number of attempts at a run that the host machine prevents from finishing.
 const TRIES_MAX: u32 = 3;
 
-/// Whether the runs of this process print their notes.
 static PRINTS_NOTES: AtomicBool = AtomicBool::new(false);
 
 /// Makes all further runs of this process print their notes and log records as they are written.
@@ -87,8 +85,8 @@ pub(crate) fn record_at_most(job: Job, trial: Option<&Trial>, size: RecordSize) 
     let (run, _, mut record) = attempt(job, options);
     let (mut story, mut origin) = explain(&run, &mut record);
 
-    // A full record drops its oldest details, but the cause of a stall is at its start, which is known only now. A run
-    // that someone is watching must not happen twice.
+    // A full record drops its oldest details, which may include the cause of a stall. Now that the stall's start is
+    // known, record the run again around that time, unless the user is watching its output or debugging it.
     let is_watched = PRINTS_NOTES.load(Ordering::Relaxed) || crate::debug::moments::has_stop();
     let focus = story.as_ref().and_then(|story| story.since_us).map(Duration::from_micros);
     let may_repeat = run.has_ended_cleanly() && !is_watched && size.allows_repetition(&run.stats);
@@ -118,7 +116,6 @@ fn explain(run: &Run, record: &mut Record) -> (Option<Story>, Option<Origin>) {
     (story, origin.flatten())
 }
 
-/// Simulates a job, and returns the run with its trace.
 pub(crate) fn run_traced(job: Job) -> (Run, Trace) {
     let (run, trace, _) = attempt(job, RunOptions { trace: true, ..RunOptions::default() });
     (run, trace)
@@ -145,7 +142,7 @@ struct RunOptions<'a> {
     trace: bool,
     record: bool,
     size: RecordSize,
-    /// The time around which a full record keeps its events.
+    /// The time around which events are kept even if the record overflows.
     focus: Option<Duration>,
     watching: Watching,
     probe: Option<&'a Probe>,
@@ -240,7 +237,7 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
     let RunLimits { cpu: cpu_limit, busy_steps, time, .. } =
         job.case.test.limits(job.case.setup().under(job.seed).service);
     let cpu_limit = limit_from("LAB_CPU_LIMIT_MS").unwrap_or(cpu_limit);
-    // Recording takes time, which must not count against the run.
+    // Allow for the overhead of recording, which must not make the run exceed its limit.
     let cpu_limit = if options.record { cpu_limit * 4 } else { cpu_limit };
     let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(job.seed) };
     Config {
@@ -270,7 +267,7 @@ fn outcome_of(
     artifacts: &RunArtifacts,
     log: &FindingLog,
 ) -> Outcome {
-    // After `kill` only one rule counts: the servers' threads must end. A thread that panics has ended.
+    // After `kill`, the only requirement is that the servers' threads end, and a thread that panics has ended.
     let ends_thread = matches!(failure.kind, FailureKind::Panic | FailureKind::LockHeld) && failure.node.is_some();
     if ends_thread && artifacts.killed.lock().is_some_and(|killed| failure.at >= killed) {
         return Outcome::Passed;
@@ -290,8 +287,8 @@ fn outcome_of(
     }))
 }
 
-/// True if the failure of a shrunk run is to be ignored, because the test may depend on a fault that shrinking has
-/// removed. Such a failure may also be an `assert!` of the test, or a wait that never ends.
+/// True if a shrunk run's failure should be ignored, because the test may depend on a fault that shrinking removed.
+/// This includes a failed `assert!` in the test, and a wait that never ends.
 fn is_excused(failure: &labsim::Failure, artifacts: &RunArtifacts) -> bool {
     let is_in_test = failure.place.as_deref().is_some_and(course_config::layout::is_of_a_test);
     let is_own = failure.kind == FailureKind::TimeLimit || failure.kind == FailureKind::Panic && is_in_test;
@@ -313,14 +310,14 @@ fn finding_of_panic(failure: &labsim::Failure, artifacts: &RunArtifacts) -> Opti
 const PRINT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// True if this process can still print, that is, no dead or stuck thread holds the lock of stdout or stderr. A new
-/// thread tries both locks within `timeout`, and flushes stdout. If the OS refuses to start that thread, the result is
-/// true, and the next run will tell.
+/// thread must flush stdout and take both locks within `timeout`. If the OS refuses to start that thread, printing is
+/// assumed to work.
 pub(crate) fn printing_works(timeout: Duration) -> bool {
     let (done_tx, done_rx) = std::sync::mpsc::channel();
     let printing = std::thread::Builder::new().spawn(move || {
-        let _ = std::io::stdout().flush(); // Where it leads is not our concern.
+        let _ = std::io::stdout().flush(); // Only the lock matters, so write errors are ignored.
         drop(std::io::stderr().lock());
-        print!(""); // Where the test runner captures it, that has a lock of its own.
+        print!(""); // The test harness's output capture has a separate lock.
         let _ = done_tx.send(());
     });
     printing.is_err() || load::receive(&done_rx, timeout).is_ok()

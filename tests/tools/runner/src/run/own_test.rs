@@ -19,12 +19,12 @@ use super::sources;
 /// The argument that distinguishes a `lab` command from an ordinary test run.
 const MARKER: &str = "lab-command";
 
-/// The flags that run a single `#[test]`. With several threads, the harness would print a line after a minute.
+/// The flags that run a single `#[test]`. With several threads, the harness would report a slow test after a minute.
 pub(crate) const HARNESS_FLAGS: [&str; 5] =
     ["--exact", "--nocapture", "--include-ignored", "--quiet", "--test-threads=1"];
 
-/// The environment variable that asks which `#[test]` runs the lab test with the given name. That function prints a
-/// line with this word and its own name, and ends the process.
+/// The environment variable that asks which `#[test]` runs the lab test with the given name. The matching function
+/// prints the variable's name followed by its own name, and exits the process.
 pub(crate) const FIND: &str = "LAB_FIND_TEST";
 
 /// A lab test that the student has written, and the `#[test]` that runs it.

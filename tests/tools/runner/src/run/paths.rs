@@ -13,7 +13,7 @@ pub(crate) fn lab_folder() -> PathBuf {
     let Some(target) = env::var_os("CARGO_TARGET_DIR").filter(|target| !target.is_empty()) else {
         return DEFAULT_FOLDER.into();
     };
-    // A relative path begins where cargo was called. `cargo test` leaves that folder, and the shell's `PWD` does not.
+    // A relative path is relative to where cargo was invoked. `cargo test` changes the working folder, but not `PWD`.
     let bases = [env::current_dir().ok(), env::var_os("PWD").map(PathBuf::from)];
     let targets: Vec<PathBuf> = bases.iter().flatten().map(|base| base.join(&target)).collect();
     let found = targets.iter().find(|target| target.is_dir()).or(targets.first());
@@ -45,6 +45,6 @@ pub(crate) fn scenario_of(name: &str) -> String {
 fn stem(case: &str) -> String {
     let name = case.rsplit(std::path::is_separator).next().unwrap_or(case).replace(" --", "-").replace(' ', "-");
     let name = name.replace(|char: char| !char.is_alphanumeric() && !"-_.".contains(char), "");
-    // Windows takes slashes too, and no shell takes them for escapes.
+    // Use forward slashes, which Windows also accepts and which no shell treats as escapes.
     format!("{}/{name}", lab_folder().to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/"))
 }

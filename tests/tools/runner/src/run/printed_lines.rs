@@ -15,10 +15,9 @@ use parking_lot::Mutex;
 
 use super::captured_output::printable;
 
-/// How much of a line is kept, in characters.
 const LINE_CHARS_MAX: usize = 500;
 
-/// The reading end of the file, while output is captured.
+/// The handle for reading the capture file, while output is being captured.
 static CAPTURED: Mutex<Option<Arc<File>>> = Mutex::new(None);
 
 /// Calls `record`, which records a run, and adds the lines that the run prints to its record.
@@ -32,7 +31,6 @@ pub(crate) fn with_printed_lines<T>(record: impl FnOnce() -> T) -> T {
     record()
 }
 
-/// True while printed lines are added to the record.
 pub(super) fn is_capturing() -> bool {
     CAPTURED.lock().is_some()
 }
@@ -41,10 +39,10 @@ pub(super) fn is_capturing() -> bool {
 pub(super) fn source() -> Option<impl FnMut() -> Vec<String> + Send + 'static> {
     let (file, mut stdout) = (CAPTURED.lock().clone()?, io::stdout());
     Some(move || {
-        // Half a line would otherwise wait in std's buffer, and come out with the line of another thread.
+        // Flush any incomplete line, which would otherwise be merged with another thread's output.
         let _ = stdout.flush();
         let (mut bytes, mut first) = (Vec::new(), [0]);
-        // Usually nothing is new, and one call of the system shows it.
+        // There is usually no new output, which a one-byte read detects with a single system call.
         if (&*file).read(&mut first).is_ok_and(|count| count > 0) {
             let _ = first.chain(&*file).read_to_end(&mut bytes);
         }
@@ -53,7 +51,7 @@ pub(super) fn source() -> Option<impl FnMut() -> Vec<String> + Send + 'static> {
     })
 }
 
-/// Leads standard output and standard error into a file, until it is dropped.
+/// Redirects standard output and standard error to a file until it is dropped.
 struct Redirection {
     #[cfg(unix)]
     originals: [std::os::fd::OwnedFd; 2],
@@ -88,7 +86,7 @@ impl Drop for Redirection {
     fn drop(&mut self) {
         let [stdout, stderr] = &self.originals;
         let _ = (rustix::stdio::dup2_stdout(stdout), rustix::stdio::dup2_stderr(stderr));
-        // No thread of the run has printed the rest. It may be the message of a panic in the tests themselves.
+        // Pass on any unread output. It did not come from the run's threads, and may be a panic in the framework.
         if let Some(file) = CAPTURED.lock().take() {
             let _ = io::copy(&mut &*file, &mut io::stderr());
         }

@@ -35,7 +35,7 @@ pub(super) fn annotate(record: &mut Record, run: &Run) {
     record.events[end].fields.push(("provided", provided));
 }
 
-/// Keeps the notes of crates that came with their solution out of the output, unless `LAB_VERBOSE` is set.
+/// Hides the notes written by crates that the starter provides already solved, unless `LAB_VERBOSE` is set.
 pub(super) fn hide_notes() {
     static FOLDERS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
         let starter = &suites::course().starter;
@@ -74,7 +74,7 @@ fn is_provided(file: &str, part: &str) -> bool {
     }
     let manifest = sources::compiled_file(&format!("{folder}/Cargo.toml")).unwrap_or_default();
     let solved = course_config::solved_parts(&String::from_utf8_lossy(&manifest));
-    // A starter contains a piece of a solution only for other labs to build on.
+    // Any solution code in a starter was provided for other labs to build on.
     let is_starter = || sources::compiled_file(layout::FILE_LIST).is_some();
     !solved.is_empty() && (is_starter() || solved.iter().all(|solved| crate_of(solved) != crate_of(part)))
 }

@@ -1,8 +1,8 @@
 //! Limits the work that goes into recording and explaining a failed run for its report.
 //!
 //! Recording a run takes about four times as long as the run itself, and explaining it takes as long again. A run that
-//! would overflow a record therefore gets a smaller one, which holds its end and the start of a stall. The budget counts
-//! operations and calls, so a report is the same on every machine. A worker's time limit is the backstop.
+//! would overflow a full record therefore gets a smaller one, which holds the run's end and the start of any stall. The
+//! budget counts operations and RPCs, so a report is the same on every machine. The worker's time limit still applies.
 //!
 //! `lab replay` always uses the full record, because the user has asked for the events.
 
@@ -13,7 +13,7 @@ use super::result::Stats;
 /// The most events in a full record. About two thirds of them are `flow` events.
 const FULL_EVENTS: usize = 800_000;
 const ABRIDGED_EVENTS: usize = 100_000;
-/// The most operations that all recordings for one report may repeat.
+/// The maximum number of operations in all the recorded reruns for one report.
 const OPERATIONS_MAX: u64 = 10_000_000;
 /// The fewest events that an RPC causes in practice.
 const EVENTS_PER_CALL: u64 = 20;

@@ -23,8 +23,9 @@ impl Pool {
 
     /// Repeats a failed simulated run with recording, to add the events that led to the failure and an HTML page.
     pub fn explain(&mut self, run: Run) -> Report {
-        // A run that damaged its process is not repeated, because many such runs take seconds. A run that left the
-        // simulation is quick, and its abandoned thread does no harm in another process.
+        // Do not repeat a run that damaged its process, because such runs often take seconds. The exception is a run
+        // that bypassed the simulator: it fails quickly, and the thread that it abandons is confined to the worker
+        // process.
         let has_left_simulation = run.finding().is_some_and(|finding| finding.rule == Some(Rule::OutsideWorld));
         let is_harmless = has_left_simulation && run.can_be_recorded() && !self.is_in_process();
         if !run.has_ended_cleanly() && !is_harmless {
@@ -64,13 +65,13 @@ impl Pool {
     }
 }
 
-/// True if `rerun` has found unsaved state by the time at which the original run, `first`, failed, and so shows the
-/// likely cause. Only a recorded rerun checks the disk whenever a server acts on state that must be persisted, so it
-/// finds such a bug sooner.
+/// True if `rerun` found unsaved state no later than the original run, `first`, failed, and so shows the likely cause.
+/// Only a recorded rerun checks the disk whenever a server acts on state that must be persisted, so it finds such a bug
+/// sooner.
 pub(super) fn is_cause_of(rerun: &Run, first: &Run) -> bool {
     let is_sooner = match rerun.failure_signature() == first.failure_signature() {
         true => rerun.stats.elapsed < first.stats.elapsed,
-        // Two checks may object to the same message.
+        // Allow equal times, because one message can fail two different checks.
         false => rerun.stats.elapsed <= first.stats.elapsed,
     };
     is_sooner && fails_disk_check(rerun)
@@ -80,8 +81,8 @@ pub(super) fn fails_disk_check(run: &Run) -> bool {
     run.kind() == Some(Kind::PromisedBeforePersisted)
 }
 
-/// Returns the rule that the original run, `first`, broke, and when, as the later symptom of the bug that its rerun,
-/// `cause`, has found. Returns `None` if both broke the same rule.
+/// Returns the rule that the original run, `first`, broke, and when. This is a later symptom of the bug that the rerun,
+/// `cause`, found. Returns `None` if both runs broke the same rule.
 pub(super) fn symptom(cause: &Run, first: &Run) -> Option<(RuleId, Duration)> {
     let rule = |run: &Run| run.finding()?.rule_id();
     rule(first).filter(|own| Some(*own) != rule(cause)).map(|own| (own, first.stats.elapsed))

@@ -68,7 +68,7 @@ pub enum Outcome {
     Unknown(String),
 }
 
-/// The finding that has failed a run, and the evidence for it.
+/// The finding that failed a run, and the evidence for it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Failure {
@@ -119,8 +119,8 @@ pub enum ProcessState {
     Intact,
     /// The OS thread of the run could not be ended. It still spins or sleeps, with every lock that it holds.
     ThreadAbandoned,
-    /// The run has damaged the process so that it cannot continue, for example because a stuck thread holds the lock of
-    /// stdout. It has to end by calling `labsim::exit`.
+    /// The run damaged the process, for example by leaving a stuck thread that holds the stdout lock. The process must
+    /// exit by calling `labsim::exit`.
     MustExit {
         /// True if, in addition, the OS thread of the run is stuck and could not be ended.
         is_thread_abandoned: bool,
@@ -185,7 +185,7 @@ pub struct Stats {
     pub goals: BTreeSet<Goal>,
     /// How much the run used of each resource that has a limit, by the resource's name.
     pub usage: BTreeMap<String, ResourceUsage>,
-    /// True if the run has ended after an adversary's last fault, when the cluster had to recover.
+    /// True if the run ended after an adversary's last fault, while the cluster was expected to recover.
     #[serde(default)]
     pub ends_in_recovery: bool,
     /// The longest election timeout that the program under test declares.
@@ -225,12 +225,12 @@ impl Run {
         if let Outcome::Failed(failure) = &mut self.outcome { Some(failure) } else { None }
     }
 
-    /// Returns the finding that has failed the run.
+    /// Returns the finding that failed the run.
     pub fn finding(&self) -> Option<&Finding> {
         self.failure().map(|failure| &failure.finding)
     }
 
-    /// Returns the rule, the kind and the message of the finding that has failed the run.
+    /// Returns the rule, kind and message of the finding that failed the run.
     pub(crate) fn violation(&self) -> Option<Violation> {
         self.finding().map(Violation::from)
     }
@@ -259,7 +259,7 @@ impl Run {
         self.is_unknown() || self.depends_on_machine() || was_killed
     }
 
-    /// True if the run passed or failed by itself, and left its process intact.
+    /// True if the run left its process intact and did not hit a limit that depends on the host machine.
     pub(crate) fn has_ended_cleanly(&self) -> bool {
         self.process == ProcessState::Intact && !self.depends_on_machine()
     }
@@ -281,7 +281,7 @@ impl Run {
     pub(crate) fn failure_signature(&self) -> Option<FailureSignature> {
         let finding = self.finding()?;
         let thread = finding.thread.as_ref().or(self.caused_by().map(|by| &by.thread));
-        // A history is judged by whichever thread looks first.
+        // Ignore the thread for omissions and linearizability failures, which any thread may detect.
         let thread = thread.filter(|_| !finding.is_omission && finding.kind != Kind::NotLinearizable);
         let thread = thread.map(|name| name.replace(|letter: char| letter.is_ascii_digit(), ""));
         Some(FailureSignature { finding: finding.signature(), kind: finding.kind, thread })
@@ -316,13 +316,13 @@ pub struct Report<J = Job> {
     /// Where the failure began, if that is not where it was noticed.
     #[serde(default)]
     pub(crate) origin: Option<story::Origin>,
-    /// The change of a field that the failure is about, if the run was recorded.
+    /// The change to a field of a server's view that the failure is about, if the run was recorded.
     #[serde(default)]
     pub(crate) change: Option<Change>,
-    /// The statement that has made that change, if it was found.
+    /// The statement that made that change, if it was found.
     #[serde(default)]
     pub(crate) statement: Option<Statement>,
-    /// The program's own output, if the run was recorded and has failed.
+    /// The program's own output, if the run was recorded and failed.
     #[serde(default)]
     pub(crate) transcript: Option<Transcript>,
     /// The path of the run's HTML page, relative to the root of the workspace.
@@ -338,16 +338,15 @@ pub struct Report<J = Job> {
     /// True if recording the run would exceed the budget of a report.
     #[serde(default)]
     pub(crate) is_too_long: bool,
-    /// The scenario file that fails in the same way, if the run is of a swarm test.
+    /// For a swarm test, a scenario file that fails in the same way.
     #[serde(skip)]
     pub scenario: Option<SwarmScenario>,
-    /// The variations that were tried because a saved run passed. If `run` has failed, it is one of them.
+    /// The variations that were tried because a saved run passed. If `run` failed, it is one of those variations.
     #[serde(skip)]
     pub(crate) variations: Option<Variations>,
 }
 
 impl Report {
-    /// Returns the source location that the report marks.
     pub(crate) fn marked_place(&self) -> Option<&str> {
         match &self.origin {
             Some(origin) => origin.place.as_deref(),
@@ -355,7 +354,7 @@ impl Report {
         }
     }
 
-    /// Returns the statement that the report marks, unless it marks another kind of line.
+    /// Returns the statement that changed the affected field, if the report marks that statement.
     pub(crate) fn marked_statement(&self) -> Option<&Statement> {
         self.statement.as_ref().filter(|statement| self.marked_place() == Some(&statement.place))
     }

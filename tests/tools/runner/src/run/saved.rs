@@ -49,7 +49,7 @@ impl Saved {
         let parts = grading::suites::course().parts.iter().cloned().chain(Course::default().parts);
         let folders = BTreeSet::from_iter(parts.map(|part| root.join(part.package).join(FOLDER)));
         let entries = folders.iter().flat_map(std::fs::read_dir).flatten().flatten();
-        // An editor or a file manager keeps its own files beside them.
+        // Skip hidden files, which editors and file managers may create.
         let mut paths: Vec<PathBuf> = entries
             .filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b"."))
             .map(|entry| entry.path())
@@ -142,7 +142,7 @@ impl Saved {
         let (report, record) = self.record(job);
         let Report { run, story, .. } = &report;
         let neighbour = self.neighbour().map(|neighbour| neighbour.record(job));
-        // A test that stops early, because it misses the omitted fault, has not passed.
+        // An `Excused` run, which stopped early for lack of the omitted fault, does not count as passing.
         let passing = neighbour.filter(|(neighbour, _)| matches!(neighbour.run.outcome, Outcome::Passed));
         let breaks = run.finding().map(|finding| {
             let headline = story.as_ref().map_or("", |story| &story.headline);

@@ -75,7 +75,6 @@ impl<'a> Inputs<'a> {
         Self { root, seen: RefCell::default() }
     }
 
-    /// Returns the text of a file, or `None` if it cannot be read.
     pub(crate) fn read(&self, file: impl Into<PathBuf>) -> Option<String> {
         self.record(Input::File(file.into()))
     }

@@ -12,9 +12,9 @@ use scenario_file::{ParseError, Script};
 use super::paths::scenario_of;
 use super::sources::{quoted, root};
 
-/// The endings of a scenario file's name. Notepad and TextEdit add `.txt` unasked.
+/// The accepted suffixes of a scenario file's name. Notepad and TextEdit may append `.txt` automatically.
 const ENDINGS: [&str; 2] = [".scenario", ".scenario.txt"];
-/// The text between a file's path and its lines, where both are stored on one line.
+/// The separator between a file's path and its contents when both are stored on one line.
 const WITH_LINES: &str = " with the lines ";
 
 /// A scenario file that has been read. It stays in memory until the program ends, so that a job can refer to it.
@@ -25,12 +25,11 @@ pub struct ScenarioFile {
     /// The text of the file without its comments. Each line keeps its number.
     pub(crate) text: String,
     pub(crate) script: Script,
-    /// The test that plays the script: the test that the file names, or else a test with the file's own cluster.
+    /// The test that runs the script: the test that the file names, or else one built from the file's cluster settings.
     pub(crate) test: &'static LabTest,
 }
 
 impl ScenarioFile {
-    /// Returns true if `path` has the ending of a scenario file.
     pub(crate) fn is_named(path: &str) -> bool {
         ENDINGS.iter().any(|ending| path.trim_end_matches(std::path::is_separator).to_lowercase().ends_with(ending))
     }
@@ -75,10 +74,10 @@ impl ScenarioFile {
         format!("{}{WITH_LINES}{}", quoted(&self.path), serde_json::Value::from(&*self.text))
     }
 
-    /// Reads a line that [`stored`](Self::stored) has written. Returns `None` if the line is the name of a test.
+    /// Parses a line produced by [`stored`](Self::stored). Returns `None` if the line is just a test name.
     pub(crate) fn of_stored(registry: &Registry, line: &str) -> Option<Result<&'static Self, String>> {
         static LAST: Mutex<Option<&ScenarioFile>> = Mutex::new(None);
-        // A quotation mark inside the lines has a backslash before it.
+        // Quotes in the JSON-encoded text are escaped, so the last match cannot be inside that text.
         let (path, text) = line.split_at(line.rfind(&format!("{WITH_LINES}\""))?);
         let mut last = LAST.lock();
         if let Some(file) = last.filter(|file| file.stored() == line) {
@@ -89,8 +88,8 @@ impl ScenarioFile {
         Some(parts.and_then(|(path, text)| Self::new(registry, &path, &text)).inspect(|file| *last = Some(file)))
     }
 
-    /// Returns this file if its path still leads to the same lines. Otherwise writes the lines to a new file in
-    /// `target/lab` and returns that copy, so that the commands in a report play the steps that were stored.
+    /// Returns this file if its path still has the same contents. Otherwise, writes the contents to a new file in
+    /// `target/lab` and returns that copy, so that the commands in a report run the stored steps.
     pub(crate) fn or_copy(&'static self, registry: &Registry) -> &'static Self {
         if Self::read(registry, &self.path).is_ok_and(|present| present.text == self.text) {
             return self;
@@ -101,7 +100,7 @@ impl ScenarioFile {
     }
 }
 
-/// Returns the error for a file whose line `test` names no test of the registry.
+/// Returns the error for a scenario file whose `test` line names an unknown test.
 fn unknown_test(registry: &Registry, name: &str, text: &str) -> String {
     let is_its_line = |line: &str| line.to_lowercase().split_whitespace().any(|word| word.ends_with("test"));
     let line = 1 + text.lines().position(is_its_line).unwrap_or(0);
@@ -115,7 +114,7 @@ fn unknown_test(registry: &Registry, name: &str, text: &str) -> String {
     format!("line {line}: there is no test `{whole}`; {hint}`cargo lab list` shows all tests")
 }
 
-/// Returns the path in `name`, if that is the name of a scenario file as a command quotes it.
+/// Unquotes `name` as a shell would, and returns the result if it is the path of a scenario file.
 pub(crate) fn path_in(name: &str) -> Option<String> {
     let [path] = <[String; 1]>::try_from(shlex::split(name)?).ok()?;
     ScenarioFile::is_named(&path).then_some(path)

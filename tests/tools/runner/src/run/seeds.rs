@@ -13,7 +13,7 @@ pub struct SeedRange {
 }
 
 impl SeedRange {
-    /// Makes a range of one seed.
+    /// Creates a range that contains only `seed`.
     pub fn only(seed: u64) -> Self {
         Self { first: seed, end: seed.saturating_add(1) }
     }

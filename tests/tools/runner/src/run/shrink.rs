@@ -29,8 +29,8 @@ pub(super) const CHECKED_CALL_OPERATIONS: u64 = 70;
 /// The number of message bytes that count as one simulator operation in the shrinking budget.
 const BYTES_PER_OPERATION: u64 = 50;
 
-/// Returns the cost of a run's other work, expressed as an equivalent number of operations. `call_operations` is the
-/// cost of one RPC.
+/// Returns the cost of a run's setup, RPCs and message bytes, as an equivalent number of operations. `call_operations`
+/// is the cost of one RPC.
 pub(super) fn overhead(run: &Run, call_operations: u64) -> u64 {
     RUN_OPERATIONS + run.stats.bytes / BYTES_PER_OPERATION + run.stats.rpcs * call_operations
 }
@@ -79,8 +79,8 @@ pub(crate) struct Search<'a> {
     pub(crate) original: Run,
     budget: ShrinkBudget,
     cpu: Duration,
-    /// True while the search is for a report, and every failing run so far is too long for the recordings that a `.run`
-    /// file needs.
+    /// True if the search is for a report, and every failing run so far is too long to record in full, which writing a
+    /// `.run` file requires.
     lacks_short_run: bool,
     /// The callback that shows progress to a user. If it is set, Ctrl-C ends only the search, and the smallest run so
     /// far is returned.
@@ -133,7 +133,8 @@ impl<'a> Search<'a> {
             _ if !run.has_ended_cleanly() => Verdict::Lost,
             Outcome::Failed(_) if self.fails_alike(run) => Verdict::Same,
             Outcome::Failed(_) => Verdict::Other,
-            // The test timed out while waiting, or saw the same violation. That proves nothing, but it is not a pass.
+            // An excused timeout, or an excused violation of the same rule, proves nothing but does not count as a
+            // pass.
             Outcome::Excused(excused)
                 if !matches!(excused.kind, Kind::Safety | Kind::Panic) || excused.rule == rule =>
             {
@@ -185,8 +186,8 @@ impl Pool {
 
     /// Shrinks a failed run within `ShrinkBudget::REPORT`, and writes the result to a `.run` file.
     ///
-    /// Returns `None` if the run has no decision, damaged its process, does not repeat or remains very long, or if the
-    /// file cannot be written.
+    /// Returns `None` if the run has no decisions to remove, damaged its process, is not reproducible or remains very
+    /// long, or if the file cannot be written.
     pub fn shrink(&mut self, run: &Run) -> Option<ShrinkResult> {
         let root = root().filter(|_| run.has_ended_cleanly() && run.stats.steps <= ShrinkBudget::REPORT.steps)?;
         let mut search = Search::begin(self, run.job, Kept::all(), ShrinkBudget::REPORT)?;

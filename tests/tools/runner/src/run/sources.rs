@@ -90,7 +90,6 @@ impl Difference {
         self.files.len()
     }
 
-    /// Returns the paths of the source files that differ from the compiled ones.
     pub(crate) fn paths(&self) -> Vec<PathBuf> {
         self.files.iter().map(|file| self.root.join(file)).collect()
     }
@@ -194,7 +193,6 @@ fn profile() -> Option<String> {
     Some(profile_folder(&program)?.file_name()?.to_string_lossy().into_owned())
 }
 
-/// Quotes a word for a shell.
 pub(crate) fn quoted(word: &str) -> String {
     // shlex may escape these characters with a backslash, which PowerShell does not understand.
     if SHELL == Shell::Windows && word.contains(['$', '`']) {
@@ -223,13 +221,13 @@ pub fn listed_packages() -> Vec<(&'static str, usize)> {
     compiled_packages().iter().map(|package| (package.name, package.files.len())).collect()
 }
 
-/// Returns true if the file with this path is among the sources that this program knows.
+/// Returns true if `path` is in the list of source files that was embedded in this program.
 #[doc(hidden)]
 pub fn is_listed(path: &str) -> bool {
     listed_files().any(|name| name == path)
 }
 
-/// Iterates over the paths of the sources that this program knows, relative to the workspace root.
+/// Iterates over the embedded list of source files. The paths are relative to the workspace root.
 pub(crate) fn listed_files() -> impl Iterator<Item = &'static str> {
     compiled_packages().iter().flat_map(|package| &package.files).map(|(_, name)| *name)
 }
@@ -244,7 +242,7 @@ pub fn version() -> &'static str {
 
 /// Returns a hash of the sources that decide a verdict: every lab's checks and adapter, and the crates that they use.
 fn digest_of_tests(packages: &[Package]) -> u64 {
-    // The first has the manifests that a student edits, and the second only runs tests and reports on them.
+    // `tests` contains manifests that students edit, and the runner only runs tests and reports on them.
     const WITHOUT_VERDICTS: [&str; 2] = ["tests", "tests/tools/runner"];
     let has_verdicts = |package: &&Package| {
         course_config::layout::is_of_checks(&format!("{}/src", package.name))
@@ -285,7 +283,7 @@ fn digest_of_files(mut files: Vec<&(u64, &str)>) -> u64 {
 pub fn digest_of_program() -> String {
     let program = std::env::current_exe().unwrap_or_default();
     let checksum = || checksum_of(&program).unwrap_or_default();
-    // With its debug information the file exceeds 100 MB, so it is read only once after each build.
+    // With debug information the executable exceeds 100 MB, so cache its checksum for each build.
     let (Some(root), Some(name), Ok(file)) = (root(), program.file_name(), program.metadata()) else {
         return checksum();
     };
@@ -366,13 +364,13 @@ fn compare(root: &Path, packages: &[Package]) -> Option<Difference> {
         saved: None,
     };
     for package in packages {
-        // A student may submit only some crates, and only their sources.
+        // Outside a workspace, compare only the sources of the crates that are present, as in a submission.
         let is_there = |name: &str| is_workspace || (root.join(package.name).is_dir() && name.contains("/src/"));
         let differ = package.files.iter().filter(|(digest, name)| {
             is_there(name) && !fs::read(root.join(name)).is_ok_and(|bytes| digest_of(&bytes) == *digest)
         });
         let names: Vec<_> = differ.map(|(_, name)| (*name).to_owned()).collect();
-        // Cargo notices that a file is gone.
+        // A missing file counts as just saved, because cargo notices a deletion regardless of timestamps.
         let saved = |name: &String| fs::metadata(root.join(name)).and_then(|file| file.modified());
         let mut by_crate = BTreeMap::new();
         for name in &names {
@@ -384,7 +382,7 @@ fn compare(root: &Path, packages: &[Package]) -> Option<Difference> {
         difference.missed_crates.extend(missed.map(|(folder, _)| folder.to_owned()));
         difference.files.extend(names);
     }
-    // The files that a student works on come first.
+    // List the files in `raft/src` first, because those are the ones that a student edits.
     difference.files.sort_by_key(|name| !name.starts_with("raft/src"));
     (!difference.files.is_empty()).then_some(difference)
 }
@@ -443,15 +441,14 @@ mod tests {
         let (root, list) = built("told");
         assert_eq!(compare(&root, &packages(&list)), None);
 
-        // These are not compiled, and the compiler ignores line endings.
+        // These files are not compiled, and the change to `log.rs` affects only its line ending.
         for name in ["raft/src/lib.rs~", "raft/src/.#lib.rs", "raft/src/new.rs", "raft/notes.txt", "tests/tests/a.rs"] {
             save(&root, name, "something else", Duration::ZERO);
         }
         save(&root, "raft/src/log.rs", "// raft/src/log.rs\r\n", Duration::ZERO);
         assert_eq!(compare(&root, &packages(&list)), None);
 
-        // Files that were saved since are built by the next command. Files that were unpacked with their old times are
-        // not.
+        // Cargo rebuilds files saved after the last build, but not files that were unpacked with older timestamps.
         save(&root, "kvraft/src/lib.rs", "new", Duration::ZERO);
         assert_eq!(differ(&root, &list), (vec!["kvraft/src/lib.rs".to_owned()], vec![]));
         save(&root, "raft/src/lib.rs", "older", 2 * HOUR);
@@ -504,7 +501,7 @@ mod tests {
         fs::remove_dir_all(root).expect("it can go");
     }
 
-    /// A stale build is also detected if a student hands in only source folders, without a workspace around them.
+    /// A stale build is also detected if a student submits only source folders, without a workspace around them.
     #[test]
     fn a_raft_without_a_workspace_is_one_too() {
         let (root, list) = built("handed-in");

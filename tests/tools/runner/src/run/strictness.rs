@@ -23,7 +23,7 @@ pub(crate) fn parse_recorded(text: &str) -> Result<Strictness, String> {
     if text == UNTIL_HARM { Ok(Strictness::UntilHarm) } else { parse(text) }
 }
 
-/// Returns the text that [`parse_recorded`] reads as this strictness. None if no warning ends a run.
+/// Returns the text that [`parse_recorded`] parses as this strictness, or `None` for the default.
 pub(crate) fn value(strictness: Strictness) -> Option<&'static str> {
     match strictness {
         Strictness::Lenient => None,
@@ -41,12 +41,11 @@ pub(crate) fn flag(strictness: Strictness) -> String {
     }
 }
 
-/// Returns the ending that keeps the `.run` file and the page of a harmful run apart from the files of an ordinary run.
+/// Returns the file name suffix that distinguishes a harmful run's `.run` file and page from an ordinary run's.
 pub(crate) fn suffix(strictness: Strictness) -> &'static str {
     if strictness == Strictness::UntilHarm { "-harm" } else { "" }
 }
 
-/// Reads the strictness in `LAB_STRICT`.
 pub(crate) fn from_environment() -> Result<Strictness, String> {
     parse(&std::env::var("LAB_STRICT").unwrap_or_default()).map_err(|error| format!("LAB_STRICT: {error}"))
 }

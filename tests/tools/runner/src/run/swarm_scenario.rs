@@ -21,7 +21,7 @@ use super::result::{FailureSignature, Report, Run};
 use super::scenario::{ScenarioFile, write};
 use super::shrink::{RUN_OPERATIONS, ShrinkBudget};
 
-/// How many further seeds are tried for the steps that the shrunk run keeps.
+/// How many additional seeds are tried for the script that has only the steps kept by the shrunk run.
 const SEEDS_OF_KEPT: u64 = 16;
 /// How many further seeds are tried after a step is removed, in each round of removals.
 const SEEDS_OF_ROUNDS: [u64; 3] = [0, 3, 8];
@@ -39,8 +39,8 @@ pub struct SwarmScenario {
 }
 
 impl Pool {
-    /// Writes the scenario file of a failed swarm run, and adds it to the report. `failed` is the run under its seed
-    /// alone. If the report is of a shrunk run, the file is shortened within `budget`. Does nothing for another test.
+    /// Writes a scenario file for a failed swarm run, and adds it to the report. `failed` is the unshrunk run. If the
+    /// reported run was shrunk, the scenario is shortened within `budget`. Does nothing for other kinds of test.
     pub(crate) fn add_scenario(&mut self, report: &mut Report, failed: &Run, budget: ShrinkBudget) {
         let (job, Some(whole)) = (failed.job, failed.job.generated_script()) else { return };
         let wanted = [failed, &report.run].into_iter().filter_map(Run::failure_signature).collect();
@@ -53,8 +53,8 @@ impl Pool {
             write(&path, &text).map(|()| SwarmScenario { path, script, fails_in_recovery: search.fails_in_recovery });
     }
 
-    /// Runs the seed of a shrunk swarm run, and writes its scenario file if it fails. A saved run may fail although its
-    /// seed alone no longer does.
+    /// Reruns the seed of a shrunk swarm run without shrinking, and writes its scenario file if it fails. The rerun is
+    /// needed because a saved run may fail even though its seed no longer does.
     pub(crate) fn add_scenario_of_seed(&mut self, report: &mut Report, budget: ShrinkBudget) {
         if let Some(whole) = self.run_isolated(report.run.job, Task::Seed).filter(|whole| whole.run.failure().is_some())
         {
@@ -67,7 +67,7 @@ impl Pool {
 struct Reduction<'a> {
     pool: &'a mut Pool,
     job: Job,
-    /// The failures of the whole run and of the shrunk run. They differ if a check of the disk has found the cause.
+    /// The failures of the original run and the shrunk run. They differ if a disk check found an earlier cause.
     wanted: Vec<FailureSignature>,
     operations_left: u64,
     /// The shortest script so far, with the seed under which it fails.
@@ -85,7 +85,7 @@ impl Reduction<'_> {
             }
         }
         for seeds in SEEDS_OF_ROUNDS {
-            // Going backwards removes the uses of a name before the step that gives it.
+            // Iterate backwards, so that steps that use a server's name are removed before the step that defines it.
             for at in (0..self.best.steps.len()).rev() {
                 if !self.change(seeds, |script| _ = script.steps.remove(at)) {
                     self.simplify(at, seeds);
@@ -97,7 +97,7 @@ impl Reduction<'_> {
         }
     }
 
-    /// Tries to remove single actions from the step at position `at`, and to offer one command in place of several.
+    /// Tries to remove individual actions from the step at index `at`, and to submit one command instead of several.
     fn simplify(&mut self, at: usize, seeds: u64) {
         for position in (0..self.best.steps[at].actions().len()).rev() {
             let mut change = |edit: &dyn Fn(&mut Vec<Action>)| {
@@ -123,15 +123,15 @@ impl Reduction<'_> {
         script != self.best && self.accepts(script, seeds)
     }
 
-    /// Plays a script under the best seed so far, and then under the seeds below `seeds`. If it fails as wanted, it
-    /// becomes the best script and the result is true.
+    /// Runs `script` with the best script's seed, and then with seeds `0..seeds`. If it fails in a `wanted` way, makes
+    /// it the best script and returns true.
     fn accepts(&mut self, mut script: Script, seeds: u64) -> bool {
         let (own, text) = (self.best.seed, script.to_string());
         let Ok(file) = ScenarioFile::new(&Registry::labs(), "trial.scenario", &text) else { return false };
         for seed in own.into_iter().chain((0..seeds).filter(|seed| Some(*seed) != own)) {
             let job = Job { case: TestCase::of_file(file), seed, ..self.job };
             let reports = (self.operations_left > 0).then(|| self.pool.run_batch(job, vec![Task::Seed])).flatten();
-            // A run that had to be ended by force has taken seconds.
+            // End the search if a run had to be aborted, because each such run takes seconds.
             let Some(Report { run, .. }) = reports.into_iter().flatten().find(|report| report.run.has_ended_cleanly())
             else {
                 self.operations_left = 0;
@@ -165,8 +165,8 @@ mod tests {
     const SCRIPT: &str = "part 2b\nseed 9\nservers 5\nwindow 2\nwait for a leader as A\nisolate A\nheal\n\
                           wait for a leader as B\nwait 5ms\ncut from B, pause B for 1s, give B 3 commands\nheal";
 
-    /// Stands in for a program that fails if a script of five servers pauses a server and offers a command. Without the
-    /// script's wait it fails only under seed 2, and without a command it fails in another way.
+    /// Simulates a program that fails if a five-server script pauses a server and submits a command. Without the
+    /// script's `wait 5ms`, it fails only with seed 2. Without a command, it fails in a different way.
     fn execute(job: Job, _: Mode, _: &Task) -> Report {
         let text = job.case.file.expect("each trial has a file").script.to_string();
         let fails = text.contains("servers 5") && text.contains("pause") && (text.contains("5ms") || job.seed == 2);
@@ -187,7 +187,7 @@ mod tests {
     fn only_the_lines_remain_that_the_same_failure_needs() {
         let wanted =
             "version 1\npart 2b\nseed 2\nservers 5\n\nwait for a leader as B\npause B for 1s, give B a command\n";
-        // The steps that the second run keeps do not fail, so the search begins with the whole script.
+        // With `Kept::default()`, the kept steps do not fail, so the search starts from the whole script.
         for kept in [Kept::all(), Kept::default()] {
             assert_eq!(shortened(&kept, u64::MAX), wanted);
         }

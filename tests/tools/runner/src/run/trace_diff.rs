@@ -16,14 +16,11 @@ use crate::units::seconds;
 /// report suggests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Processes {
-    /// Both runs took place in the same process.
     One,
-    /// Each run had a process of its own.
     Two,
 }
 
-/// One entry of a run's trace: the scheduler switches to a thread. It is stored in this form so that two runs can be
-/// compared.
+/// One entry of a run's trace, which records that the scheduler switched to a thread.
 #[derive(PartialEq, Serialize, Deserialize)]
 struct ThreadSwitch {
     hash: u64,
@@ -38,7 +35,6 @@ pub(crate) fn path(name: &str) -> PathBuf {
     std::env::temp_dir().join(name)
 }
 
-/// Writes a trace as JSON.
 pub(crate) fn write(trace: &Trace, to: impl Write) -> io::Result<()> {
     let mut to = BufWriter::new(to);
     for step in &trace.steps {
@@ -92,7 +88,7 @@ pub(super) fn first_difference(mut one: impl Read, mut other: impl Read, process
 
 /// Returns the usual causes of nondeterminism in a program that bypasses labsim, as text for a report.
 fn usual_causes(processes: Processes) -> &'static str {
-    // Elsewhere std obeys the seed too: `labsim::interpose!`.
+    // On Linux with glibc, `labsim::interpose!` makes std's clocks and random numbers deterministic too.
     let std_obeys = cfg!(all(target_os = "linux", target_env = "gnu"));
     match (processes, std_obeys) {
         (Processes::One, true) => {

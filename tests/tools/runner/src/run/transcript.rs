@@ -25,7 +25,6 @@ impl Transcript {
         Self { lines, includes_prints: super::printed_lines::is_capturing(), is_truncated: record.dropped > 0 }
     }
 
-    /// Iterates over the printed lines.
     pub(crate) fn prints(&self) -> impl Iterator<Item = &Note> {
         self.lines.iter().filter(|line| line.topic == PRINTED)
     }

@@ -26,7 +26,6 @@ const FOLDER_OPERATIONS: u64 = 1_000_000;
 #[derive(Clone, Copy)]
 pub(crate) struct VariationBudget {
     operations: u64,
-    /// Whether a variation that fails is shrunk.
     shrinks: bool,
 }
 
@@ -48,15 +47,15 @@ pub(crate) struct Variations {
     /// The path of the saved run.
     pub(crate) original: String,
     pub(crate) passed: u64,
-    /// The code of the saved finding, if a variation had it as a warning.
+    /// The saved run's finding code, if a variation produced it as a warning.
     pub(crate) warning: Option<CodeDefinition>,
-    /// True if a variation has failed with the saved run's finding code.
+    /// True if a variation failed with the saved run's finding code.
     pub(crate) has_recurred: bool,
 }
 
 impl Pool {
-    /// Tries variations if the saved run in `replayed` has passed as a different run. Returns the report of a
-    /// variation that fails, or else `replayed`. The saved run's file is never changed.
+    /// Tries variations of the saved run in `replayed`, if it passed but differs from the run that was saved. Returns
+    /// the report of a failing variation, or else `replayed`. The saved run's file is never changed.
     pub(crate) fn vary(&mut self, replayed: Report, budget: VariationBudget) -> Report {
         let run = &replayed.run;
         let has_changed = |saved: &&Saved| run.failure().is_none() && saved.file.needs_variations(run.stats.hash);
@@ -65,7 +64,7 @@ impl Pool {
         let (variations, failure) = self.try_variations(saved, run, budget.operations);
         let report = match failure {
             None => replayed,
-            // If no file can be saved, the original file still leads to this failure.
+            // If the variation cannot be saved, refer to the original file, whose variations include this failure.
             Some((kept, failed)) => self
                 .save_variation(kept, &failed, budget.shrinks)
                 .unwrap_or_else(|| Report { saved: replayed.saved, ..failed.into() }),
@@ -93,7 +92,7 @@ impl Pool {
                     failure = Some((trial.kept, run));
                     return ControlFlow::Break(());
                 }
-                // A limit of this machine says nothing about the fix.
+                // Ignore a failure caused by a limit of this machine, which says nothing about the fix.
                 if failure.is_none() && !run.depends_on_machine() {
                     failure = Some((trial.kept, run.clone()));
                 }
@@ -121,7 +120,7 @@ impl Pool {
         let path = run_file_of(failed.job, &suffix);
         let report = search.finish(&path)?.report;
         report.saved.as_ref()?.file.write(&root.join(path)).ok()?;
-        // The variation was not shrunk from the run of its seed, which may well pass.
+        // Omit `original`, which would describe the variation. The seed's own run may well pass.
         Some(Report { original: None, ..report })
     }
 }

@@ -10,12 +10,10 @@ const BYTES_MAX: u64 = 1 << 30;
 /// The file name that stands for standard input.
 const STANDARD: &str = "-";
 
-/// Returns the name to display for an input in messages.
 pub(super) fn name(path: &Path) -> String {
     if path == Path::new(STANDARD) { "standard input".to_owned() } else { path.display().to_string() }
 }
 
-/// Returns true if standard input is a pipe or a file, and not a terminal.
 pub(super) fn is_piped() -> bool {
     !io::stdin().is_terminal()
 }

@@ -238,7 +238,6 @@ pub(super) struct SweepFile {
     course: Option<String>,
     /// The runs' `--strict` setting, which says which warnings count as failures.
     pub(super) strictness: Strictness,
-    /// The number of runs in the results file.
     pub(super) runs: u64,
     /// The number of runs that the final summary line of `--json` output states, or `None` if the file has no such
     /// line. A higher number than `runs` shows that lines are missing.

@@ -19,7 +19,6 @@ use crate::report::RunLine;
 use crate::run::paths::{DEFAULT_FOLDER, lab_folder};
 use grading::suites::Registry;
 
-/// The most results files that the folder keeps.
 const KEPT_MAX: usize = 20;
 const KEPT_BYTES_MAX: u64 = 2 << 30;
 /// The name of the symbolic link to the newest results file. A regular file of this name is from an earlier release.

@@ -49,7 +49,6 @@ impl RunSet {
         self.0.keys().flat_map(|test| self.seeds(test).map(move |seeds| (test.as_str(), seeds)))
     }
 
-    /// Returns the runs of this set that are not in `others`.
     pub(in crate::cli) fn without(&self, others: &Self) -> Self {
         let mut left = Self::default();
         for (test, seeds) in self.ranges() {

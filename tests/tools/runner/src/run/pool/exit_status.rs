@@ -10,21 +10,18 @@ use grading::check::{Code, Finding, Kind};
 /// Why the pool has killed a process.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum KillReason {
-    /// The run took too long.
     Timeout,
     /// The run got almost no CPU time for the whole length of its time limit.
     Starved,
-    /// The process took too much memory.
     Memory,
-    /// The run printed too much.
     Output,
     /// The worker process was unresponsive: it did not begin a requested run in time, or it closed its output pipe
     /// without exiting.
     Silent,
 }
 
-/// The divisor of the memory limit that decides who is to blame when the OOM killer ends a worker. If the worker used
-/// less than this fraction of its limit, the host machine is to blame, and the run has no verdict.
+/// If the OOM killer ends a worker that used less than `1 / SMALL_PART` of its memory limit, the host machine is to
+/// blame, and the run has no verdict.
 const SMALL_PART: u64 = 4;
 
 const SIGKILL: i32 = 9;
@@ -98,8 +95,7 @@ fn finding_of_exit(status: ExitStatus, output: &Output) -> Finding {
             "the program was killed by an external SIGKILL, which usually means that the system is low on memory"
                 .to_owned(),
         ),
-        // If the system has signals, a simulated thread that overflows its stack is caught and
-        // named.
+        // labsim catches a stack overflow in a simulated thread, so these signals have another cause.
         (None, Some(SIGBUS | SIGSEGV)) => {
             let message = format!(
                 "the program was killed by {}: unsafe code accessed invalid memory, or an OS thread overflowed its \

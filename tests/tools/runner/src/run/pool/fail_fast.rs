@@ -23,7 +23,7 @@ const WASTED_TIME_MIN: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub struct FailFast {
     is_disabled: bool,
-    /// For each test, how many of its latest runs in a row had to be stopped.
+    /// For each test, the number of consecutive runs that were aborted, ending with its latest run.
     streaks: BTreeMap<String, u32>,
     /// The tests that hung so often that their remaining seeds are skipped. Each has the kind of its last failure, and
     /// whether the user has been told of the skipping.
@@ -33,7 +33,6 @@ pub struct FailFast {
 }
 
 impl FailFast {
-    /// Creates a `FailFast` that never skips a test.
     pub(in crate::run) fn disabled() -> Self {
         Self { is_disabled: true, ..Self::default() }
     }
@@ -45,8 +44,8 @@ impl FailFast {
         }
     }
 
-    /// Counts one run of `test` towards the hangs in a row after which its other seeds are skipped. `stopped` is the
-    /// kind of failure if the run hung, and `None`, which resets the count, if it did not.
+    /// Updates the count of consecutive hangs for `test`. `stopped` is the kind of failure if the run hung. Otherwise
+    /// it is `None`, which resets the count.
     pub fn learn_of(&mut self, test: &str, stopped: Option<Kind>) {
         let before = self.streaks.remove(test).unwrap_or(0);
         match stopped {

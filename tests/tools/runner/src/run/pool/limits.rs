@@ -32,7 +32,7 @@ impl Limits {
         match mode {
             // In `Mode::Twice`, each of the two runs has this time.
             Mode::Simulated | Mode::Recorded | Mode::Twice => self.wall,
-            // Such a run has its own limit on the same clock, and must be able to reach it.
+            // The test's own time limit is then measured in wall time too, and must be reached first.
             Mode::Real => RunLimits::longest_time() + self.wall,
         }
     }

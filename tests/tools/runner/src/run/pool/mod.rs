@@ -64,8 +64,7 @@ impl Setting {
     }
 }
 
-/// The type of the function with which a pool runs a job if its workers are threads of this process, and not child
-/// processes.
+/// The function that runs a job in a pool whose workers are threads rather than child processes.
 pub(crate) type Executor = fn(Job, Mode, &Task) -> Report;
 
 /// A set of workers that run tests. Each worker process is started on demand, and killed when the pool is dropped.
@@ -84,7 +83,7 @@ struct Assignment {
     task: Task,
 }
 
-/// What the threads of the workers tell the caller's thread.
+/// A message from a worker's monitoring thread to the thread that called the pool.
 enum WorkerEvent {
     /// Text that a run has printed. It is sent only if output is shown live, and the pool then writes it to standard
     /// error.
@@ -131,7 +130,6 @@ impl Pool {
         matches!(self.launcher.kind, WorkerKind::InProcess(_))
     }
 
-    /// Returns the number of workers, which is how many jobs can run at a time.
     pub(super) fn width(&self) -> usize {
         self.slots.len()
     }
@@ -139,8 +137,8 @@ impl Pool {
     /// Runs all jobs on the workers, and passes the results to `each` in job order. It stops early if `each` returns
     /// `Break`, or on Ctrl-C. `begins` is called before each run, with the number of its worker.
     ///
-    /// A run whose process dies or is killed fails, and the other runs continue. A run that the machine does not let
-    /// finish is tried again. Once `fail_fast` has given up a test, its other jobs fail without being run.
+    /// A run whose process dies or is killed fails, and the other runs continue. A run that the host machine prevents
+    /// from finishing is retried. Once `fail_fast` has given up on a test, its other jobs fail without being run.
     ///
     /// # Errors
     ///
@@ -171,7 +169,7 @@ impl Pool {
     pub(super) fn run_isolated(&mut self, job: Job, task: Task) -> Option<Report> {
         self.slots.fill_with(WorkerSlot::default);
         let mut report = self.run_one(job, task.clone())?;
-        // Only now is it known that the run prints within its limit, and that its process survives it.
+        // Annotating repeats the run, which is safe only after it has ended cleanly within the output limit.
         let has_printed = self.has_shown_output || !report.run.output.is_empty();
         let is_affordable = RecordSize::for_report(&report.run.stats) == Some(RecordSize::Full);
         if report.page.is_some() && report.run.has_ended_cleanly() && is_affordable && !self.is_in_process() {
@@ -187,12 +185,12 @@ impl Pool {
         Some(report)
     }
 
-    /// Repeats the recorded run of `report`, to mark the statement at fault and to label the lines that it prints. Returns
-    /// `None` if there is nothing to add, or if the run does not repeat.
+    /// Repeats the recorded run of `report`, to mark the statement at fault and to label its printed lines. Returns
+    /// `None` if there is nothing to add, or if the repeated run differs.
     fn annotated(&mut self, report: &Report, task: Task, has_printed: bool) -> Option<Report> {
         let job = report.run.job;
         if has_printed {
-            self.slots.fill_with(WorkerSlot::default); // The worker may still pass its output on.
+            self.slots.fill_with(WorkerSlot::default); // The old worker may still be set to forward its output.
         }
         let probe = report.change.clone().map(|change| Task::Probe(change, Box::new(task.clone())));
         let statement = probe.and_then(|probe| self.run_one(job, probe)?.statement);
@@ -230,7 +228,7 @@ impl Pool {
         (reports.len() == count && !reports.iter().any(|report| report.run.is_unknown())).then_some(reports)
     }
 
-    /// Carries out requests, and returns all results at the end. After a signal, the last results are missing.
+    /// Executes `requests` and returns all their results. After a signal, the remaining results are missing.
     pub(super) fn collect(
         &mut self,
         mut requests: impl Iterator<Item = (Job, Task)>,
@@ -255,16 +253,16 @@ impl Pool {
         begins: &mut dyn FnMut(usize, Job),
         each: &mut dyn FnMut(Report) -> ControlFlow<()>,
     ) -> Result<(), String> {
-        // A run in this process may damage it, so the next run begins only when `each` has seen the result.
+        // An in-process run may damage this process, so wait until `each` has seen its result before starting another.
         let ahead_max = if self.is_in_process() { self.width() } else { AHEAD_MAX };
         let mut queue = Queue::new(requests, ahead_max);
         let (launcher, events, is_cancelled) = (&self.launcher, &self.events, &AtomicBool::new(false));
-        events.try_iter().for_each(drop); // An earlier call may have ended before its workers did.
+        events.try_iter().for_each(drop); // Discard events left over from an earlier call.
         std::thread::scope(|scope| {
             let _cancel = CancelOnDrop(is_cancelled);
             let mut idle = VecDeque::from_iter(0..self.slots.len());
             let (mut unstarted, mut threads, mut lost) = (self.slots.iter_mut(), Vec::new(), 0);
-            // The signal is checked first. The workers may have had it too, and then their results say nothing.
+            // Check for a signal first. The workers may have received it too, which makes their results meaningless.
             while interrupted().is_none() {
                 while let Some((worker, assignment)) = idle.front().and_then(|id| Some((*id, queue.next(fail_fast)?))) {
                     idle.pop_front();
@@ -285,7 +283,7 @@ impl Pool {
                     }
                     continue;
                 }
-                // A thread ends early only by a panic, which the scope passes on.
+                // A worker thread ends early only if it panics. The scope then propagates the panic.
                 if queue.is_finished() || threads.iter().any(|(_, thread)| thread.is_finished()) {
                     break;
                 }
@@ -313,7 +311,7 @@ impl Pool {
     }
 }
 
-/// Tells the workers to give up their runs when [`Pool::execute`] ends, even by a panic.
+/// Cancels the workers' runs when [`Pool::execute`] returns or panics.
 struct CancelOnDrop<'a>(&'a AtomicBool);
 
 impl Drop for CancelOnDrop<'_> {
@@ -343,7 +341,7 @@ impl<I: Iterator<Item = (Job, Task)>> Queue<I> {
         Self { requests: requests.peekable(), ahead_max, delivered: 0, pending, returned, finished }
     }
 
-    /// Returns the next assignment for a worker. It skips the jobs of tests that `fail_fast` has given up.
+    /// Returns the next assignment for a worker, skipping the tests that `fail_fast` has given up on.
     fn next(&mut self, fail_fast: &FailFast) -> Option<Assignment> {
         while self.returned.is_empty() && self.pending.len() < self.ahead_max {
             let (job, task) = self.requests.next()?;

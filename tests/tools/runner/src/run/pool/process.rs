@@ -38,13 +38,12 @@ const CHECK_GAP_MAX: Duration = Duration::from_secs(1);
 /// program can fill several gigabytes in a second.
 const GRADED_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// How much time may pass between the end of a process and the end of its pipe, in either order. A child of the process
-/// may hold the pipe open.
+/// How long to wait for a process's pipe to close after the process exits, or vice versa. A child of the process may
+/// hold the pipe open.
 const EXIT_TIMEOUT: Duration = Duration::from_millis(500);
-/// How often a process that has closed its pipe is polled for its exit.
 const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// What the thread that reads a worker's output pipe has found there: a reply, too much output, or the end of the pipe.
+/// A message from the thread that reads a worker's output pipe.
 enum PipeEvent {
     /// The worker has sent a reply. The `Output` is what it printed before that.
     Reply(WorkerReply, Output),
@@ -54,7 +53,6 @@ enum PipeEvent {
     Closed(Output),
 }
 
-/// How the wait for a worker's reply ends.
 enum Received {
     Reply(WorkerReply, Output),
     Exit(ExitStatus, Output),
@@ -67,18 +65,15 @@ pub(super) struct Process {
     child: Child,
     requests: ChildStdin,
     events: Receiver<PipeEvent>,
-    /// When the current run began.
     began: Option<Instant>,
-    /// How many runs this worker process has completed so far.
     runs_before: u64,
     /// The tests for which this process has done a warm-up run. `--check-determinism` uses such a run, whose result is
     /// discarded, to expose state that outlives a run.
     pub(super) rehearsed: BTreeSet<String>,
-    /// When the limits were last checked.
     checked: Instant,
     /// Times the worker since the last request or reply, to enforce its wall-clock limit.
     stopwatch: Stopwatch,
-    /// The most memory that the process had at a check, in KiB.
+    /// The peak resident memory seen by any check, in KiB.
     resident_kib: u64,
     /// The system's count of OOM kills when this worker started. If the count has risen when the worker dies, the OOM
     /// killer may have ended it.
@@ -145,7 +140,7 @@ impl Process {
     ) -> Result<(Report, Option<Self>), String> {
         let request = WorkerRequest::new(job, self.setting.mode, task.clone());
         let request = serde_json::to_string(&request).expect("plain data is valid JSON") + "\n";
-        // A request may be longer than the pipe holds, so it is sent only to a process that reads.
+        // A request may exceed the pipe's capacity, so send it only once the worker is ready to read.
         let mut request = Some(request);
         (self.checked, self.stopwatch) = (Instant::now(), Stopwatch::default());
         let mut is_ready = self.runs_before > 0;
@@ -156,7 +151,7 @@ impl Process {
             let (status, output) = match self.receive(is_cancelled) {
                 Received::Cancelled => return Err(String::new()),
                 Received::Reply(reply @ (WorkerReply::Ready | WorkerReply::Begin), _) => {
-                    // A run that begins after the kill does not count: another process makes it.
+                    // If the process was already killed, treat the run as not started, so another process retries it.
                     let begins = matches!(reply, WorkerReply::Begin) && self.killed.is_none();
                     (is_ready, self.began, self.stopwatch) = (true, begins.then(Instant::now), Stopwatch::default());
                     continue;
@@ -177,7 +172,7 @@ impl Process {
             };
             break (self.dead_run(job, status, &output, began).into(), output, false);
         };
-        // A process that prints too much spends its time waiting for the reader of its pipe.
+        // A process that prints too much spends its time blocked on the pipe, which should not count as a hang.
         if self.killed != Some(KillReason::Output) {
             report.run.stats.usable = self.stopwatch.usable;
         }
@@ -275,14 +270,14 @@ impl Drop for Process {
     }
 }
 
-/// Returns a command that starts `program`, or else this process's executable. `LAB_EMULATOR` names a program such as
-/// `qemu-aarch64` through which it is started, where the system cannot run it by itself.
+/// Returns a command that starts `program`, or else this process's executable. If the host cannot run it natively,
+/// `LAB_EMULATOR` names an emulator, such as `qemu-aarch64`, through which to start it.
 fn command_for(program: Option<&Path>) -> std::io::Result<Command> {
     if let Some(command) = crate::run::submission::command() {
         return command;
     }
     let emulator = crate::run::variable("LAB_EMULATOR");
-    // This link of Linux works even if another build has replaced the file. To an emulator it means the emulator.
+    // `/proc/self/exe` works even if a rebuild has replaced the file. Under an emulator, it would name the emulator.
     let link = Some(Path::new("/proc/self/exe")).filter(|link| emulator.is_none() && cfg!(unix) && link.exists());
     let program = program.or(link).map_or_else(std::env::current_exe, |program| Ok(program.to_owned()))?;
     let Some(emulator) = emulator else { return Ok(Command::new(program)) };

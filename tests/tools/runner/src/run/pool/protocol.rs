@@ -23,8 +23,7 @@ use crate::run::{FailureSignature, Job, Mode, Report, Saved, ScenarioFile, TestC
 /// The largest size of a frame (one piece of a worker's reply), in bytes. POSIX guarantees that a pipe write of this
 /// size is atomic, so other output cannot land inside a frame.
 const FRAME_BYTES_MAX: usize = 512;
-/// The byte that marks the last piece of a worker's reply, which is sent through the pipe in pieces (frames). All
-/// earlier pieces are marked with `MORE`.
+/// The byte that marks the last frame of a reply. All earlier frames are marked with `MORE`.
 const LAST: u8 = b'.';
 const MORE: u8 = b'+';
 
@@ -82,17 +81,17 @@ pub(crate) enum Task {
     /// Runs one attempt at shrinking a failed run, with only the faults and preemptions that `trial` keeps. If `wanted`
     /// is set, the result lists the run's random decisions only if the run fails in that same way.
     Trial { trial: Trial, checks_disks: bool, wanted: Option<FailureSignature> },
-    /// Run a variation of a saved run. This is like `Trial`, but the reply never lists the run's decisions.
+    /// Runs a variation of a saved run. This is like `Trial`, but the reply never lists the run's decisions.
     Variation { trial: Trial, checks_disks: bool },
     /// Replays a shrunk run, and fills in the descriptive fields of its `.run` file.
     Describe(Saved),
     /// Replays a `.run` file, and stores the HTML page if the run fails.
     Replay(Saved),
-    /// Carries out a task that stores a page, and puts the lines that the run prints on that page.
+    /// Performs the inner task, which stores an HTML page, and adds the run's printed lines to that page.
     WithPrintedLines(Box<Task>),
-    /// Repeats the run of a task that stores a page, and looks for the statement that makes this change.
+    /// Repeats the inner task's run to find the statement that makes the given change.
     Probe(Change, Box<Task>),
-    /// Carries out a task that stores a page, and marks this statement in the report and on the page.
+    /// Performs the inner task, and marks the given statement in its report and on its HTML page.
     Marking(Statement, Box<Task>),
 }
 
@@ -103,14 +102,14 @@ pub(crate) enum WorkerReply {
     Ready,
     /// The worker begins the requested run.
     Begin,
-    /// The run is over. `exits` is true if the worker now ends because it is not fit for another run.
+    /// The run is over. `exits` is true if the worker is about to exit because the run left it unusable.
     Done { exits: bool, report: Box<Report<()>> },
 }
 
 /// Sends a worker's reply to the pool, split into frames that are each small enough for an atomic pipe write.
 pub(crate) fn send(to: &mut impl Write, token: &str, reply: &WorkerReply) -> std::io::Result<()> {
     let message = serde_json::to_vec(reply).expect("plain data is valid JSON");
-    let around = token.len() + 3; // A line end on either side, and the mark.
+    let around = token.len() + 3; // Two newlines and the `MORE` or `LAST` byte.
     let mut chunks = message.chunks(FRAME_BYTES_MAX - around).peekable();
     while let Some(chunk) = chunks.next() {
         let mut frame = Vec::with_capacity(FRAME_BYTES_MAX);
@@ -119,7 +118,7 @@ pub(crate) fn send(to: &mut impl Write, token: &str, reply: &WorkerReply) -> std
         frame.push(if chunks.peek().is_some() { MORE } else { LAST });
         frame.extend_from_slice(chunk);
         frame.push(b'\n');
-        to.write_all(&frame)?; // One write each: that is what keeps it whole.
+        to.write_all(&frame)?; // A single write keeps the frame atomic.
     }
     Ok(())
 }
@@ -127,9 +126,7 @@ pub(crate) fn send(to: &mut impl Write, token: &str, reply: &WorkerReply) -> std
 /// An item decoded from a worker's pipe: a reply, or lines that the test printed.
 #[derive(Debug)]
 pub(super) enum Decoded {
-    /// A complete reply of the worker.
     Reply(WorkerReply),
-    /// The code under test has printed these lines.
     Printed(Vec<Vec<u8>>),
 }
 
@@ -139,8 +136,8 @@ pub(super) struct Decoder {
     token: String,
     /// The bytes of the current line, whose newline has not arrived yet.
     line: Vec<u8>,
-    /// True if the previous line was empty, and is being held back. Each piece of a worker's reply begins with a
-    /// newline, so only the next line shows whether the test printed the empty one.
+    /// True if the previous line was empty and is being held back. Each frame begins with a newline, so only the next
+    /// line shows whether the empty line belongs to a frame or was printed by the test.
     blank: bool,
     /// The bytes received so far of a worker's reply, which arrives in several pieces.
     message: Vec<u8>,
@@ -159,7 +156,7 @@ impl Decoder {
         let mut printed = Vec::new();
         let mut rest = bytes;
         while !rest.is_empty() {
-            // A program may print gigabytes.
+            // Use `memchr` for speed, because a program may print gigabytes.
             let (chunk, later) = rest.split_at(memchr::memchr(b'\n', rest).map_or(rest.len(), |end| end + 1));
             rest = later;
             let ended = chunk.last() == Some(&b'\n');

@@ -10,8 +10,8 @@ use std::time::Duration;
 /// are over by then, and need no such measurement.
 const SHORT_RUN: Duration = Duration::from_millis(200);
 
-/// The divisor of the time limit that defines starvation. A worker is starved of CPU if, for as long as the limit, it
-/// could use less than this fraction of that time.
+/// A worker counts as starved if, over a period as long as its time limit, it could use less than `1 / STARVED_PARTS`
+/// of that time.
 const STARVED_PARTS: u32 = 1000;
 
 /// Times a worker process against its wall-clock limit, since its last message. Time in which the process waits for a
@@ -23,8 +23,8 @@ pub(super) struct Stopwatch {
     /// The wall time for which the process has had almost no CPU time. If this exceeds the time limit, the process
     /// counts as starved.
     starving: Duration,
-    /// The little time that the process could use, not waiting for a CPU, during the period that `starving` measures.
-    /// Once it is enough, both are reset.
+    /// The time that the process did not spend waiting for a CPU during the period that `starving` measures. Both
+    /// fields are reset when this reaches `1 / STARVED_PARTS` of the time limit.
     usable_while_starving: Duration,
 }
 
@@ -32,7 +32,6 @@ pub(super) struct Stopwatch {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum TimeLeft {
     Some,
-    /// The process has used up its wall-clock limit.
     UsedUp,
     /// The process has had almost no processor time.
     Starved,

@@ -10,7 +10,7 @@ use super::protocol::Task;
 use super::{Assignment, Executor, Setting, WorkerEvent};
 use crate::run::{Continuation, Job, Mode, Report, Run, interrupted, once};
 
-/// How many processes in a row may die before they begin a run, until the worker gives up starting new ones.
+/// A worker gives up after this many consecutive processes die before starting a run.
 const FALSE_STARTS_MAX: u32 = 3;
 /// How long to wait before another try after a worker process has failed to start. Other processes may end meanwhile
 /// and free resources.
@@ -38,12 +38,12 @@ pub(super) struct Launcher {
     pub(super) events: Sender<WorkerEvent>,
 }
 
-/// A worker, with its process if that is alive and fit for another run.
+/// A worker, which holds its process while that process is alive and usable.
 #[derive(Default)]
 pub(super) struct WorkerSlot(Option<Process>);
 
 impl WorkerSlot {
-    /// Carries out assignments until their channel is closed. `worker` is the number of this slot.
+    /// Executes assignments until their channel is closed. `worker` is the index of this slot.
     pub(super) fn serve(
         &mut self,
         worker: usize,
@@ -77,7 +77,7 @@ impl WorkerSlot {
         Ok(report)
     }
 
-    /// Adds its continuation to a run that has broken a safety rule of Raft.
+    /// If `failing` violated a Raft safety rule, reruns it without stopping at the violation and attaches the result.
     fn add_continuation(
         &mut self,
         launcher: &Launcher,
@@ -85,7 +85,7 @@ impl WorkerSlot {
         is_cancelled: &dyn Fn() -> bool,
     ) -> Result<(), String> {
         let Some(job) = Continuation::job_after(failing) else { return Ok(()) };
-        // No seed repeats a run on OS threads, and a debugger would stop at each breakpoint a second time.
+        // A run on OS threads is not reproducible, and under a debugger a rerun would hit each breakpoint again.
         if launcher.setting.mode == Mode::Real || matches!(launcher.kind, WorkerKind::InProcess(_)) {
             failing.continuation = Some(Continuation::default());
             return Ok(());

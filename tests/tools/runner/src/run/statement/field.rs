@@ -11,9 +11,9 @@ const UNSAVED: &str = ", without a save in time";
 pub(super) enum Field {
     Term,
     Role,
-    /// A new vote. A new term may clear the old one just before.
+    /// The casting of a new vote. Clearing the old vote for a new term does not count.
     Vote,
-    /// A vote that was already given.
+    /// A change to a vote that was already cast.
     GivenVote,
     RemovedEntries,
     AddedEntries,
@@ -25,7 +25,8 @@ pub(super) enum Field {
 }
 
 impl Field {
-    /// Returns the field that `finding` is about. If the field's new value may be right, the text says what is missing.
+    /// Returns the field that `finding` is about, and a suffix for the statement's label. The suffix says what is
+    /// missing if the field's new value is not wrong in itself.
     #[rustfmt::skip] // The codes of one rule share a line.
     pub(super) fn of(finding: &Finding) -> Option<(Self, &'static str)> {
         use Code::*;
@@ -59,7 +60,7 @@ impl Field {
         })
     }
 
-    /// Returns the kind of the recorded event that shows a change.
+    /// Returns the kind of event that records a change to this field.
     pub(super) fn event_kind(self) -> &'static str {
         match self {
             Self::Term => "term",
@@ -101,7 +102,8 @@ impl Field {
             Self::CommitIndex => before.commit_index != after.commit_index,
             Self::AppliedIndex => before.last_applied != after.last_applied,
             Self::MatchIndex(peer) => {
-                // A view may show the indexes only for a leader. They then appear with the role, but were set elsewhere.
+                // A view may include match indexes only for a leader. Their appearance after an election is not a
+                // change.
                 let matched = |view: &View| Some(view.progress.iter().find(|it| it.server.0 == peer)?.matched);
                 matched(before).zip(matched(after)).is_some_and(|(before, after)| before != after)
             }

@@ -1,13 +1,13 @@
 //! Finds the statement that gave a field of a server's view its wrong value.
 //!
-//! The checks see a server's state only when its lock is released, so a finding has the line that took the lock. A more
-//! exact mark takes three runs:
+//! The checks see a server's state only when its lock is released, so a finding points at the line that took the lock.
+//! Locating the exact statement takes three runs:
 //!
 //! 1. The record of the failed run shows in which critical section the field changed. That is the [`Change`].
 //! 2. A second run probes that section, and compares the views before and after each write. It finds the [`Statement`].
 //! 3. A third run is recorded again, and its report and page mark the statement.
 //!
-//! If any step has no result, the report marks the lock. The finding itself always keeps the lock's line.
+//! If any step finds nothing, the report marks the lock call. The finding's own location is never changed.
 
 mod field;
 mod source;
@@ -35,7 +35,7 @@ use super::sources;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Change {
     field: Field,
-    /// What the finding adds to a statement's label, if the field's value is not wrong by itself.
+    /// A suffix for the statement's label that says what is missing, if the field's value is not wrong in itself.
     remark: String,
     /// The number of the event in which the section takes its lock.
     lock_event: u64,
@@ -49,14 +49,14 @@ pub(crate) struct Change {
     is_of_failure: bool,
 }
 
-/// The statement that has made a [`Change`], or the call inside which it was made.
+/// The statement that made a [`Change`], or the call inside which the change was made.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Statement {
     /// The location as `file:line:column`.
     pub(crate) place: String,
     /// What the statement does to the field.
     pub(crate) label: String,
-    /// True if the assignment itself may be further down, as it is after a borrow.
+    /// True if the assignment itself may be further down, for example because this statement only borrows the field.
     pub(crate) is_before_assignment: bool,
     /// The line that takes the lock.
     pub(crate) section: String,
@@ -73,7 +73,8 @@ impl Change {
         let is_there = |event: &Event| event.text_of("place") == Some(section);
         let is_lock = |event: &Event| event.kind == flow::KIND && event.text_of("action") == Some("lock");
 
-        // Many sections begin at that line. The marked one is the last that its thread entered before this event.
+        // Many critical sections start at that line. The marked one is the last that the thread entered before
+        // `anchor`.
         let anchor = match origin {
             Some(origin) => record.event(origin.event?)?,
             None if is_of_failure => record.events.iter().rfind(|event| event.kind == "fail")?,
@@ -144,7 +145,6 @@ impl Probe {
         Self { change: change.clone(), samples: Arc::default() }
     }
 
-    /// Adds the probe to the current run.
     pub(super) fn install(&self) {
         let field = self.change.field;
         let samples = Arc::clone(&self.samples);
@@ -159,7 +159,7 @@ impl Probe {
         });
     }
 
-    /// Returns the statement that the run has found, unless the lock's line is at least as good a mark.
+    /// Returns the statement that the probe found, or `None` if it is no more informative than the lock call.
     pub(super) fn statement(&self) -> Option<Statement> {
         let Change { field, remark, at, section, .. } = &self.change;
         let samples = self.samples.lock();

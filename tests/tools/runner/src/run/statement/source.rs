@@ -1,6 +1,6 @@
-//! Reads a line that accesses a server's state through its guard, to see how close that line is to the assignment.
+//! Classifies a source line that accesses a server's state through a lock guard, to tell whether it assigns a field.
 
-/// The number of lines after which the search for the start of a function stops.
+/// The maximum number of lines to scan for the start of a function.
 const FUNCTION_LINES_MAX: usize = 200;
 
 /// The beginnings of the statements that can bind a reference.
@@ -12,11 +12,11 @@ const BORROWS: [&str; 6] = ["= &mut ", "in &mut ", "match &mut ", "ref mut ", "_
 pub(super) enum Access {
     /// The line assigns a field, or calls a function that does.
     Write,
-    /// The line calls a function that may assign the field, or may leave that to its result or to a closure.
+    /// The line calls a function that may assign the field, either directly or through its result or a closure.
     WriteOrBorrow,
     /// The line borrows a field, which later lines assign.
     Borrow,
-    /// The line passes the whole state to code that could be anywhere, so it says less than the lock's line.
+    /// The line exposes the whole state to code that could be anywhere, so it is less informative than the lock call.
     WholeState,
 }
 
