@@ -16,15 +16,15 @@ pub fn profile_folder(program: &Path) -> Option<&Path> {
     program.ancestors().find(|folder| is_profile_folder(folder))
 }
 
-/// Cargo creates no lock file on NFS, but its documentation lists both of these folders.
+/// Looks for cargo's lock file. NFS has none, so the documented `build` and `incremental` folders also count.
 fn is_profile_folder(folder: &Path) -> bool {
-    // The second name marks a separate `build.build-dir`.
+    // Cargo uses `.cargo-build-lock` in a separate `build.build-dir`.
     let is_locked = [".cargo-lock", ".cargo-build-lock"].iter().any(|lock| folder.join(lock).exists());
     is_locked || ["build", "incremental"].iter().all(|name| folder.join(name).is_dir())
 }
 
-/// Returns the options with which cargo builds into the same folder, for the same target and with the same profile as it
-/// has built `program`. Returns `None` if the program was installed or moved.
+/// Returns the options that make cargo use the same output folder, target and profile as when it built `program`.
+/// Returns `None` if the program was installed or moved.
 pub fn build_options(program: &Path) -> Option<Vec<OsString>> {
     let folder = profile_folder(program)?;
     let (profile, mut target_folder) = (folder.file_name()?, folder.parent()?);
@@ -32,7 +32,7 @@ pub fn build_options(program: &Path) -> Option<Vec<OsString>> {
     if profile != "debug" {
         options.extend(["--profile".into(), profile.into()]);
     }
-    // With `--target`, the profile's folder is in a folder named after the target, beside that of the build scripts.
+    // `--target` puts the output in `TARGET_DIR/TRIPLE/PROFILE`, while build scripts stay in `TARGET_DIR/PROFILE`.
     let name = target_folder.file_name().unwrap_or_default();
     let is_triple = ["-linux-", "-apple-", "-windows-"].iter().any(|system| name.to_string_lossy().contains(system));
     if let Some(parent) = target_folder.parent().filter(|parent| is_triple && is_profile_folder(&parent.join(profile)))
@@ -67,7 +67,7 @@ pub struct Target {
 }
 
 impl Artifact {
-    /// Returns the files that the compiler needs to use this target as a dependency. A program has none.
+    /// Returns the files that the compiler needs to use this target as a dependency. The list is empty for a binary.
     pub fn libraries(&self) -> &[PathBuf] {
         if self.target.crate_types == ["bin"] { &[] } else { &self.filenames }
     }

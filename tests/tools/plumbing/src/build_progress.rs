@@ -13,23 +13,22 @@ use std::time::{Duration, Instant};
 const TICK: Duration = Duration::from_millis(200);
 /// The width of the status line. A line that wraps cannot be overwritten.
 const COLUMNS: usize = 60;
-/// The variable that passes the number of crates and the seconds of a finished build to the program that builds next.
+/// The environment variable that passes a finished build's crate count and duration to the process that builds next.
 const EARLIER_BUILD: &str = "RAFTLAB_EARLIER_BUILD";
 
-/// How far a build has come, according to cargo's status lines.
+/// The progress of a build, according to cargo's status lines.
 #[derive(Default, Debug)]
 pub struct Progress {
     /// The latest status, such as `Compiling log`.
     status: Option<String>,
-    /// How many crates cargo has started to compile.
     crates: usize,
     /// The duration of the earlier build that this one continues.
     earlier: Duration,
 }
 
 impl Progress {
-    /// Returns the progress of a new build. The first build of a process continues the one that was passed to the
-    /// process by [`continue_in`].
+    /// Starts tracking a build. If the parent process called [`continue_in`], the first build of this process starts
+    /// from the parent's crate count and elapsed time.
     pub fn begin() -> Self {
         static HAS_BEGUN: AtomicBool = AtomicBool::new(false);
         let earlier = std::env::var(EARLIER_BUILD).ok().filter(|_| !HAS_BEGUN.swap(true, Ordering::Relaxed));

@@ -5,16 +5,15 @@ use std::io;
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-/// The folder of the tools in a workspace.
 const TOOLS: &str = "tests/tools";
-/// The folder in which workspaces of earlier releases have their tools.
+/// The folder that contains the tools in workspaces from earlier releases.
 const FORMER_TOOLS: &str = "tests";
 
-/// A program of a workspace.
+/// One of the binaries that implement the subcommands of `lab`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Program {
-    /// The folder of its package, from the root of the workspace.
+    /// The folder of its package, relative to the workspace root.
     pub folder: &'static str,
     /// The name of its package.
     pub package: &'static str,
@@ -25,21 +24,21 @@ pub struct Program {
 impl Program {
     /// The program that contains the student's code and the tests.
     pub const LAB: Self = Self { folder: "tests", package: "tests", binary: "lab" };
-    /// The program of `lab watch`, `lab next` and `lab hint`.
+    /// The program that implements `lab watch`, `lab next` and `lab hint`.
     pub const GUIDE: Self = Self { folder: "tests/tools/guide", package: "guide", binary: "lab-guide" };
-    /// The program of `lab submit`.
+    /// The program that implements `lab submit`.
     pub const SUBMIT: Self = Self { folder: "tests/tools/submit", package: "submit", binary: "lab-submit" };
-    /// The program of `lab grade`.
+    /// The program that implements `lab grade`.
     pub const GRADER: Self = Self { folder: "tests/tools/grader", package: "grader", binary: "lab-grader" };
-    /// The program of the maintainers' commands, such as `lab bugs`.
+    /// The program that implements the maintainers' commands, such as `lab bugs`.
     pub const AUDIT: Self = Self { folder: "tests/tools/audit", package: "course", binary: "course" };
 
-    /// Returns true if the workspace at `root`, which is of this release, has the program.
+    /// Returns true if the workspace at `root` contains the program, assuming the current release's folder layout.
     pub fn is_in(self, root: &Path) -> bool {
         root.join(self.folder).join("Cargo.toml").is_file()
     }
 
-    /// Returns true if the workspace at `root`, which may be of an earlier release, has the program.
+    /// Returns true if the workspace at `root` contains the program, in either the current or an earlier folder layout.
     pub fn is_in_any_release(self, root: &Path) -> bool {
         let former_folder = self.folder.replacen(TOOLS, FORMER_TOOLS, 1);
         self.is_in(root) || root.join(former_folder).join("Cargo.toml").is_file()
@@ -50,15 +49,15 @@ impl Program {
         ["--package", self.package, "--bin", self.binary]
     }
 
-    /// Returns the command that builds the program of the workspace at `root`.
+    /// Returns the command that builds the program in the workspace at `root`.
     pub fn build(self, root: &Path) -> Command {
         let mut cargo = command();
         cargo.arg("build").args(self.selection()).arg("--manifest-path").arg(root.join("Cargo.toml"));
         cargo
     }
 
-    /// Builds and runs the program of the workspace at `root`, with `words` as its arguments. `cargo_run` is `cargo run`
-    /// with the caller's own flags. On Unix the program takes the place of this process, so that it gets all signals.
+    /// Builds and runs the program in the workspace at `root`, with `words` as its arguments. `cargo_run` is `cargo
+    /// run` with the caller's own flags. On Unix, the program replaces this process, so that it receives all signals.
     ///
     /// # Errors
     ///
@@ -69,12 +68,12 @@ impl Program {
     }
 }
 
-/// Returns a command for the cargo that has started this process, or else for the cargo on the `PATH`.
+/// Returns a command for the cargo that started this process, falling back to the cargo on the `PATH`.
 pub fn command() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
-/// Returns the message for an error in starting cargo.
+/// Formats the error message for a failure to start cargo.
 pub fn unstarted(error: io::Error) -> String {
     format!("could not start cargo: {error}")
 }

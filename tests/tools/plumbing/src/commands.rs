@@ -9,9 +9,9 @@ use crate::cargo::Program;
 pub struct Subcommand {
     /// The program that implements the subcommand.
     pub program: Program,
-    /// The word on the command line.
+    /// The subcommand's name, as typed on the command line.
     pub name: &'static str,
-    /// One line for a list of commands.
+    /// The one-line description shown in the list of commands.
     pub summary: &'static str,
 }
 
@@ -47,7 +47,6 @@ const fn row(program: Program, name: &'static str, summary: &'static str) -> Sub
     Subcommand { program, name, summary }
 }
 
-/// The headings in the help, and the subcommands under each.
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Commands for students", &["watch", "next", "hint", "list", "run", "explain", "submit", "starter"]),
     ("Commands for debugging", &["replay", "why", "debug", "shrink", "diff", "scenario", "history", "report"]),

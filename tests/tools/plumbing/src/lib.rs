@@ -1,4 +1,4 @@
-//! Utilities that the tools share for starting and stopping other programs and reading their output.
+//! Utilities that the tools share for starting and stopping programs and reading their output. Start with `cargo.rs`.
 //!
 //! | Module | Purpose |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! Writes the files whose names users give on the command line, without destroying any other file.
+//! Writes output files that are named on the command line, and guards against overwriting unrelated files.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Read, Write};
@@ -16,13 +16,13 @@ pub struct FileKind {
 }
 
 impl FileKind {
-    /// Defines a kind. `name` has an article, as in "a saved run". `is_start` recognizes the first bytes of such a file.
+    /// Defines a kind of file. `name` includes an article ("a saved run"). `is_start` recognizes its first bytes.
     pub const fn new(name: &'static str, is_start: fn(&[u8]) -> bool) -> Self {
         Self { name, is_start }
     }
 }
 
-/// A file that may be written. It is checked before the work that produces its contents, and is unchanged until then.
+/// An output path that is validated before the command starts its work. The file is not modified until it is written.
 #[derive(Debug)]
 pub struct OutputFile {
     path: PathBuf,
@@ -33,7 +33,7 @@ impl OutputFile {
     ///
     /// # Errors
     ///
-    /// If `path` is one of the command's `other_files`, is a nonempty regular file of another kind, or cannot be written.
+    /// If `path` is one of the command's `other_files`, is a nonempty file of another kind, or cannot be written.
     pub fn new(path: PathBuf, kind: FileKind, other_files: &[&Path]) -> Result<Self, String> {
         let (shown, name) = (path.display(), kind.name);
         let output = Self { path: path.clone() };
@@ -63,12 +63,12 @@ impl OutputFile {
         Ok(output)
     }
 
-    /// Returns the path as the user has given it.
+    /// Returns the path as the user typed it.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Writes the file with `write`. An earlier file is replaced only once the new one is complete.
+    /// Writes the file by calling `write`. An existing file is replaced only once the new one is complete.
     ///
     /// # Errors
     ///
@@ -93,7 +93,7 @@ impl OutputFile {
         )
     }
 
-    /// Returns true for a device, a pipe, a standard stream or a dangling link, which are written to and not replaced.
+    /// Returns true for a device, pipe, standard stream or dangling link. These are written in place, not replaced.
     fn is_special(&self) -> bool {
         ["/dev/fd", "/dev/stdout", "/dev/stderr"].iter().any(|stream| self.path.starts_with(stream))
             || self.path.metadata().map_or(self.path.is_symlink(), |file| !file.is_file())

@@ -1,12 +1,12 @@
 //! Parses `/proc/PID/status`. See proc_pid_status(5) for the format.
 
-/// What Linux says about a process. All values are zero on other systems, and for a process that has just ended.
+/// The status that Linux reports for a process. All values are zero on other systems, or if the process has exited.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct ProcessStatus {
     /// The resident memory of the process, in KiB.
     pub resident_kib: u64,
-    /// The resident memory without mapped files, which the kernel can drop when memory is short, in KiB.
+    /// The resident memory in KiB, excluding mapped files, which the kernel can evict when memory is low.
     pub anonymous_kib: u64,
     /// True if a debugger is attached, which may pause the process for any length of time.
     pub is_traced: bool,
@@ -24,7 +24,7 @@ impl ProcessStatus {
     }
 
     fn read(path: &str) -> Self {
-        // The file has the name of the process, which need not be UTF-8.
+        // The file contains the process name, which may not be valid UTF-8.
         Self::parse(&String::from_utf8_lossy(&std::fs::read(path).unwrap_or_default()))
     }
 

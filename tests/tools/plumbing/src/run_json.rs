@@ -3,10 +3,10 @@
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-/// The code of a run that was left out because earlier runs hung, or because the time limit was reached.
+/// The finding code of a run that was skipped because earlier runs hung or the time limit was reached.
 pub const NOT_TRIED: &str = "not-tried";
 
-/// The keys of a run that the tools read.
+/// The result of one run. Only the keys that the tools need are included.
 #[derive(Debug, Deserialize)]
 #[non_exhaustive]
 pub struct Run {
@@ -20,43 +20,43 @@ pub struct Run {
     pub verdict: String,
     /// The kind of the failure, such as `stuck`.
     pub kind: Option<String>,
-    /// The finding that has failed the run. It is empty if the run has passed.
+    /// The finding that caused the run to fail. Its fields are `None` if the run passed.
     #[serde(flatten)]
     pub finding: Finding,
-    /// The findings that have not failed the run.
+    /// The findings that did not fail the run.
     pub warnings: Vec<Finding>,
-    /// Present if the run has broken a safety rule that limits the part only with harm.
+    /// Present if the run violated a safety rule that caps the part's score only when the violation leads to harm.
     pub continuation: Option<IgnoredAny>,
-    /// How long the run has taken, in microseconds.
+    /// The run's wall-clock duration, in microseconds.
     pub wall_us: Option<u64>,
 }
 
-/// The keys of a failure or a warning that the tools read.
+/// A failure or a warning. Only the keys that the tools need are included.
 #[derive(Debug, Deserialize)]
 #[non_exhaustive]
 pub struct Finding {
-    /// The name of its code, such as `two-leaders`.
+    /// The finding code, such as `two-leaders`.
     pub code: Option<String>,
-    /// How bad it is.
+    /// The severity.
     pub class: Option<Class>,
-    /// The id of the rule that it breaks.
+    /// The ID of the rule that was violated.
     pub rule: Option<String>,
-    /// The finding in one line.
+    /// A one-line summary.
     pub headline: Option<String>,
     /// The whole message.
     pub message: Option<String>,
-    /// The name of the quantity that has passed its limit.
+    /// The name of the measurement that exceeded its limit.
     pub figure: Option<String>,
 }
 
-/// How bad a finding is, the worst first.
+/// The severity of a finding, ordered from most to least severe.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Class {
-    /// A safety violation, which may limit the points of its whole part.
+    /// A safety violation, which may cap the score of the whole part.
     Safety,
     /// Any other finding that fails its run.
     Failure,
-    /// A finding that fails only a strict run.
+    /// A finding that fails its run only in strict mode.
     Warning,
 }

@@ -8,22 +8,22 @@ use signal_hook::consts;
 
 /// The signals that ask a process to end: Ctrl-C sends SIGINT, and `kill` and job schedulers send SIGTERM.
 pub const STOP: &[i32] = &[consts::SIGINT, consts::SIGTERM];
-/// [`STOP`], and the signals of a terminal that closes or gets Ctrl-\.
+/// [`STOP`], plus SIGHUP (the terminal was closed) and SIGQUIT (Ctrl-\).
 #[cfg(unix)]
 pub const STOP_OR_HANG_UP: &[i32] = &[consts::SIGINT, consts::SIGTERM, consts::SIGHUP, consts::SIGQUIT];
-/// [`STOP`], since this system has no signals of a terminal.
+/// The same as [`STOP`], because this system has no SIGHUP or SIGQUIT.
 #[cfg(not(unix))]
 pub const STOP_OR_HANG_UP: &[i32] = STOP;
 
-/// Remembers the last signal that has arrived. The default value notes no signals yet.
+/// Records the most recent signal. The default value has no signal handlers installed.
 #[derive(Default, Debug)]
 pub struct Signals {
-    /// The exit code for that signal, or 0.
+    /// The exit code for the most recent signal, or 0 if there is none.
     code: Arc<AtomicUsize>,
 }
 
 impl Signals {
-    /// Returns a new value that [notes](Self::note) the `signals`.
+    /// Returns a new value that [records](Self::note) the `signals`.
     ///
     /// # Errors
     ///
@@ -34,7 +34,7 @@ impl Signals {
         Ok(noted)
     }
 
-    /// From now on the `signals` are only noted, and do not end the process.
+    /// Installs handlers that record the `signals`, so that they no longer terminate the process.
     ///
     /// # Errors
     ///
@@ -46,18 +46,18 @@ impl Signals {
         Ok(())
     }
 
-    /// Returns the exit code for the signal that has arrived, if any has.
+    /// Returns the exit code for the recorded signal, or `None` if no signal has arrived.
     pub fn exit_code(&self) -> Option<u8> {
         u8::try_from(self.code.load(Ordering::Relaxed)).ok().filter(|code| *code != 0)
     }
 
-    /// Returns the exit code for the signal that has arrived, and forgets that signal.
+    /// Returns the exit code for the recorded signal, and clears the signal.
     pub fn take(&self) -> Option<u8> {
         self.exit_code().inspect(|_| self.code.store(0, Ordering::Relaxed))
     }
 }
 
-/// Returns the exit code with which a shell reports a process that `signal` has ended.
+/// Returns the exit code that a shell reports for a process terminated by `signal`.
 pub fn exit_code_of(signal: i32) -> i32 {
     128 + signal
 }

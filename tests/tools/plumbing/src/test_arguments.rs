@@ -1,13 +1,13 @@
 //! Parses the command line that `cargo test` passes to a test program.
 
-/// The options of Rust's test programs that take the next word as their value.
+/// The libtest options that take the next argument as their value.
 const WITH_VALUE: [&str; 7] = ["--color", "--format", "--logfile", "--shuffle-seed", "--skip", "--test-threads", "-Z"];
 
 /// The command line of a test program.
 #[derive(Clone, Default, Debug)]
 #[non_exhaustive]
 pub struct TestArguments {
-    /// The words that select tests by name.
+    /// The arguments that select tests by name.
     pub filters: Vec<String>,
     /// The options, each followed by its value if it has one.
     pub options: Vec<String>,
@@ -19,7 +19,7 @@ impl TestArguments {
         Self::parse(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()))
     }
 
-    /// Parses the words that follow the program's name.
+    /// Parses the arguments that follow the program's name.
     pub fn parse(mut words: impl Iterator<Item = String>) -> Self {
         let mut parsed = Self::default();
         while let Some(word) = words.next() {
