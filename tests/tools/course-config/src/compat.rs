@@ -50,7 +50,7 @@ pub(crate) const FORMER_SKELETON_TESTS: &[&str] = &[
 /// contain an instructor's own files.
 pub(crate) const FORMER_SOLUTION_FOLDERS: [&str; 4] = ["tests/bugs", "tests/habits", "tests/rafts", "tests/services"];
 
-/// Returns the present path of a file or a folder that an earlier release had at `path`.
+/// Returns the current path of a file or folder that was at `path` in an earlier release.
 pub fn present_path(path: &str) -> String {
     let moved = MOVED.iter().find_map(|(former, present)| {
         let rest = path.strip_prefix(former).filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
@@ -59,7 +59,7 @@ pub fn present_path(path: &str) -> String {
     moved.unwrap_or_else(|| path.to_owned())
 }
 
-/// Replaces the names of the packages and folders that have changed since the manifest of `lab` was written.
+/// Updates the package and folder names in `lab` that have changed since its manifest was written.
 pub(crate) fn update_names(lab: &mut Lab) {
     // These adapters are now modules of the package `tests`.
     match (lab.folder.as_str(), lab.linked.as_str()) {
@@ -73,9 +73,9 @@ pub(crate) fn update_names(lab: &mut Lab) {
     }
 }
 
-/// Completes the `parts` that a file of version 1 lists, or that stand in for a missing file.
+/// Fills in `parts`, which come from a version 1 `course.toml` or from the defaults, using the labs' manifests.
 ///
-/// Such a list is the whole course, as far as the numbered labs go. It cannot know a later lab, or the later keys of a part.
+/// Adds the keys that version 1 lacks, and the parts of unnumbered labs. Omitted parts of numbered labs stay omitted.
 pub(crate) fn complete_parts(parts: &mut Vec<Part>, labs: &[Lab]) {
     for part in parts.iter_mut() {
         let Some(own) = labs.iter().find_map(|lab| lab.part(&part.name)) else { continue };

@@ -14,12 +14,11 @@ use crate::{Lab, Part, compat};
 
 /// The path of the course's configuration file, relative to the workspace root.
 pub const COURSE_FILE: &str = "tests/course.toml";
-/// The format version of `course.toml`. It rises when an older program would misread a newer file.
+/// The format version of `course.toml`. Increment it when an older program would misread a newer file.
 const VERSION: u32 = 2;
-/// The keys that are allowed at the top level of `course.toml`.
 const KEYS: [&str; 6] = ["version", "points", "seeds", "part", "hand_in", "starter"];
 
-/// The configuration of a course, from `course.toml`. A missing table gets the values of `defaults.toml`.
+/// The configuration of a course, from `course.toml`. Missing tables take their values from `defaults.toml`.
 #[derive(Clone, PartialEq, Debug, Deserialize)]
 #[non_exhaustive]
 pub struct Course {
@@ -32,7 +31,7 @@ pub struct Course {
     /// The parts of the course, such as 2A, in the order in which students solve them.
     #[serde(skip)]
     pub parts: Vec<Part>,
-    /// The manifests of all labs, in the order of the course. A starter also has the manifests of the labs that it lacks.
+    /// The manifests of all labs, in course order. In a starter, this includes labs whose code is not in the workspace.
     #[serde(skip)]
     pub labs: Vec<Lab>,
     /// The restrictions on submissions.
@@ -48,13 +47,13 @@ pub struct Course {
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Weights {
-    /// The deduction for each rule about which the tests warn, in per cent of the lab part's points.
+    /// The deduction for each rule that triggers a warning, in per cent of the lab part's points.
     pub warning_percent: f64,
     /// The maximum deduction for all warnings together, in per cent of the lab part's points.
     pub warnings_max_percent: f64,
-    /// The maximum score of a lab part whose tests have shown harm, in per cent of its points.
+    /// The maximum score of a lab part whose runs caused harm, such as a lost command, in per cent of its points.
     pub safety_cap_percent: f64,
-    /// The deduction for all broken safety rules of Raft together, in per cent of the lab part's points.
+    /// The total deduction for violating one or more of Raft's safety rules, in per cent of the lab part's points.
     pub violations_percent: f64,
     /// The budget for a lab part's harm search, in simulator operations.
     pub harm_search_steps: u64,
@@ -71,13 +70,13 @@ pub struct Seeds {
     /// The number of seeds for a generated test, whose name begins with `adversary_` or `swarm_`.
     #[serde(default = "default_adversary_seeds")]
     pub adversary: NonZeroU32,
-    /// The number of seeds for individual tests, from the course and the labs' manifests. It overrides `default` and `adversary`.
+    /// Per-test seed counts, from `course.toml` and the labs' manifests. They override `default` and `adversary`.
     #[serde(default)]
     pub tests: BTreeMap<String, NonZeroU32>,
 }
 
 impl Seeds {
-    /// Returns the number of seeds of the course's test with this name.
+    /// Returns the number of seeds that grading uses for the named test.
     pub fn of(&self, test: &str) -> u64 {
         let is_generated = ["adversary_", "swarm_"].iter().any(|start| test.starts_with(start));
         self.tests.get(test).unwrap_or(if is_generated { &self.adversary } else { &self.default }).get().into()
@@ -89,7 +88,7 @@ impl Seeds {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct SubmissionRules {
-    /// The entries of `[workspace.dependencies]` that a student's crates may use, besides their dependencies in the starter.
+    /// The entries of `[workspace.dependencies]` that students may add to the dependencies listed in the starter.
     pub dependencies: Vec<String>,
 }
 
@@ -150,7 +149,7 @@ fn default_adversary_seeds() -> NonZeroU32 {
     default_seeds().adversary
 }
 
-/// Returns the tables `[[part]]` of a course's file, if it has any.
+/// Returns the `[[part]]` tables of `course.toml`, if there are any.
 fn listed<T: serde::de::DeserializeOwned>(file: &TomlFile) -> Result<Option<Vec<T>>, String> {
     #[derive(Deserialize)]
     struct File<T> {
@@ -159,7 +158,7 @@ fn listed<T: serde::de::DeserializeOwned>(file: &TomlFile) -> Result<Option<Vec<
     file.get().map(|File { part }| part)
 }
 
-/// Returns the parts of the `labs`, with the changes that a course's file makes.
+/// Returns the labs' parts with `overrides` applied. Dropping a part also drops the parts that depend on it.
 fn overridden(labs: &[Lab], overrides: Vec<PartOverride>) -> Result<Vec<Part>, String> {
     let mut parts = Vec::from_iter(labs.iter().flat_map(|lab| &lab.parts).cloned());
     if parts.is_empty() {
@@ -207,7 +206,7 @@ fn check_labs_differ(labs: &[Lab]) -> Result<(), String> {
 }
 
 impl StarterFiles {
-    /// Follows the folders that have moved since an earlier release, and adds the folder of further labs.
+    /// Updates paths that have moved since an earlier release, and ensures that the `labs` folder is copied.
     fn update_paths(&mut self) {
         for path in self.copied.iter_mut().chain(&mut self.left_out).chain(&mut self.untested) {
             *path = compat::present_path(path);
@@ -227,7 +226,7 @@ fn default_starter() -> StarterFiles {
 }
 
 impl Course {
-    /// Reads the course configuration from `tests/course.toml` and the manifests of the labs, in the workspace at `root`.
+    /// Reads the course configuration from `tests/course.toml` and the labs' manifests in the workspace at `root`.
     ///
     /// # Errors
     ///
@@ -238,8 +237,8 @@ impl Course {
         crate::read(&root.join(COURSE_FILE), |bytes| Self::parse(bytes, labs))
     }
 
-    /// Parses the contents of `course.toml`. `None` stands for a missing file, and gives the default course. `labs` are
-    /// the manifests of the workspace.
+    /// Parses the contents of `course.toml`. If `bytes` is `None` (the file is missing), returns the default course.
+    /// `labs` are the workspace's lab manifests.
     ///
     /// # Errors
     ///
@@ -254,7 +253,7 @@ impl Course {
         if let Some(version) = version.filter(|version| !(1..=VERSION).contains(version)) {
             return Err(format!("unsupported version {version} (expected 1 to {VERSION}); update Raftlab"));
         }
-        // A file without a version may have foreign tables beside `[points]`.
+        // An unversioned file that contains `[points]` may also contain unknown tables.
         let is_strict = version.is_some() || file.keys().all(|key| key != "points");
         if let Some(key) = file.keys().find(|key| is_strict && !KEYS.contains(key)) {
             return Err(format!("unknown key `{key}`, expected one of {}", KEYS.join(", ")));
@@ -280,13 +279,13 @@ impl Course {
         self.parts.iter().find(|part| part.name == name)
     }
 
-    /// Returns the lab that has the part with this name.
+    /// Returns the lab that contains the named part.
     pub fn lab_of(&self, part: &str) -> Option<&Lab> {
         self.labs.iter().find(|lab| lab.part(part).is_some())
     }
 
-    /// Returns the file that sets a value of `part`: the lab's manifest if `has_value` holds for the part as that
-    /// manifest describes it, and otherwise `tests/course.toml`.
+    /// Returns the path of the file that defines a setting of `part`. This is the lab's manifest if `has_value` is true
+    /// for the part as defined there, and `tests/course.toml` otherwise.
     pub fn file_with(&self, part: &str, has_value: impl Fn(&Part) -> bool) -> String {
         let lab = self.lab_of(part).filter(|lab| lab.part(part).is_some_and(&has_value));
         lab.map_or(COURSE_FILE.to_owned(), |lab| format!("{}/{LAB_FILE}", lab.folder))
@@ -296,7 +295,7 @@ impl Course {
     ///
     /// # Errors
     ///
-    /// If there is no name, or a name is unknown.
+    /// If `names` is empty or contains an unknown name.
     pub fn select(&self, names: &[impl AsRef<str>]) -> Result<Vec<&Part>, String> {
         let names: Vec<String> = names.iter().map(|name| name.as_ref().to_lowercase()).collect();
         let all = Vec::from_iter(self.parts.iter().map(|part| part.name.as_str())).join(", ");
@@ -336,7 +335,7 @@ impl Course {
                 ));
             }
         }
-        // The seeds of a dropped part may stay in the file.
+        // `[seeds]` may still list the tests of a dropped part.
         let known_parts = || self.parts.iter().chain(self.labs.iter().flat_map(|lab| &lab.parts));
         match self
             .seeds

@@ -9,16 +9,16 @@ use crate::SubmissionRules;
 use crate::layout::FILE_LIST;
 
 const TRACING: &str = "tracing";
-/// The start of the field in which the list of handed-out files records the features of `tracing`.
+/// The prefix of the field that records the features of `tracing` in the list of handed-out files.
 const FEATURES_FIELD: &str = "features of tracing: ";
 
 impl SubmissionRules {
-    /// Returns the name of each unavailable dependency of the crate in `folder`, with a message that gives the next step.
-    /// The list is empty unless `root` is a starter.
+    /// Returns the name of each dependency of the crate in `folder` that the grader lacks, with advice on how to fix
+    /// it. The list is empty unless `root` is a starter.
     pub fn unavailable_dependencies(&self, root: &Path, folder: &str) -> Vec<(String, String)> {
         let path = format!("{folder}/Cargo.toml");
         let Ok(list) = fs::read_to_string(root.join(FILE_LIST)) else { return Vec::new() };
-        // Cargo reports a manifest that is missing or invalid.
+        // A missing or invalid manifest is ignored here, because cargo will report it.
         let text = fs::read_to_string(root.join(&path)).unwrap_or_default();
         let Ok(manifest) = Document::parse(text) else { return Vec::new() };
 
@@ -55,12 +55,12 @@ impl SubmissionRules {
     }
 }
 
-/// Returns advice if the `entry` for `tracing` in the manifest at `path` results in other features than the grader has.
-/// The features decide whether an event's fields are evaluated, so the student's runs could differ from the graded ones.
+/// Returns advice if the `tracing` entry in the manifest at `path` enables different features than the grader uses.
+/// The features determine whether an event's fields are evaluated, so the student's runs could differ from graded runs.
 fn check_tracing(root: &Path, file_list: &str, path: &str, entry: &Item) -> Option<String> {
     let given = file_list.split(['\t', '\r', '\n']).find(|field| field.starts_with(FEATURES_FIELD))?;
     if given.contains("default") {
-        return None; // The course has its own entry.
+        return None; // The course has customized the entry, so this advice does not apply.
     }
     let manifest = Document::parse(fs::read_to_string(root.join("Cargo.toml")).ok()?).ok()?;
     let step = if entry.get("workspace").is_none() || entry.get("features").is_some() {

@@ -24,7 +24,7 @@ pub fn task(handout: &str, number: u32) -> Option<(usize, String)> {
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct FirstTask {
-    /// A sentence or two that name the part, and say how to skip it if it is optional.
+    /// One or two sentences that name the part and, if it is optional, explain how to skip it.
     pub introduction: String,
     /// The task's number and location, such as `Task 1 in raft/docs/2a.md:13`.
     pub place: String,

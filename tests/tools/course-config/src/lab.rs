@@ -9,41 +9,40 @@ use crate::Part;
 use crate::layout::{self, LAB_FILE};
 use crate::toml_file::TomlFile;
 
-/// The format version of `lab.toml`.
 const VERSION: u32 = 1;
 
-/// The manifest of a lab. Its paths begin at the root of the workspace.
+/// The manifest of a lab. Its paths are relative to the workspace root.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Lab {
-    /// The folder that has the manifest.
+    /// The folder that contains the manifest.
     #[serde(skip)]
     pub folder: String,
     version: u32,
-    /// The lab's place in the course. Labs without a number come last, in the order of their names.
+    /// The lab's position in the course. Labs without a number come last, sorted by name.
     #[serde(default)]
     pub number: Option<u32>,
-    /// The package that the crate `tests` links, so that the lab registers itself.
+    /// The package that the `tests` crate must link for the lab to register its tests.
     pub linked: String,
-    /// The files and folders that students do not get, besides those that no lab hands out.
+    /// The files and folders to omit from a starter, in addition to those that are omitted for every lab.
     #[serde(default)]
     pub left_out: Vec<String>,
     /// The lab's parts, in the order in which students solve them.
     #[serde(rename = "part")]
     pub parts: Vec<Part>,
-    /// The names that other courses have for these parts.
+    /// The names that other courses use for this lab's parts.
     #[serde(default, rename = "alias")]
     pub aliases: Vec<Alias>,
-    /// The given files that exist in several places.
+    /// The provided files that are duplicated in several folders.
     #[serde(default, rename = "copy")]
     pub copies: Vec<CopiedFiles>,
-    /// The programs that were written from the lab's handouts, and have habits.
+    /// Alternative solutions, written from the lab's handouts, that `lab habits` also tests.
     #[serde(default, rename = "solution")]
     pub solutions: Vec<OtherSolution>,
 }
 
-/// The name that another course has for a part.
+/// The name that another course uses for a part.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -52,7 +51,7 @@ pub struct Alias {
     pub name: String,
     /// The name in this course.
     pub part: String,
-    /// What the name stands for in the other course, as the end of a sentence.
+    /// What the name means in the other course. It completes the sentence "At MIT, NAME is ...".
     pub is: String,
 }
 
@@ -65,11 +64,11 @@ pub struct CopiedFiles {
     pub from: String,
     /// The folder of the copies.
     pub to: String,
-    /// The paths of the files within both folders.
+    /// The paths of the files, relative to both `from` and `to`.
     pub files: Vec<String>,
 }
 
-/// A correct program that can stand in for a crate of the solution.
+/// An alternative solution that can replace one crate of the reference solution.
 #[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -114,12 +113,12 @@ impl Lab {
         lab.check().map(|()| lab)
     }
 
-    /// The name of the lab, which is that of its folder.
+    /// Returns the lab's name, which is the name of its folder.
     pub fn name(&self) -> &str {
         self.folder.rsplit('/').next().unwrap_or_default()
     }
 
-    /// Returns the lab's own description of the part with this name, which the course has not changed.
+    /// Returns the named part as the manifest defines it, without the overrides from `course.toml`.
     pub fn part(&self, name: &str) -> Option<&Part> {
         self.parts.iter().find(|part| part.name == name)
     }
@@ -143,7 +142,7 @@ impl Lab {
             if !is_word(name, "") {
                 return Err(format!("`{name}` is not a valid part name; use only lowercase letters and digits"));
             }
-            // `cargo test NAME` finds the tests of a part by their names alone.
+            // The suffix lets `cargo test 2a` select a part's tests, since cargo filters only by name.
             for test in tests.keys().chain(steps) {
                 let is_function = is_word(test, "_") && !test.starts_with(|char: char| char.is_ascii_digit());
                 if !is_function || !test.ends_with(&format!("_{name}")) {

@@ -11,30 +11,30 @@ use std::path::Path;
 
 use crate::compat::FORMER_SOLUTION_FOLDERS;
 
-/// The crates on which programs under test are built.
+/// The provided libraries that the code under test depends on.
 const LIBRARIES: [&str; 2] = ["labsim", "labrpc"];
-/// The folder of the framework. It is a crate itself, and has further crates in it.
+/// The folder of the test framework. It is a crate itself, and contains other crates.
 const FRAMEWORK: &str = "tests";
-/// The folder that has a folder for each further lab.
+/// The parent folder of additional labs, with one subfolder per lab.
 pub const LABS: &str = "labs";
 /// The parent folder of the labs whose student crates are stored elsewhere.
 pub const SUITES: &str = "tests/suites";
-/// The list of the files that a starter was given. `tests/starter/generator/src/file_list.rs` defines its format.
+/// The list of the files handed out in a starter. `tests/starter/generator/src/file_list.rs` defines its format.
 pub const FILE_LIST: &str = "tests/handed-out.txt";
 /// The manifest in a lab's folder.
 pub const LAB_FILE: &str = "lab.toml";
 /// The subfolder of a lab that contains the known bugs that its tests must find.
 pub const BUGS: &str = "bugs";
-/// The folder in a lab's folder that has harmless habits.
+/// The subfolder of a lab that contains habits: harmless edits to a solution, used to evaluate the tests.
 pub const HABITS: &str = "habits";
-/// The folders in a lab's folder that no starter has.
+/// The subfolders of a lab that are omitted from every starter.
 const KEPT_BACK: [&str; 4] = [BUGS, HABITS, "solutions", "browser"];
-/// The page for the authors of labs, which no starter has either.
+/// The guide for lab authors, which is omitted from every starter.
 const AUTHORS_PAGE: &str = "tests/docs/write-a-lab.md";
-/// The crate in a lab's folder that has the lab's tests and watchers.
+/// The subfolder of a lab that contains the crate with its tests and watchers.
 pub const CHECKS: &str = "checks";
 
-/// Returns the folders in the workspace at `root` that have the manifest of a lab.
+/// Returns the folders that contain a lab manifest in the workspace at `root`.
 pub fn lab_folders(root: &Path) -> Vec<String> {
     let mut folders = Vec::new();
     for parent in [SUITES, LABS] {
@@ -57,8 +57,8 @@ pub fn is_lab_manifest(path: &Path) -> bool {
     within_lab(path) == Some(Path::new(LAB_FILE))
 }
 
-/// Returns true for a file or a folder that students never get, whatever a course's own file says. That file may be older
-/// than a lab, and would then hand out the lab's solution.
+/// Returns true for a file or folder that students never receive, regardless of `course.toml`. A `course.toml` that
+/// predates a lab would otherwise hand out that lab's solution.
 pub fn is_kept_back(path: &Path) -> bool {
     within_lab(path).is_some_and(|inside| KEPT_BACK.iter().any(|folder| inside.starts_with(folder)))
         || FORMER_SOLUTION_FOLDERS.iter().chain([&AUTHORS_PAGE]).any(|name| path.starts_with(name))
@@ -73,7 +73,7 @@ fn from_root(path: &str) -> &str {
     Path::new(path).strip_prefix(root).ok().and_then(Path::to_str).unwrap_or(path)
 }
 
-/// Returns the folder of the crate whose `src` has this file, as a list of names.
+/// Returns the path components of the crate folder whose `src` contains this file.
 fn crate_of(path: &str) -> Option<Vec<&str>> {
     let names = Vec::from_iter(from_root(path).split(['/', '\\']));
     let end = names.iter().position(|name| *name == "src")?;
@@ -83,7 +83,7 @@ fn crate_of(path: &str) -> Option<Vec<&str>> {
 /// Returns true for a source file of the framework or of a lab's checks. A line and a column may follow the path.
 pub fn is_of_checks(path: &str) -> bool {
     match crate_of(path).as_deref() {
-        // The audit has programs that are bad on purpose.
+        // These folders contain code under test: the audit's deliberately faulty programs, and alternative solutions.
         Some([FRAMEWORK, "tools", "audit", ..] | [FRAMEWORK, "suites", _, "solutions", ..]) => false,
         Some([FRAMEWORK, ..] | [LABS, _, CHECKS]) => true,
         _ => false,
@@ -95,9 +95,9 @@ pub fn is_given(path: &str) -> bool {
     is_of_checks(path) || matches!(crate_of(path).as_deref(), Some([folder]) if LIBRARIES.contains(folder))
 }
 
-/// Returns true for a source file of a test: of the checks, or of a user's test in a folder `tests` of any crate.
+/// Returns true for test code: a source file of the checks, or a user's test in any crate's `tests` folder.
 ///
-/// A module `tests` inside the `src` of a program under test belongs to that program.
+/// A `tests` module inside `src` counts as code under test, not as test code.
 pub fn is_of_a_test(path: &str) -> bool {
     let mut folders = from_root(path).split(['/', '\\']).take_while(|name| *name != "src");
     is_of_checks(path) || folders.any(|name| name == "tests")
@@ -118,7 +118,7 @@ mod tests {
 
     #[test]
     fn a_path_says_whose_code_it_is() {
-        // Each row has: is of the checks, is given, is of a test.
+        // The columns are `is_of_checks`, `is_given` and `is_of_a_test`.
         let rows = [
             ("tests/suites/raft/checks/src/part_2a.rs:7:1", [true, true, true]),
             ("tests/suites/shards/checks/src/driver.rs", [true, true, true]),

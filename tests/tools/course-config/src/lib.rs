@@ -1,4 +1,4 @@
-//! Reads a course's configuration for the tests, the starter generator and the grader.
+//! Reads a course's configuration for the tests, the starter generator and the grader. Start with `course.rs`.
 //!
 //! The configuration comes from three kinds of files:
 //!
@@ -43,7 +43,7 @@ pub use self::unsafe_words::without_unsafe_words;
 pub use self::workspace::solved_parts;
 pub use self::workspace::{Metadata, workspace_around};
 
-/// Reads the file at `path` and parses it. `parse` gets `None` if the file is missing. An error names the file.
+/// Reads and parses the file at `path`, passing `None` to `parse` if the file is missing. Errors include the path.
 fn read<T>(path: &std::path::Path, parse: impl FnOnce(Option<&[u8]>) -> Result<T, String>) -> Result<T, String> {
     let parsed = match std::fs::read(path) {
         Ok(bytes) => parse(Some(&bytes)),

@@ -16,7 +16,7 @@ impl Course {
     /// Explains what `name` refers to, and how to run it or add it to the workspace. Returns `None` for an unknown
     /// name. Case is ignored.
     ///
-    /// `parts` are the parts of the workspace at `root`. `command` is the command that runs tests, such as `cargo test`.
+    /// `parts` are the parts of the workspace at `root`. `command` is the test command, such as `cargo test`.
     #[doc(hidden)]
     pub fn name_hint(&self, root: &Path, name: &str, parts: &[&str], command: &str) -> Option<String> {
         let name = name.to_lowercase();
@@ -32,7 +32,7 @@ impl Course {
             // The name of a test ends with the name of its part.
             let part = counterpart.rsplit('_').next().unwrap_or_default();
             if parts.contains(&part) {
-                // This meaning is the most likely one, so it comes first.
+                // The user most likely means the part that is in the workspace, so list it first.
                 lines.insert(0, format!("{meaning}: {command} {counterpart}"));
             } else {
                 lines.push(format!("{meaning}."));
@@ -51,7 +51,7 @@ impl Course {
             }
         }
         for (alias, test) in mit_tests.lines().filter_map(|line| line.split_once(" = ")) {
-            // `go test -run` does not require the prefix.
+            // The `Test` prefix is optional, as it is for `go test -run`.
             if alias.to_lowercase().trim_start_matches("test") == name.trim_start_matches("test") {
                 meanings.push((format!("MIT's {alias} corresponds to {test}"), test));
             }

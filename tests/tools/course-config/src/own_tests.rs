@@ -19,10 +19,10 @@ const TESTS: &str = "tests";
 const BRIDGE: &str = "bridge";
 /// The flag that selects a crate's unit tests.
 const LIBRARY: &str = "--lib";
-/// The start of a name that a macro supplies.
+/// The prefix of a name that is a macro variable, as in `fn $name()`.
 const GENERATED: &str = "$";
 
-/// A test program that may contain tests of the student's own.
+/// A test program that may contain tests written by the student.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct TestTarget {
@@ -36,7 +36,7 @@ pub struct TestTarget {
 }
 
 impl TestTarget {
-    /// Returns the test programs of the workspace at `root`. Cargo reports any file that is unreadable or invalid.
+    /// Returns the test programs of the workspace at `root`. Unreadable or invalid files are left for cargo to report.
     pub fn all(root: &Path, course: &Course) -> Vec<Self> {
         let assigned = Metadata::read(root).unwrap_or_default().parts;
         let parts = assigned.and_then(|names| course.select(&names).ok());
@@ -46,7 +46,7 @@ impl TestTarget {
 
         let mut targets = Vec::new();
         for (package, folder) in crates.into_iter().chain([(TESTS, TESTS)]) {
-            // In a clone of the repository, which has no list, the crates' tests belong to the reference solution.
+            // A clone of the repository has no file list. There, the crates' tests belong to the reference solution.
             let provided = file_list.as_deref().map(|list| fields_below(list, folder));
             let is_added = |name: &str| {
                 let is_missing = provided.as_ref().is_some_and(|all| !all.contains(name));
@@ -73,7 +73,7 @@ impl TestTarget {
 
     /// Returns true if a filter of `cargo test` may select one of the program's tests.
     pub fn may_match(&self, filter: &str) -> bool {
-        // A macro's argument can be any word of the source.
+        // A test name that is passed to a macro could be any word in the source.
         let has_generated_name = self.names.iter().any(|name| name.starts_with(GENERATED));
         filter.split(':').all(|piece| {
             self.names.iter().any(|name| name.contains(piece)) || has_generated_name && self.source.contains(piece)
@@ -110,7 +110,7 @@ fn names_after<'a>(keyword: &'a str, source: &'a str) -> impl Iterator<Item = &'
     rests.filter_map(move |rest| rest.split(ends_name).next()).filter(|name| !name.is_empty())
 }
 
-/// Returns the fields, such as test names, that the list of handed-out files has for the files in `folder`.
+/// Returns the fields, such as test names, that the list of handed-out files records for the files in `folder`.
 fn fields_below<'a>(file_list: &'a str, folder: &str) -> BTreeSet<&'a str> {
     file_list.lines().filter(|line| line.starts_with(folder)).flat_map(|line| line.split('\t').skip(1)).collect()
 }
@@ -142,7 +142,6 @@ fn read_with_modules(file: &Path) -> String {
     source + &modules
 }
 
-/// Returns the text of all Rust files at or below `path`.
 fn read_below(path: &Path) -> String {
     if is_rust(path) {
         return String::from_utf8_lossy(&fs::read(path).unwrap_or_default()).into_owned() + "\n";
@@ -154,7 +153,7 @@ fn is_rust(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "rs")
 }
 
-/// Lists a folder without its hidden files, which cargo ignores too.
+/// Lists a folder, skipping hidden files as cargo does.
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> {
     let all = fs::read_dir(folder).into_iter().flatten().flatten();
     all.filter(|entry| !entry.file_name().as_encoded_bytes().starts_with(b".")).map(|entry| entry.path())

@@ -22,45 +22,45 @@ pub struct Part {
     /// The names of the earlier lab parts that this one builds on.
     #[serde(default)]
     pub needs: Vec<String>,
-    /// Whether this lab part is a bonus. Its tests then run only on request, or once the student has begun to write it.
+    /// Whether this lab part is a bonus. Its tests then run only on request, or once the student has started it.
     #[serde(default)]
     pub bonus: bool,
-    /// The words by which a student's work on this bonus lab part is detected. The work counts as begun once the code
-    /// of one source file contains them all.
+    /// The keywords that show that a student has started this bonus lab part. The part counts as started once a single
+    /// source file contains all of them, outside comments and strings.
     #[serde(default)]
     pub begun_with: Vec<String>,
-    /// Whether students may skip this lab part. Its tests then run only on request, or once no stub of its skeleton is
-    /// left, and its points stand apart from the course's total.
+    /// Whether students may skip this lab part. Its tests then run only on request, or once all its stubs are replaced,
+    /// and its points are not included in the course's total.
     #[serde(default)]
     pub optional: bool,
-    /// Whether a starter has this lab part only if the part is named.
+    /// Whether this lab part is included in a starter only when it is requested by name.
     #[serde(default)]
     pub on_request: bool,
-    /// The points of each test, by its name.
+    /// The points for each test, keyed by test name.
     pub tests: BTreeMap<String, u16>,
-    /// The number of seeds of individual tests, unless `[seeds.tests]` in `tests/course.toml` names them too.
+    /// Per-test seed counts. `[seeds.tests]` in `tests/course.toml` overrides them.
     #[serde(default)]
     pub(crate) seeds: BTreeMap<String, NonZeroU32>,
-    /// The names of the steps of the part's handout.
+    /// The names of the part's steps, which are small, ungraded tests for the tasks in its handout.
     #[serde(default)]
     pub steps: Vec<String>,
-    /// The tests that also need a later part, each with the name of that part. Such a test runs with its own part only
-    /// once the later part is written.
+    /// Maps each test that also depends on a later part to that part's name. Running this part includes the test only
+    /// once the later part is implemented.
     #[serde(default)]
     pub test_needs: BTreeMap<String, String>,
-    /// About how many CPU-seconds the solution needs for this part under 20 seeds. Kits for graders plan their time by it.
+    /// The solution's approximate CPU time for this part with 20 seeds. Grading kits use it to estimate running times.
     #[serde(default)]
     pub cpu_seconds: Option<u64>,
 }
 
 impl Part {
-    /// Returns the name that cargo has for the part's crate, which is that of the crate's folder.
+    /// Returns the cargo package name of the part's crate, which is the name of its folder.
     pub fn package_name(&self) -> &str {
         self.package.rsplit('/').next().unwrap_or_default()
     }
 }
 
-/// Moves each part after the parts that it needs, and otherwise keeps the order. Parts that need each other come last.
+/// Sorts the parts so that each follows its prerequisites, otherwise preserving the order. Cycles come last.
 pub(crate) fn in_order_of_needs(mut waiting: Vec<Part>) -> Vec<Part> {
     let mut ordered = Vec::new();
     while !waiting.is_empty() {
@@ -71,7 +71,7 @@ pub(crate) fn in_order_of_needs(mut waiting: Vec<Part>) -> Vec<Part> {
     ordered
 }
 
-/// A `[[part]]` of `tests/course.toml`, which overrides the keys that it has.
+/// A `[[part]]` table in `tests/course.toml`. Each key that it sets overrides the value in the lab's manifest.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PartOverride {

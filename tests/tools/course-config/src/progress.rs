@@ -8,7 +8,7 @@ use std::path::Path;
 /// The words that follow the part's name in the panic message of every stub, including those of older skeletons.
 pub const STUB_MARKER: &str = "not implemented yet";
 
-/// True if the code of one Rust file at or below `path` has all of these words. Comments and strings do not count.
+/// Returns true if a single Rust file at or below `path` contains all the `words`, outside comments and strings.
 pub fn uses(path: &Path, words: &[String]) -> bool {
     if let Ok(entries) = fs::read_dir(path) {
         return entries.flatten().any(|entry| uses(&entry.path(), words));
@@ -19,7 +19,7 @@ pub fn uses(path: &Path, words: &[String]) -> bool {
     is_rust && fs::read_to_string(path).is_ok_and(|source| has_words(&source) && has_words(&code_of(&source)))
 }
 
-/// Returns true if a Rust file at or below `path` still has a stub of the skeleton for the lab part `part`, such as `2A`.
+/// Returns true if a Rust file at or below `path` still contains a skeleton stub for `part`, such as `2A`.
 pub fn has_stub(path: &Path, part: &str) -> bool {
     if let Ok(entries) = fs::read_dir(path) {
         return entries.flatten().any(|entry| has_stub(&entry.path(), part));
@@ -30,7 +30,7 @@ pub fn has_stub(path: &Path, part: &str) -> bool {
     is_rust && fs::read_to_string(path).is_ok_and(|source| source.contains(&stub) && source.lines().any(is_stub))
 }
 
-/// A Rust source without its comments and strings.
+/// Returns `source` without its comments and strings.
 fn code_of(mut source: &str) -> String {
     let mut code = String::new();
     while let Some(first) = source.chars().next() {
@@ -42,7 +42,7 @@ fn code_of(mut source: &str) -> String {
     code
 }
 
-/// The text after the comment or the string with which `source` begins. None if it begins with code.
+/// Skips the comment or string at the start of `source` and returns the rest. Returns `None` if it starts with code.
 fn after_comment_or_string(source: &str) -> Option<&str> {
     fn after<'a>(text: &'a str, end: &str) -> &'a str {
         text.split_once(end).map_or("", |(_, rest)| rest)
@@ -70,7 +70,7 @@ fn after_comment_or_string(source: &str) -> Option<&str> {
         let (hashes, rest) = raw.split_at(raw.len() - raw.trim_start_matches('#').len());
         return Some(after(rest.strip_prefix('"')?, &format!("\"{hashes}")));
     }
-    // A quotation mark as a `char` begins no string.
+    // The character literal `'"'` does not start a string.
     source.strip_prefix("'\"'").or(source.strip_prefix(r#"'\"'"#))
 }
 

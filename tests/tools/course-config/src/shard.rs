@@ -4,7 +4,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The most shards that a job may be cut into.
 const COUNT_MAX: u32 = 100_000;
 
 /// One of several equal shares of a job. It is written `I/N`, where `I` counts from 1.
@@ -14,7 +13,7 @@ const COUNT_MAX: u32 = 100_000;
 pub struct Shard {
     /// The number of this shard, from 1 to `count`.
     pub number: u32,
-    /// The number of all shards.
+    /// The total number of shards.
     pub count: u32,
 }
 
@@ -22,7 +21,7 @@ impl Shard {
     /// The only shard of a job that is not divided.
     pub const WHOLE: Self = Self { number: 1, count: 1 };
 
-    /// Returns true if the item at `position` of the job, counted from 0, belongs to this shard.
+    /// Returns true if the job's item at the zero-based `position` belongs to this shard.
     pub fn has(self, position: u64) -> bool {
         position % u64::from(self.count) == u64::from(self.number - 1)
     }

@@ -7,7 +7,7 @@ use toml_edit::{Document, Item};
 pub(crate) struct TomlFile<'a>(Document<&'a str>);
 
 impl<'a> TomlFile<'a> {
-    /// Parses TOML in UTF-8. An error shows the line.
+    /// Parses UTF-8 encoded TOML. A syntax error includes the offending line.
     pub(crate) fn parse(bytes: &'a [u8]) -> Result<Self, String> {
         // UTF-16 without a byte order mark is valid UTF-8, with a zero after each letter.
         let text = std::str::from_utf8(bytes).ok().filter(|text| !text.contains('\0'));
@@ -15,12 +15,11 @@ impl<'a> TomlFile<'a> {
         Document::parse(text).map(Self).map_err(|error| error.to_string())
     }
 
-    /// Deserializes the whole file. An error shows the line.
+    /// Deserializes the whole file. An error includes the offending line.
     pub(crate) fn get<T: DeserializeOwned>(&self) -> Result<T, String> {
         T::deserialize(Deserializer::from(self.0.clone())).map_err(|error| error.to_string())
     }
 
-    /// Returns the top-level keys.
     pub(crate) fn keys(&self) -> impl Iterator<Item = &str> {
         self.0.iter().map(|(key, _)| key)
     }

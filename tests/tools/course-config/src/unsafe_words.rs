@@ -5,14 +5,14 @@
 //! does. Instead, this module capitalizes every occurrence of these words. Comments and strings keep their meaning, but
 //! unsafe code no longer compiles.
 
-/// In the edition of the labs, all unsafe code has one of the first two words. The macros of older crates might pass the
-/// other words on as attributes.
+/// In the labs' Rust edition, all unsafe code contains `unsafe` or `global_asm`. The other words are attributes, which
+/// a macro from an older edition could emit without `unsafe`.
 const WORDS: [&str; 5] = ["unsafe", "global_asm", "export_name", "link_section", "no_mangle"];
-/// How often a text is searched again after its escapes were resolved. An escape may make another escape.
+/// The maximum number of passes that resolve escapes. Resolving one escape can produce another.
 const ROUNDS_MAX: usize = 16;
 
-/// Returns a source file in which each word of unsafe code begins with a capital letter. Returns `None` if escapes spell
-/// such a word, since serde's macros turn some strings into code.
+/// Returns `source` with keywords such as `unsafe` capitalized. Returns `None` if one of them is spelled with escape
+/// sequences, because serde's macros turn some strings into code.
 pub fn without_unsafe_words(source: &[u8]) -> Option<Vec<u8>> {
     let mut masked = source.to_owned();
     positions(source).for_each(|position| masked[position].make_ascii_uppercase());
@@ -28,7 +28,7 @@ pub fn without_unsafe_words(source: &[u8]) -> Option<Vec<u8>> {
     None
 }
 
-/// Returns where the words begin. A longer name that begins with a word, such as `unsafe_code`, is none of them.
+/// Returns the offset of each occurrence of `WORDS`, skipping prefixes of longer names such as `unsafe_code`.
 fn positions(text: &[u8]) -> impl Iterator<Item = usize> {
     let is_word = |rest: &[u8], word: &str| {
         let after = rest.strip_prefix(word.as_bytes());
@@ -37,8 +37,8 @@ fn positions(text: &[u8]) -> impl Iterator<Item = usize> {
     (0..text.len()).filter(move |position| WORDS.iter().any(|word| is_word(&text[*position..], word)))
 }
 
-/// Resolves the escapes of a string literal that can put a letter into a word, wherever they stand in `text`. An escape
-/// within a nested string has several backslashes, which count as one.
+/// Resolves the string escapes that could disguise a word, anywhere in `text`. Consecutive backslashes count as one,
+/// to handle escapes in nested strings.
 fn resolve_escapes(text: &str) -> String {
     let mut pieces = text.split('\\');
     let mut resolved = pieces.next().unwrap_or_default().to_owned();
@@ -52,7 +52,7 @@ fn resolve_escapes(text: &str) -> String {
             escape.and_then(|(digits, _)| char::from_u32(u32::from_str_radix(&digits.replace('_', ""), 16).ok()?));
         match char.zip(escape) {
             Some((char, (_, rest))) => resolved.extend([char].into_iter().chain(rest.chars())),
-            // A backslash at the end of a line joins the next line. In a nested string that end is itself an escape.
+            // A backslash before a newline joins two lines. In a nested string, the newline is itself an escape.
             None if piece.starts_with(['\n', '\r']) => resolved += piece.trim_ascii_start(),
             None if piece.starts_with(['n', 'r', 't']) => resolved += piece[1..].trim_ascii_start(),
             None => resolved.extend(["\\", piece]),
@@ -98,7 +98,7 @@ mod tests {
         }
     }
 
-    /// A seeded walk through texts that consist of the pieces which the search looks at.
+    /// Checks pseudorandom strings that are assembled from fragments of escapes and keywords.
     #[test]
     fn any_text_keeps_its_length_and_loses_the_words() {
         const PIECES: [&str; 12] = ["\\", "x", "u{", "}", "7", "3", "é", "\n", "unsafe", "un", "_", " "];

@@ -17,9 +17,9 @@ pub fn workspace_around(folder: &Path) -> Option<PathBuf> {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Metadata {
-    /// The version number of the handout that the student was given. `None` stands for the first one.
+    /// The version of the handout that the student received. `None` means the first version.
     pub handout: Option<i64>,
-    /// The lab parts that the student writes, such as `2a`. `None` stands for all lab parts of the course.
+    /// The lab parts assigned to the student, such as `2a`. `None` means all parts of the course.
     pub parts: Option<Vec<String>>,
 }
 
@@ -51,7 +51,7 @@ impl Metadata {
     }
 }
 
-/// Returns the parts whose solutions contain the crate with this manifest, from its `solution-of` and `also-solves`.
+/// Returns the parts that a crate helps to solve, from the `solution-of` and `also-solves` keys in its `manifest`.
 pub fn solved_parts(manifest: &str) -> Vec<String> {
     let Ok(manifest) = manifest.parse::<toml_edit::DocumentMut>() else { return Vec::new() };
     let setting = |key| manifest.get("package")?.get("metadata")?.get("raftlab")?.get(key)?.as_value();
