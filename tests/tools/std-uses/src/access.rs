@@ -5,7 +5,7 @@ use crate::names::Names;
 use crate::tokens::Tree;
 use crate::{ALLOW, calls};
 
-/// What a call asks of the machine.
+/// The kind of host resource that a call accesses.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum Access {
@@ -17,7 +17,7 @@ pub enum Access {
     Socket,
     /// The call starts a process, or opens a pipe.
     Process,
-    /// The call reads a variable of the environment.
+    /// The call reads an environment variable.
     Variable,
 }
 
@@ -60,7 +60,7 @@ pub(crate) const ACCESSES: [(&str, Access); 36] = [
     ("std::env::vars", Access::Variable),
 ];
 
-/// Returns the accesses in the crate whose root is the file `lib`, each with its file and its line, in order. `read`
+/// Returns the kind, file and line of each access in the crate whose root file is `lib`, in sorted order. `read`
 /// returns the text of a file.
 pub fn find_accesses(lib: &str, read: &dyn Fn(&str) -> Option<String>) -> Vec<(Access, String, usize)> {
     let tree = Tree::read(lib, read);

@@ -4,7 +4,7 @@ use crate::Kind;
 use crate::names::Names;
 use crate::tokens::{Place, Token, before, next, path, text};
 
-/// The functions that the search looks for. Their types alone do no harm.
+/// The functions whose calls are reported. Merely naming a type such as `Instant` is harmless.
 pub(crate) const CALLS: [(&str, Kind); 42] = [
     ("std::thread::sleep", Kind::Sleep),
     ("std::thread::sleep_ms", Kind::Sleep),
@@ -50,7 +50,7 @@ pub(crate) const CALLS: [(&str, Kind); 42] = [
     ("crossbeam::channel::tick", Kind::Channel),
 ];
 
-/// The types of which each mention counts, since `Default` makes a lock without a call that names it.
+/// The lock types. Every mention is reported, because `#[derive(Default)]` creates a lock without an explicit call.
 pub(crate) const LOCKS: [&str; 9] = [
     "std::sync::Mutex",
     "std::sync::RwLock",
@@ -70,7 +70,7 @@ pub(crate) fn find(tokens: &[Token], names: &Names<'_>) -> Vec<(Kind, Place)> {
     })
 }
 
-/// Finds the items of other crates to which `kind_of` gives a kind. It gets an item's path, and whether that may be a call.
+/// Finds the external items that `kind_of` classifies. `kind_of` receives an item's path and whether it may be a call.
 pub(crate) fn find_items<K>(
     tokens: &[Token],
     names: &Names<'_>,
@@ -84,7 +84,7 @@ pub(crate) fn find_items<K>(
         }
         found.extend(find_items(&token.inner, names, kind_of));
         let (mut path, end) = path(tokens, at);
-        // As in `UNIX_EPOCH.elapsed()` and `<Instant>::now()`.
+        // Handle the forms `UNIX_EPOCH.elapsed()` and `<Instant>::now()`.
         match (text(tokens, end), text(tokens, end + 1)) {
             (".", "elapsed") => path.push("elapsed"),
             (">", "::") => path.push(text(tokens, end + 2)),
@@ -97,7 +97,7 @@ pub(crate) fn find_items<K>(
             let item = names.resolve(&path, token.scope);
             found.extend(kind_of(&item, is_call).map(|kind| (kind, token.place)));
         }
-        // A keyword is no part of the path after it, as in `return ::std::time::Instant::now()`.
+        // Do not treat a keyword as the start of a path, as in `return ::std::time::Instant::now()`.
         at = if token.is_word() && !is_keyword(&token.text) { end } else { at + 1 };
     }
     found
@@ -108,7 +108,7 @@ fn is_of_lock(item: &str) -> bool {
     LOCKS.iter().any(|lock| item.strip_prefix(lock).is_some_and(|rest| rest.is_empty() || rest.starts_with("::")))
 }
 
-/// True for the keywords that an expression may follow.
+/// Returns true for a keyword that can precede an expression.
 pub(crate) fn is_keyword(word: &str) -> bool {
     ["break", "else", "if", "in", "match", "move", "mut", "return", "while"].contains(&word)
 }

@@ -8,22 +8,22 @@ use crate::hash_types::{HashTypes, Shape, WRAPPERS};
 use crate::names::Names;
 use crate::tokens::{Place, Token, before, between, list, next, next_in_type, path, text};
 
-// The methods of a collection, by what they return.
+// Collection methods, grouped by whether they return an iterator, the collection itself or one element.
 const ITERATORS: &str = "difference drain extract_if intersection into_iter into_keys into_values iter iter_mut keys \
                          symmetric_difference union values values_mut";
 const ITSELF: &str = "and_modify as_mut as_ref borrow borrow_mut clone cloned expect into_inner lock or_default or_insert \
                       or_insert_with read take to_owned unwrap unwrap_or unwrap_or_default unwrap_or_else write";
 const ELEMENT: &str = "entry first get get_mut last last_mut pop pop_front remove";
-// The methods of an iterator that keep its order, and those whose result does not depend on the order.
+// Iterator methods that preserve the order, and those whose result does not depend on the order.
 const ADAPTERS: &str = "chain cloned copied filter filter_map flat_map flatten map";
 const UNORDERED: &str = "all any count len max min product sorted sorted_unstable sum";
 /// The functions that iterate over their arguments.
 const CONSUMERS: &str = "chain encode encode_to_vec extend from_iter serialize to_string to_vec zip";
-/// The functions that a loop may call, and still have the same effect in any order.
+/// The functions that a loop can call without making its effect depend on the iteration order.
 const HARMLESS_CALLS: &str = "Some contains contains_key get insert is_empty len max min";
 /// The functions that wake or start a thread.
 const WAKERS: &str = "call notify_all notify_one send spawn try_send";
-/// The collections that forget the order in which they were filled.
+/// The collections that do not preserve insertion order.
 const SETS: &str = "BTreeMap BTreeSet BinaryHeap HashMap HashSet";
 
 fn is_one_of(words: &str, word: &str) -> bool {
@@ -40,7 +40,7 @@ pub(crate) fn find<'a>(tokens: &'a [Token], names: &'a Names<'a>) -> Vec<Place> 
 
 struct Search<'a> {
     types: HashTypes<'a>,
-    /// The variables that are in scope, the latest last.
+    /// The variables in scope, in order of declaration.
     variables: Vec<(&'a str, Shape)>,
     /// The type of `self`.
     owner: &'a str,
@@ -49,21 +49,21 @@ struct Search<'a> {
     found: Vec<Place>,
 }
 
-/// What is known of an operand with its fields and method calls, such as `state.votes.iter().count()`.
+/// The analysis of a chain of field accesses and method calls, such as `state.votes.iter().count()`.
 #[derive(Default)]
 struct Value {
     shape: Shape,
     /// Where the expression depends on the order of a table.
     ordered_at: Option<Place>,
-    /// The index after the expression.
+    /// The index of the first token after the expression.
     end: usize,
 }
 
 impl<'a> Search<'a> {
-    /// Searches a list of tokens. `is_unordered` says that the order of their value does not matter.
+    /// Searches `tokens`. `is_unordered` is true if they form an expression whose element order does not matter.
     fn walk(&mut self, tokens: &'a [Token], is_unordered: bool) {
         let (mut at, mut unordered_until) = (0, if is_unordered { usize::MAX } else { 0 });
-        // A variable comes into scope after its initial value, and a parameter leaves it after the function's body.
+        // A variable enters scope after its initializer, and a parameter leaves scope after the function's body.
         let (mut declared, mut outside_function) = (None, None);
         while let Some(token) = tokens.get(at) {
             self.variables.extend(declared.take_if(|(from, _)| *from <= at).map(|(_, variable)| variable));
@@ -81,7 +81,7 @@ impl<'a> Search<'a> {
                         self.parameters.push((name, before(parameter, next(parameter, 0, &["<"]))));
                     }
                 }
-                // The parameters of a closure hide the fields with their names.
+                // Closure parameters shadow any fields with the same names.
                 "|" if ["", ",", "=", "move"].contains(&before(tokens, at)) => {
                     for parameter in list(between(tokens, at + 1, next(tokens, at + 1, &["|"]))) {
                         self.variables.push((before(parameter, next(parameter, 0, &[":"])), Shape::new()));
@@ -152,15 +152,15 @@ impl<'a> Search<'a> {
         for at in pattern.filter(|at| text(tokens, *at) == "(") {
             for (number, field) in list(&tokens[at].inner).into_iter().enumerate() {
                 let shape = self.types.field(before(tokens, at), &number.to_string());
-                // The value within `Some` is often the field with the variable's name.
+                // In `Some(x)`, `x` is often named after the field it came from, so let `shape_of` look up that field.
                 let is_wrapper = ["Some", "Ok"].contains(&before(tokens, at));
                 self.variables.extend((!is_wrapper).then(|| (variable(field), shape)));
             }
         }
     }
 
-    /// Returns the shape of the variable with this name. A pattern such as `Leader { next_index }` gives a variable the
-    /// name of a field.
+    /// Returns the shape of the named variable. An unknown name is looked up as a field, because a pattern such as
+    /// `Leader { next_index }` binds a variable with the field's name.
     fn shape_of(&self, name: &str) -> Shape {
         let variable = self.variables.iter().rfind(|(own, _)| *own == name);
         variable.map_or_else(|| self.types.field("", name), |(_, shape)| shape.clone())
@@ -170,7 +170,7 @@ impl<'a> Search<'a> {
         self.shape_of(name).first() == Some(&true)
     }
 
-    /// Notes each argument that is a table. An encoder (`is_deep`) also iterates the tables within a collection.
+    /// Reports each argument that is a hash table. With `is_deep` (for encoders), nested tables are reported too.
     fn consume(&mut self, arguments: &[Token], is_deep: bool) {
         for at in (0..arguments.len()).filter(|at| *at == 0 || before(arguments, *at) == ",") {
             let Value { shape, end, .. } = self.value(arguments, at);
@@ -178,12 +178,11 @@ impl<'a> Search<'a> {
             if shape.first() == Some(&true) || is_deep && shape.contains(&true) {
                 self.found.push(last.place);
             } else if last.text == "(" && ["", "&", ","].contains(&before(arguments, end - 1)) {
-                self.consume(&last.inner, is_deep); // It is a tuple.
+                self.consume(&last.inner, is_deep); // The argument is a tuple.
             }
         }
     }
 
-    /// Evaluates the expression that begins at `at`.
     fn value(&self, tokens: &[Token], mut at: usize) -> Value {
         while ["&", "*", "mut"].contains(&text(tokens, at)) {
             at += 1;
@@ -264,7 +263,7 @@ fn names_a_set(tokens: &[Token]) -> bool {
     tokens.iter().any(|token| is_one_of(SETS, &token.text))
 }
 
-/// Returns the variable of a pattern such as `mut votes` or `Some(votes)`. It is empty for other patterns.
+/// Returns the variable bound by a pattern such as `mut votes` or `Some(votes)`, or "" for other patterns.
 fn variable(pattern: &[Token]) -> &str {
     match pattern {
         [wrapper, inner] if ["Some", "Ok"].contains(&&*wrapper.text) => variable(&inner.inner),
@@ -273,7 +272,7 @@ fn variable(pattern: &[Token]) -> &str {
     }
 }
 
-/// Returns the name of the type in the head of an `impl`.
+/// Returns the name of the `Self` type in an `impl` header.
 fn implemented_type(tokens: &[Token]) -> &str {
     let head = &tokens[..next(tokens, 0, &["{", "where"])];
     let generics_end = if text(head, 1) == "<" { next_in_type(head, 2, &[">"]) } else { 0 };
@@ -288,7 +287,7 @@ fn is_sorted(tokens: &[Token], from: usize, name: &str) -> bool {
         .any(|at| text(tokens, at) == name && text(tokens, at + 1) == "." && sorts(text(tokens, at + 2)))
 }
 
-/// True if the body of a loop only computes, and does not end the loop early.
+/// Returns true if a loop body calls only `HARMLESS_CALLS` and never exits the loop early.
 fn calls_nothing(tokens: &[Token]) -> bool {
     tokens.iter().enumerate().all(|(at, token)| {
         let callee = tokens[..at].last().filter(|callee| token.text == "(" && !is_keyword(&callee.text));
@@ -299,7 +298,7 @@ fn calls_nothing(tokens: &[Token]) -> bool {
     })
 }
 
-/// True if the tokens wake another thread. The closure of a `retain` mostly only asks questions, so other calls do not count.
+/// Returns true if the tokens call one of `WAKERS`. Other calls in a `retain` closure are usually just queries.
 fn sends(tokens: &[Token]) -> bool {
     tokens.iter().any(|token| is_one_of(WAKERS, &token.text) || sends(&token.inner))
 }

@@ -7,7 +7,7 @@ use crate::tokens::{ENCODED, Place, SKIPPED, Token, before, between, list, next,
 
 pub(crate) const HASH_MAP: &str = "std::collections::HashMap";
 pub(crate) const HASH_SET: &str = "std::collections::HashSet";
-/// The types that stand for their last argument.
+/// The wrapper types, which have the same shape as the type that they wrap.
 pub(crate) const WRAPPERS: [&str; 13] = [
     "Arc",
     "Box",
@@ -23,22 +23,22 @@ pub(crate) const WRAPPERS: [&str; 13] = [
     "Result",
     "RwLock",
 ];
-/// How many aliases and nested types are followed.
+/// The maximum depth to which aliases and nested types are followed.
 const DEPTH_MAX: usize = 12;
 
-/// The collections that are nested in a type, from the outside in. Each is true if it is a hash table, so
-/// `Vec<Mutex<HashSet<u8>>>` is `[false, true]`. It is empty for a type that is no collection.
+/// The collections nested in a type, outermost first, with `true` for each hash table. For example,
+/// `Vec<Mutex<HashSet<u8>>>` is `[false, true]`. The shape is empty if the type is not a collection.
 pub(crate) type Shape = Vec<bool>;
 
 /// The shapes of a crate's declarations.
 pub(crate) struct HashTypes<'a> {
     names: &'a Names<'a>,
     aliases: BTreeMap<&'a str, &'a [Token]>,
-    /// The owners and shapes of the fields with each name. A field of a tuple has its number as its name.
+    /// Maps a field name to the owning type and shape of each field with that name. Tuple fields are named by index.
     fields: BTreeMap<String, Vec<(&'a str, Shape)>>,
-    /// The shapes that the functions with each name return.
+    /// Maps a function name to the return shape of each function with that name.
     functions: BTreeMap<&'a str, Vec<Shape>>,
-    /// The fields whose tables a derived `Serialize` writes out in their order.
+    /// The fields that contain a hash table and are serialized by a derived `Serialize` or `Encode`.
     pub(crate) encoded: Vec<Place>,
 }
 
@@ -56,7 +56,7 @@ impl<'a> HashTypes<'a> {
         self.shape_within(tokens, DEPTH_MAX)
     }
 
-    /// Returns the number of type arguments of the hash table that `path` names, or `None` if it names none.
+    /// Returns the number of type arguments of the hash table that `path` names, or `None` if it is not a hash table.
     pub(crate) fn table(&self, path: &[&str], scope: usize) -> Option<usize> {
         match self.names.resolve(path, scope).replace("::hash_map::", "::").replace("::hash_set::", "::").as_str() {
             HASH_MAP => Some(2),
@@ -65,8 +65,8 @@ impl<'a> HashTypes<'a> {
         }
     }
 
-    /// Returns the shape of a field. If `owner` has no such field, the name decides, provided that all fields with
-    /// this name have a hash table.
+    /// Returns the shape of a field. If `owner` has no such field, falls back to the fields with this name in other
+    /// types, provided that all of them contain a hash table.
     pub(crate) fn field(&self, owner: &str, name: &str) -> Shape {
         let fields = self.fields.get(name).map_or(&[][..], Vec::as_slice);
         let is_named = !name.starts_with(|first: char| first.is_ascii_digit());
@@ -74,7 +74,7 @@ impl<'a> HashTypes<'a> {
         fields.iter().find(|(own, _)| *own == owner).or_else(any).map(|(_, shape)| shape.clone()).unwrap_or_default()
     }
 
-    /// Returns the shape of what the functions with this name return, if they all agree.
+    /// Returns the return shape shared by all functions with this name, or an empty shape if they differ.
     pub(crate) fn result(&self, name: &str) -> Shape {
         let shapes = self.functions.get(name).filter(|shapes| shapes.iter().all(|shape| *shape == shapes[0]));
         shapes.map(|shapes| shapes[0].clone()).unwrap_or_default()
@@ -93,7 +93,7 @@ impl<'a> HashTypes<'a> {
         let name = path.last().copied().unwrap_or_default();
         match (self.aliases.get(name), self.table(&path, tokens[at].scope)) {
             (Some(alias), _) if name != "Result" => within(Some(alias)),
-            // A further argument is a hasher of the student's choice.
+            // An extra type argument is a custom hasher, and such tables are not reported.
             (_, Some(count)) => [vec![arguments.len() <= count], within(arguments.get(count - 1))].concat(),
             _ if name == "Result" => within(arguments.first()),
             _ if WRAPPERS.contains(&name) => within(arguments.last()),

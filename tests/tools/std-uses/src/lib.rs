@@ -5,7 +5,7 @@
 //! scan the student's sources. The scan operates on tokens, so it covers macro arguments and ignores comments and
 //! strings.
 //!
-//! | File | Purpose |
+//! | File (in reading order) | Purpose |
 //! |---|---|
 //! | `tokens.rs` | Parses a crate's modules into a single token tree, excluding test-only code |
 //! | `names.rs` | Resolves imports, aliases and globs |
@@ -31,25 +31,25 @@ use serde::{Deserialize, Serialize};
 
 pub use self::access::{Access, find_accesses};
 
-/// A comment with this text exempts its line.
+/// A line that contains this text, usually in a comment, is not reported.
 pub const ALLOW: &str = "lab: allow";
 
-/// What a use takes from the machine.
+/// The kind of host facility that the code uses.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub enum Kind {
     /// `std::thread::sleep`.
     Sleep,
-    /// A function of std that starts a thread.
+    /// A std function that spawns a thread.
     Thread,
     /// `Instant::now` or `SystemTime::now`.
     Clock,
     /// The order of the entries of a `HashMap` or a `HashSet`.
     HashOrder,
-    /// Random numbers that the operating system has seeded.
+    /// Random numbers seeded by the operating system.
     Random,
-    /// A lock, a `Condvar` or a `Barrier` of std or of parking_lot, or std's `park`.
+    /// A lock, `Condvar` or `Barrier` from std or parking_lot, or std's `park`.
     Lock,
-    /// A channel of std or of crossbeam.
+    /// A channel from std or crossbeam.
     Channel,
 }
 
@@ -57,9 +57,9 @@ pub enum Kind {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StdUse {
-    /// What the code takes from the machine.
+    /// The facility that is used.
     pub kind: Kind,
-    /// The path of the file, with slashes.
+    /// The path of the file, with forward slashes.
     pub file: String,
     /// The line, counted from 1.
     pub line: usize,
@@ -67,13 +67,13 @@ pub struct StdUse {
     pub column: usize,
 }
 
-/// Returns the uses in the crate whose root is the file `lib`, sorted by kind and place, and at most one of a kind for
-/// each line. `read` returns the text of a file. A file that is missing or is not Rust has no uses.
+/// Returns the uses in the crate whose root file is `lib`, sorted by kind and location, with at most one per kind and
+/// line. `read` returns the text of a file. Files that are missing or cannot be tokenized are skipped.
 pub fn find(lib: &str, read: &dyn Fn(&str) -> Option<String>) -> Vec<StdUse> {
     find_kinds(lib, read, &|_| true)
 }
 
-/// Returns those uses of [`find`] that are locks or channels, which takes less time.
+/// Like [`find`], but returns only locks and channels, which is faster.
 pub fn find_blocking(lib: &str, read: &dyn Fn(&str) -> Option<String>) -> Vec<StdUse> {
     find_kinds(lib, read, &|kind| matches!(kind, Kind::Lock | Kind::Channel))
 }

@@ -8,17 +8,15 @@ use crate::calls::{CALLS, LOCKS};
 use crate::hash_types::{HASH_MAP, HASH_SET};
 use crate::tokens::{Token, Tree, before, between, list, next, next_in_type, path, text};
 
-/// What a name stands for.
 #[derive(Clone)]
 enum Meaning<'a> {
-    /// The item that this path names, seen from the block of the declaration.
+    /// An import or alias. The path is resolved in the scope of the declaration.
     Import(Vec<&'a str>),
     Module(usize),
     /// Any other item of this crate.
     Own,
 }
 
-/// What a path leads to.
 #[derive(Clone)]
 enum Target {
     /// An item of another crate, such as `std::thread::sleep`.
@@ -34,7 +32,7 @@ struct Scope<'a> {
     is_module: bool,
     names: BTreeMap<&'a str, (Meaning<'a>, bool)>,
     globs: Vec<(Vec<&'a str>, bool)>,
-    /// A function hides only other functions, so these are kept apart.
+    /// Function names are stored separately, because a function does not shadow a type or module.
     functions: BTreeSet<&'a str>,
 }
 
@@ -42,7 +40,6 @@ struct Scope<'a> {
 /// glob imports.
 type Lookups = BTreeMap<(usize, String, bool), Option<Target>>;
 
-/// The declarations of a crate.
 pub(crate) struct Names<'a> {
     scopes: Vec<Scope<'a>>,
     known: RefCell<BTreeMap<(usize, String), String>>,
@@ -56,9 +53,9 @@ impl<'a> Names<'a> {
         names
     }
 
-    /// Returns the full path of the item of another crate that `path` means in a block, or else an empty text.
+    /// Returns the full path of the external item that `path` refers to in `scope`, or "" if the item is not external.
     pub(crate) fn resolve(&self, path: &[&str], mut scope: usize) -> String {
-        // Most blocks declare nothing, and share the answers of the block around them.
+        // Most blocks declare nothing, so they can share the cached results of the enclosing block.
         while let Scope { parent: Some(parent), is_module: false, names, globs, functions } = &self.scopes[scope]
             && names.len() + globs.len() + functions.len() == 0
         {
@@ -71,7 +68,7 @@ impl<'a> Names<'a> {
         self.known.borrow_mut().entry((scope, path.join("::"))).or_insert_with(resolved).clone()
     }
 
-    /// Notes the declarations in `tokens`. The items of an `impl` or a trait (`is_associated`) have no bare name.
+    /// Records the declarations in `tokens`. Items in an `impl` or trait (`is_associated`) add no names to the scope.
     fn declare(&mut self, tokens: &'a [Token], scope: usize, is_associated: bool) {
         let mut item = "";
         for (at, token) in tokens.iter().enumerate() {
@@ -108,7 +105,7 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// Returns a block and the blocks around it, from the inside out.
+    /// Returns `scope` and its enclosing scopes, innermost first.
     fn around(&self, scope: usize) -> impl Iterator<Item = usize> {
         std::iter::successors(Some(scope), |scope| self.scopes[*scope].parent)
     }
@@ -139,7 +136,7 @@ impl<'a> Names<'a> {
         Target::Module(self.scopes[self.module_of(scope)].parent.map_or(0, |parent| self.module_of(parent)))
     }
 
-    /// Looks up the first name of a path in the blocks around it. An unknown name is that of a crate.
+    /// Looks up a path's first segment in the enclosing scopes. An unknown name is assumed to be an external crate.
     fn first(&self, name: &str, from: usize, is_last: bool, lookups: &mut Lookups) -> Target {
         for scope in self.around(from) {
             if is_last && self.scopes[scope].functions.contains(name) {
@@ -155,7 +152,7 @@ impl<'a> Names<'a> {
         Target::Foreign(name.to_owned())
     }
 
-    /// Looks up a name among the declarations of `scope` that the block `from` may see.
+    /// Looks up a name among the declarations of `scope` that are visible from the scope `from`.
     fn member(&self, scope: usize, name: &str, from: usize, lookups: &mut Lookups) -> Option<Target> {
         let sees_all = self.around(from).any(|around| around == scope);
         let key = (scope, name.to_owned(), sees_all);
@@ -185,7 +182,7 @@ impl<'a> Names<'a> {
 }
 
 impl<'a> Scope<'a> {
-    /// Notes the names that the tree of a `use` imports from below `prefix`.
+    /// Records the names that a `use` tree imports. `prefix` is the path that precedes the tree.
     fn import(&mut self, prefix: &[&'a str], tree: &'a [Token], is_pub: bool) {
         let (names, end) = path(tree, 0);
         let mut path = [prefix, &names].concat();
@@ -201,7 +198,7 @@ impl<'a> Scope<'a> {
     }
 }
 
-/// True if the search looks for this item or for an item within it. A glob of another crate imports only these.
+/// Returns true if the scan looks for this item or one inside it. External globs are assumed to import only these.
 fn is_known(path: &str) -> bool {
     let accesses = ACCESSES.iter().map(|(call, _)| *call);
     let mut known = CALLS.iter().map(|(call, _)| *call).chain(LOCKS).chain(accesses).chain([HASH_MAP, HASH_SET]);

@@ -261,7 +261,7 @@ fn the_name_of_a_table_does_not_make_a_table_of_another_value() {
     );
 }
 
-/// The words that the search knows, in any order and any brackets.
+/// Generates random sequences of tokens that the scanner recognizes, nested in random brackets.
 fn soup() -> impl Strategy<Value = String> {
     const WORDS: &str = "use mod fn impl for in let type struct enum as pub self super crate extern a b std thread sleep \
                          collections HashMap iter collect encode from_iter Some if else :: : ; , . = => -> < > * & ? ! # 0 \

@@ -5,11 +5,11 @@
 
 use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 
-/// The word that stands for an attribute that derives `Serialize` or `Encode`.
+/// The placeholder token that replaces an attribute that derives `Serialize` or `Encode`.
 pub(crate) const ENCODED: &str = "#encoded";
-/// The word that stands for `#[serde(skip)]`.
+/// The placeholder token that replaces `#[serde(skip)]`.
 pub(crate) const SKIPPED: &str = "#skipped";
-/// The operators of two characters that have to be told from their first or their second character.
+/// The two-character operators that are kept as one token, so that `->` is not mistaken for `>`, for example.
 const OPERATORS: [&str; 6] = ["::", "->", "=>", "..", "==", "!="];
 
 /// Where a token begins.
@@ -21,10 +21,10 @@ pub(crate) struct Place {
     pub(crate) column: usize,
 }
 
-/// A word, an operator, a literal, or a pair of brackets with all that is between them.
+/// A word, an operator, a literal, or a pair of brackets with its contents.
 #[derive(Clone, Debug)]
 pub(crate) struct Token {
-    /// The text of the token. For a pair of brackets it is the opening one.
+    /// The text of the token. For a pair of brackets, this is the opening bracket.
     pub(crate) text: String,
     pub(crate) inner: Vec<Token>,
     /// The number of the innermost block around the token. For a block it is the block's own number.
@@ -39,17 +39,16 @@ impl Token {
     }
 }
 
-/// Returns the text of the token at an index, which is empty beyond both ends.
+/// Returns the text of the token at index `at`, or "" if the index is out of range.
 pub(crate) fn text(tokens: &[Token], at: usize) -> &str {
     tokens.get(at).map_or("", |token| &token.text)
 }
 
-/// Returns the text of the token before an index.
 pub(crate) fn before(tokens: &[Token], at: usize) -> &str {
     text(tokens, at.wrapping_sub(1))
 }
 
-/// Returns the index of the first of `ends` from `from` on, or else the length.
+/// Returns the index of the first token at or after `from` that is one of `ends`, or `tokens.len()` if there is none.
 pub(crate) fn next(tokens: &[Token], from: usize, ends: &[&str]) -> usize {
     (from..tokens.len()).find(|at| ends.contains(&text(tokens, *at))).unwrap_or(tokens.len())
 }
@@ -69,7 +68,7 @@ pub(crate) fn next_in_type(tokens: &[Token], from: usize, ends: &[&str]) -> usiz
     (from..tokens.len()).find(is_end).unwrap_or(tokens.len())
 }
 
-/// Returns the tokens from `from` up to `to`, as far as there are any.
+/// Returns `tokens[from..to]`, clamping the range instead of panicking.
 pub(crate) fn between(tokens: &[Token], from: usize, to: usize) -> &[Token] {
     tokens.get(from..to.min(tokens.len())).unwrap_or_default()
 }
@@ -103,7 +102,6 @@ pub(crate) fn path(tokens: &[Token], mut at: usize) -> (Vec<&str>, usize) {
     (names, at)
 }
 
-/// The code of a crate.
 #[derive(Default)]
 pub(crate) struct Tree {
     pub(crate) tokens: Vec<Token>,
@@ -113,7 +111,7 @@ pub(crate) struct Tree {
     pub(crate) blocks: usize,
 }
 
-/// Where the tokens that are being read belong.
+/// The file and scope of the tokens that are being converted.
 #[derive(Clone, Copy)]
 struct Context<'a> {
     read: &'a dyn Fn(&str) -> Option<String>,
@@ -121,7 +119,7 @@ struct Context<'a> {
     scope: usize,
     /// The folder that contains the file for a `mod name;` declaration.
     folder: &'a str,
-    /// The folder from which a `#[path]` leads.
+    /// The folder that `#[path]` attributes are relative to.
     base: &'a str,
 }
 
@@ -139,7 +137,7 @@ impl Tree {
         scope: usize,
         read: &dyn Fn(&str) -> Option<String>,
     ) -> Option<Vec<Token>> {
-        // A module may name its own file.
+        // Read each file only once, because a `#[path]` attribute can make a module include itself.
         let source = read(path).filter(|_| self.files.iter().all(|(known, _)| known != path))?;
         let stream = source.parse().ok()?;
         self.files.push((path.to_owned(), source));
@@ -238,7 +236,6 @@ fn joined(folder: &str, path: &str) -> String {
     names.join("/")
 }
 
-/// What an attribute means for the search.
 enum Attribute {
     OnlyForTests,
     Path(String),
