@@ -15,21 +15,20 @@ use crate::manifest::Manifest;
 use crate::submission::Submission;
 use crate::workspace::Workspace;
 
-/// The beginnings of the names of the variables that the grader sets for the compiler.
+/// The prefixes of the environment variables that the grader sets for the compiler.
 const GIVEN_VARIABLES: [&str; 3] = ["CARGO_PKG_", "CARGO_CRATE_NAME", "CARGO_MANIFEST_DIR"];
 
 /// The results of an ordinary build of the workspace's `lab`.
 pub(crate) struct Build {
-    /// The path of `lab`.
     pub(crate) program: PathBuf,
     artifacts: Vec<Artifact>,
 }
 
-/// Something that rustc has read while it compiled a crate.
+/// A file or environment variable that rustc read while compiling a crate.
 #[derive(PartialEq, Eq, Debug)]
 enum Input {
     File(String),
-    /// A variable of the environment that is set.
+    /// An environment variable. Unset variables are not listed.
     Variable(String),
 }
 
@@ -45,7 +44,7 @@ impl Build {
         Ok(program.filter(|_| output.status.success()).map(|program| Self { program, artifacts }))
     }
 
-    /// Compiles a student's crate with what the grader has, and adds a line to `errors` for all that it needs besides.
+    /// Compiles a student's crate with the grader's settings, and appends to `errors` anything the grader would reject.
     pub(crate) fn check(
         &self,
         workspace: &Workspace,
@@ -66,7 +65,7 @@ impl Build {
         for dependency in &manifest.dependencies {
             let version = locked.iter().find_map(|entry| entry.strip_prefix(dependency)?.strip_prefix(' '));
             let dependency = dependency.replace('-', "_");
-            // A dependency for another system has not been built.
+            // Dependencies for other target platforms were not built.
             let Some(library) = self.library(&dependency, version) else { continue };
             rustc.arg("--extern").arg(format!("{dependency}={}", library.display()));
         }
@@ -91,7 +90,7 @@ impl Build {
                  unsafe code"
             ));
         }
-        // An absolute path leads to the same file for the grader only if it begins with that variable.
+        // An absolute path works in the grader only if it is built from `CARGO_MANIFEST_DIR`.
         let is_anchored = inputs.contains(&Input::Variable("CARGO_MANIFEST_DIR".to_owned()));
         let root = resolved(&workspace.root.to_string_lossy()) + "/";
         let is_there = |file: &str| {
@@ -113,7 +112,7 @@ impl Build {
         Ok(())
     }
 
-    /// Returns the file of the library with this name, and with this version if the workspace has several.
+    /// Returns the rlib of the named library. `version` selects one if the workspace uses several versions.
     fn library(&self, name: &str, version: Option<&str>) -> Option<&Path> {
         let has_version =
             |id: &str| version.is_none_or(|version| id.rsplit(['#', '@']).next() == version.split(' ').next());
@@ -124,7 +123,7 @@ impl Build {
     }
 }
 
-/// Repeats a call of the compiler on a copy of its inputs, as the grader changes them, unless it changes none.
+/// Reruns `rustc` on a copy of its inputs with words such as `unsafe` masked, as in the grader, if there are any.
 fn compiles_without_unsafe_words(
     rustc: &mut Command,
     inputs: &[Input],
@@ -135,7 +134,7 @@ fn compiles_without_unsafe_words(
     for input in inputs {
         let Input::File(file) = input else { continue };
         if !submission.has(file) && !workspace.is_given_page(file) {
-            return Ok(true); // Another check is about that file.
+            return Ok(true); // The caller reports files that are missing from the submission.
         }
         let (from, to) = (workspace.root.join(file), copy.join(file));
         let bytes = fs::read(&from).map_err(|error| format!("{}: {error}", from.display()))?;
@@ -150,7 +149,7 @@ fn compiles_without_unsafe_words(
     Ok(status.map_err(|error| format!("cannot start rustc: {error}"))?.is_none_or(|status| status.success()))
 }
 
-/// Returns the dependencies of a package as `Cargo.lock` has them: each name is followed by a version if there are several.
+/// Returns a package's dependencies from `Cargo.lock`. A name is followed by its version if several are in use.
 fn locked_dependencies(workspace: &Workspace, package: &str) -> Result<Vec<String>, String> {
     let lock = workspace.toml("Cargo.lock")?;
     let packages = lock.get("package").and_then(|all| all.as_array_of_tables()).into_iter().flatten();
@@ -159,8 +158,8 @@ fn locked_dependencies(workspace: &Workspace, package: &str) -> Result<Vec<Strin
     Ok(entries.filter_map(|entry| entry.as_str()).map(str::to_owned).collect())
 }
 
-/// Parses rustc's dep-info. It has a line `PATH:` for each file, with a backslash before each space, and a line
-/// `# env-dep:NAME=VALUE` for each variable that is set.
+/// Parses rustc's dep-info file, which contains a `PATH:` line for each file (with spaces escaped by backslashes) and
+/// a `# env-dep:NAME=VALUE` line for each environment variable that is set.
 fn inputs(dep_info: &str) -> Vec<Input> {
     let input = |line: &str| match line.strip_prefix("# env-dep:") {
         Some(variable) => Some(Input::Variable(variable.split_once('=')?.0.to_owned())),
@@ -169,7 +168,7 @@ fn inputs(dep_info: &str) -> Vec<Input> {
     dep_info.lines().filter_map(input).collect()
 }
 
-/// Resolves `.` and `..` in a path without touching the disk, and writes it with slashes.
+/// Resolves `.` and `..` in a path without accessing the disk, and converts the separators to forward slashes.
 fn resolved(path: &str) -> String {
     let mut names = Vec::new();
     for name in path.split(std::path::is_separator) {

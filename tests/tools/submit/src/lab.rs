@@ -12,7 +12,6 @@ use plumbing::run_json::Run;
 use plumbing::signals::{STOP, Signals};
 use serde::Deserialize;
 
-/// How often a sweep looks whether a signal has arrived.
 const SIGNAL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A test, as `lab list --json` prints it.
@@ -24,27 +23,27 @@ pub(crate) struct Test {
     pub(crate) points: u32,
 }
 
-/// The program that contains the student's code.
+/// Runs the `lab` binary, which contains the student's code and the tests.
 pub(crate) struct Lab {
     program: PathBuf,
     folder: PathBuf,
-    /// The files that have the output of the sweeps so far.
+    /// The files that store the output of the sweeps so far.
     outputs: Vec<PathBuf>,
     signals: Signals,
 }
 
 impl Lab {
-    /// From now on, Ctrl-C and SIGTERM only stop the sweeps. Their output is kept in `folder`.
+    /// Installs handlers so that Ctrl-C and SIGTERM stop only the sweeps. The sweeps' output is saved in `folder`.
     pub(crate) fn new(program: PathBuf, folder: &Path) -> Result<Self, String> {
         Ok(Self { program, folder: folder.to_owned(), outputs: Vec::new(), signals: Signals::noting(STOP)? })
     }
 
-    /// Returns the exit code with which a shell reports the signal that has arrived, if one has.
+    /// Returns the exit code for the signal that interrupted the command, if any.
     pub(crate) fn interruption(&self) -> Option<u8> {
         self.signals.exit_code()
     }
 
-    /// Returns the graded tests, or with the flag `--steps` the steps of the handouts, in their order.
+    /// Lists the graded tests in order, or the handouts' steps if `flags` contains `--steps`.
     pub(crate) fn list(&self, flags: &[&str]) -> Result<Vec<Test>, String> {
         let mut lines = Vec::new();
         self.call(self.command("list").arg("--json").args(flags), |line| lines.push(line))?;
@@ -52,7 +51,7 @@ impl Lab {
         parsed.map_err(|error| format!("cannot read the test list: {error}; update the workspace"))
     }
 
-    /// Runs the `tests` with seed 0, or all tests that `lab run` would run if there are none. The runs do not count.
+    /// Runs the `tests` (if empty, the default tests of `lab run`) with seed 0. The report card omits these runs.
     pub(crate) fn probe(&self, tests: &[&str]) -> Result<Vec<Run>, String> {
         let mut runs = Vec::new();
         let each = |line: String| runs.extend(serde_json::from_str::<Run>(&line));
@@ -61,12 +60,12 @@ impl Lab {
         Ok(runs)
     }
 
-    /// Runs the `tests` with the `seeds`, and gives each run to `each`.
+    /// Runs the `tests` with the `seeds`, and calls `each` with the result of every run.
     pub(crate) fn sweep(&mut self, tests: &[&str], seeds: Range<u64>, mut each: impl FnMut(Run)) -> Result<(), String> {
         let path = self.folder.join(format!("{}.ndjson", self.outputs.len() + 1));
         let failed = |error: std::io::Error| format!("{}: {error}", path.display());
         let (mut file, mut written, mut has_runs) = (File::create(&path).map_err(failed)?, Ok(()), false);
-        // A search for harm in each sweep would take the time of the fresh seeds.
+        // Disable the harm search, which would use up the time that is meant for fresh seeds.
         let flags = ["--seeds", &format!("{seeds:?}"), "--json", "--search-steps=0"];
         self.call(self.command("run").args(tests).args(flags), |line| {
             if let Ok(run) = serde_json::from_str(&line) {
@@ -100,12 +99,12 @@ impl Lab {
         command
     }
 
-    /// Runs a command until it ends or a signal stops it, and gives each line of its output to `each`.
+    /// Runs a command until it exits or a signal stops it, and calls `each` with every line of its output.
     fn call(&self, command: &mut Command, mut each: impl FnMut(String)) -> Result<(), String> {
         if self.interruption().is_some() {
             return Ok(());
         }
-        // The notes of `lab` would be repeated for each sweep, so they are shown only if the command itself fails.
+        // `lab` prints the same notes to stderr for every sweep, so show them only if the command itself fails.
         let notes = self.folder.join("notes.txt");
         command.stderr(File::create(&notes).map_err(|error| format!("{}: {error}", notes.display()))?);
         // Make the terminal's Ctrl-C reach only this process, because `lab` would treat a second signal as a request to
@@ -137,7 +136,7 @@ impl Lab {
     }
 }
 
-/// True if `lab` has made all its runs, whether they have passed or not. `tests/docs/commands.md` lists the codes.
+/// Returns true if the exit code reports test results, pass or fail, and not an error. See `tests/docs/commands.md`.
 fn is_about_runs(status: ExitStatus) -> bool {
     matches!(status.code(), Some(0 | 10..=18))
 }
@@ -148,7 +147,7 @@ fn stop(child: &mut Child) {
     let _ = rustix::process::kill_process(rustix::process::Pid::from_child(child), rustix::process::Signal::TERM);
 }
 
-/// Windows gives Ctrl-C to all processes of a console, so `lab` has got it too.
+/// Does nothing, because Windows sends Ctrl-C to every process attached to the console, including `lab`.
 #[cfg(not(unix))]
 fn stop(_: &mut Child) {}
 

@@ -1,5 +1,5 @@
 //! Implements `lab submit`, which validates and packs a student's submission, and then tests it with more seeds than
-//! grading uses.
+//! grading uses. Start with `Submit::execute` in this file.
 //!
 //! A *submission* consists of the `src` folder of each crate that the student writes. The grader builds these sources
 //! in its own copy of the starter, so nothing else in the student's workspace affects the grade.
@@ -82,7 +82,7 @@ impl Submit {
         let mut errors = Vec::new();
         let submission = Submission::read(&workspace, &mut errors)?;
         if self.force {
-            submission.write(&workspace.root)?; // The build may take minutes.
+            submission.write(&workspace.root)?; // Write the archive first, because the build may take minutes.
         }
         let program = check(&workspace, &submission, &mut errors)?;
         let Some(program) = program.filter(|_| errors.is_empty()) else {
@@ -98,7 +98,7 @@ impl Submit {
             seconds => Lab::new(program, &workspace.scratch())
                 .and_then(|lab| trial::run(lab, &workspace, named, Duration::from_secs(seconds.into()))),
         };
-        // The warnings come after the runs, whose success would otherwise be the last word.
+        // Print the warnings after the test results, so that a passing report does not bury them.
         eprint!("{}", sandbox::warnings(&workspace, &submission));
         let all_the_same =
             if code == Ok(0) { "" } else { " You can submit it as it is and resubmit after fixing any problems." };

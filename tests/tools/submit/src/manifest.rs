@@ -4,22 +4,21 @@ use toml_edit::Item;
 
 use crate::workspace::Workspace;
 
-/// The end of the path of the build script that the starter gives each crate. It only lists the crate's sources.
+/// The path suffix of the build script that every starter crate uses. The script only lists the crate's sources.
 const GIVEN_BUILD_SCRIPT: &str = "../tests/build/main.rs";
 
-/// What the grader would know of a student's crate.
+/// The settings with which the grader would compile a student's crate.
 pub(crate) struct Manifest<'a> {
-    /// The folder of the crate.
     pub(crate) folder: &'a str,
     pub(crate) edition: String,
-    /// The names of the crate's dependencies that the grader has too.
+    /// The names of the crate's dependencies that the grader also provides.
     pub(crate) dependencies: Vec<String>,
     /// The folders of the dependencies that are inside the workspace.
     pub(crate) libraries: Vec<String>,
 }
 
 impl<'a> Manifest<'a> {
-    /// Reads the manifest of the crate in `folder`, and adds a line to `errors` for all in it that the grader lacks.
+    /// Reads the manifest of the crate in `folder`, and appends an error for each setting the grader does not support.
     pub(crate) fn read(workspace: &Workspace, folder: &'a str, errors: &mut Vec<String>) -> Result<Self, String> {
         let path = format!("{folder}/Cargo.toml");
         let (root, own) = (workspace.toml("Cargo.toml")?, workspace.toml(&path)?);
@@ -53,7 +52,7 @@ impl<'a> Manifest<'a> {
             }
             let common = shared(&["dependencies", name]);
             manifest.dependencies.push(name.to_owned());
-            // A lab may give a crate in its own folder, which the workspace's manifest does not list.
+            // A lab may provide a crate inside the student's crate folder. The workspace's manifest does not list it.
             if let Some(inner) = entry.get("path").and_then(Item::as_str).filter(|_| common.is_none()) {
                 let library = format!("{folder}/{inner}");
                 if !workspace.was_given_key(&format!("{library}/Cargo.toml"), "package.name") {
@@ -77,7 +76,7 @@ impl<'a> Manifest<'a> {
     }
 }
 
-/// True if a crate's `entry` for a dependency asks for no more than the workspace's entry `common` does.
+/// Returns true if a crate's dependency `entry` is compatible with the workspace's entry `common` and adds no features.
 fn is_same(entry: &Item, common: Option<&Item>) -> bool {
     fn features(entry: &Item) -> Vec<&str> {
         entry.get("features").and_then(Item::as_array).into_iter().flatten().filter_map(|name| name.as_str()).collect()

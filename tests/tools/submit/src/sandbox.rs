@@ -9,7 +9,7 @@ use std_uses::{ALLOW, Access};
 use crate::submission::Submission;
 use crate::workspace::Workspace;
 
-/// The most places that one warning names.
+/// The maximum number of source locations listed in one warning.
 const PLACES_MAX: usize = 5;
 
 /// Returns a warning for each kind of blocked call in the submission, followed by advice. Returns an empty string if

@@ -15,10 +15,10 @@ use crate::workspace::Workspace;
 
 /// The path of the submission archive within a workspace. Git ignores its folder.
 pub(crate) const ZIP_FILE: &str = "target/hand-in.zip";
-/// The date of all files in the zip file, in seconds since 1970. It is the first day of the year 2000.
+/// The modification time of every file in the archive: 2000-01-01, as a Unix timestamp.
 const FILE_TIME: i64 = 946_684_800;
 
-/// The files below `src` of the student's crates, by paths such as `raft/src/lib.rs`.
+/// The files in the `src` folders of the student's crates, keyed by paths such as `raft/src/lib.rs`.
 pub(crate) struct Submission(BTreeMap<String, Vec<u8>>);
 
 impl Submission {
@@ -48,7 +48,7 @@ impl Submission {
         self.0.get(path).map(|bytes| String::from_utf8_lossy(bytes).into_owned())
     }
 
-    /// Writes the zip file into the workspace at `root`. An earlier file is replaced in one step.
+    /// Writes the archive into the workspace at `root`, atomically replacing any existing archive.
     pub(crate) fn write(&self, root: &Path) -> Result<(), String> {
         let (file, failed) = (root.join(ZIP_FILE), |error| format!("cannot write {ZIP_FILE}: {error}"));
         let unfinished = file.with_extension("part");
@@ -60,7 +60,7 @@ impl Submission {
             .map_err(failed)
     }
 
-    /// The same files give the same bytes, whenever and on whichever system they are packed.
+    /// Builds the archive. The output is reproducible: it depends on neither the time nor the operating system.
     fn zip(&self) -> Result<Vec<u8>, rawzip::Error> {
         let mut zip = ZipArchiveWriter::new(Vec::new());
         for (path, bytes) in &self.0 {
@@ -68,7 +68,8 @@ impl Submission {
                 .new_file(path.as_str())
                 .unix_permissions(0o100_644)
                 .last_modified(UtcDateTime::from_unix(FILE_TIME));
-            // Some readers take a size after the contents only with deflate. Without compression, its output cannot vary.
+            // Use deflate, because some zip readers accept a size that follows the contents only in deflate entries.
+            // Disable compression to keep the output reproducible.
             let (mut entry, settings) = file.compression_method(CompressionMethod::DEFLATE).start()?;
             let mut writer = settings.wrap(DeflateEncoder::new(&mut entry, Compression::none()));
             writer.write_all(bytes)?;
@@ -91,7 +92,7 @@ impl Submission {
     }
 }
 
-/// Adds the size of each file at or below `path` to `sizes`, except for hidden files and the backups of editors.
+/// Adds the size of each file at or below `path` to `sizes`, skipping hidden files and editor backups.
 fn list(root: &Path, path: &str, sizes: &mut BTreeMap<String, u64>, errors: &mut Vec<String>) -> Result<(), String> {
     let failed = |error: io::Error| format!("{path}: {error}");
     let metadata = fs::symlink_metadata(root.join(path)).map_err(failed)?;

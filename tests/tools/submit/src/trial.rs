@@ -19,23 +19,23 @@ use crate::workspace::Workspace;
 
 /// The first seed is drawn from this range, far above the seeds that a student has run.
 const FIRST_SEEDS: Range<u64> = 100_000_000..900_000_000;
-/// Each round corrects the estimate of the round before it, so a few rounds fill the time.
+/// The maximum number of rounds. Each round is sized from the speed measured so far, so a few reach the deadline.
 const ROUNDS_MAX: u32 = 4;
 
-/// A test, and what its runs have found.
+/// The accumulated results of one test.
 struct Tally {
     test: Test,
-    /// The number of seeds that a graded run gives the test.
+    /// The number of seeds that grading uses for the test.
     graded: u64,
-    /// The number of runs that have a verdict. Those that were not tried count as failed, as in a grade.
+    /// The number of runs with a verdict. Skipped (`not-tried`) runs count as failures, as they do in grading.
     runs: u64,
     not_tried: u64,
-    /// The first run and the number of runs of each finding that has failed a run, by the finding's code.
+    /// Maps each finding code to the first run that failed with it and the number of runs that did.
     failures: BTreeMap<String, (Run, u64)>,
 }
 
-/// Runs the tests of the `named` parts, or else of the begun parts, for about `time`. Prints the results, and returns
-/// the exit code of the runs.
+/// Tests the `named` parts (by default, the parts that the student has started) for about `time`. Prints the results,
+/// and returns the exit code of the runs.
 pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: Duration) -> Result<u8, String> {
     let (began, tests) = (Instant::now(), lab.list(&[])?);
     let (parts, chosen) = choose(&lab, workspace, named, &tests)?;
@@ -83,7 +83,7 @@ pub(crate) fn run(mut lab: Lab, workspace: &Workspace, named: Vec<&Part>, time: 
     Ok(lab.interruption().unwrap_or(code))
 }
 
-/// Returns the parts to try, and the names of their tests.
+/// Returns the parts to test, and the names of their tests.
 ///
 /// As in `lab watch`, a part counts as started if its first test reaches no stub or its first step passes. As in
 /// `lab run`, unstarted bonus parts and unimplemented optional parts are skipped, along with any tests that need them.
@@ -118,15 +118,15 @@ fn choose<'a>(
     Ok((parts, chosen))
 }
 
-/// Makes the runs. Returns true if the first round alone has passed the `deadline`.
+/// Runs the tests in rounds until the `deadline`. Returns true if the first round alone exceeded the deadline.
 fn make_rounds(lab: &mut Lab, tallies: &mut [Tally], deadline: Instant) -> Result<bool, String> {
-    // A sweep gives all its tests the same seeds, so a round has a sweep for each number of graded seeds.
+    // All tests in a sweep use the same seeds, so group the tests by their graded seed count and run a sweep per group.
     let mut groups = BTreeMap::<u64, Vec<String>>::new();
     tallies.iter().for_each(|Tally { test, graded, .. }| groups.entry(*graded).or_default().push(test.name.clone()));
     let mut next_seed = FIRST_SEEDS.start + RandomState::new().hash_one(()) % (FIRST_SEEDS.end - FIRST_SEEDS.start);
     let style = ProgressStyle::with_template("{bar:30} {pos}/{len}  {eta}").expect("the template is right");
     let (bar, began) = (ProgressBar::new(0).with_style(style.progress_chars("=> ")), Instant::now());
-    // Both are measured in graded runs: 0.5 is half of the seeds that the grade gives each test.
+    // The size of the next round and of all finished rounds, as multiples of the seed counts that grading uses.
     let (mut share, mut shares_made) = (1.0, 0.0);
     let mut is_overdue = false;
     for round in 0..ROUNDS_MAX {
@@ -171,7 +171,7 @@ impl Tally {
     }
 }
 
-/// Returns lines that say how many seeds the tests have had, beside the numbers of the grade.
+/// Returns lines that compare the number of seeds that each test ran with the number that grading uses.
 fn seed_counts(tallies: &[Tally]) -> String {
     let mut counts = BTreeMap::<(u64, u64), usize>::new();
     tallies.iter().for_each(|tally| *counts.entry((tally.graded, tally.runs - tally.not_tried)).or_default() += 1);

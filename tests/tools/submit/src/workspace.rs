@@ -9,14 +9,14 @@ use course_config::layout::FILE_LIST;
 use course_config::{Course, Metadata, Part, workspace_around};
 use toml_edit::DocumentMut;
 
-/// The workspace around the working folder.
+/// The workspace that contains the current directory.
 pub(crate) struct Workspace {
     pub(crate) root: PathBuf,
     pub(crate) course: Course,
-    /// The parts that the student writes, in their order.
+    /// The parts assigned to the student, in course order.
     pub(crate) parts: Vec<Part>,
-    /// The path of each file that was handed out, with the keys of a manifest or the digest of a source file. It is
-    /// `None` in the repository with the solution, whose files are the course's own.
+    /// Maps each handed-out file to its recorded fields, such as a manifest's keys or a source file's digest. This is
+    /// `None` in a clone of the repository, which has no list of handed-out files.
     handed_out: Option<BTreeMap<String, Vec<String>>>,
 }
 
@@ -38,7 +38,6 @@ impl Workspace {
         Ok(Self { root, course, parts, handed_out })
     }
 
-    /// Returns the workspace's parts that have these names.
     pub(crate) fn select(&self, names: &[String]) -> Result<Vec<&Part>, String> {
         let is_named = |part: &Part, name: &String| part.name.eq_ignore_ascii_case(name);
         if let Some(name) = names.iter().find(|name| !self.parts.iter().any(|part| is_named(part, name))) {
@@ -48,7 +47,7 @@ impl Workspace {
         Ok(self.parts.iter().filter(|part| names.iter().any(|name| is_named(part, name))).collect())
     }
 
-    /// Returns the number of seeds that a graded run gives the test with this name.
+    /// Returns the number of seeds that grading uses for the named test.
     pub(crate) fn graded_seeds(&self, test: &str) -> u64 {
         self.course.seeds.of(test)
     }
@@ -61,25 +60,24 @@ impl Workspace {
         folders
     }
 
-    /// Returns the folder for the files that this command needs while it works.
     pub(crate) fn scratch(&self) -> PathBuf {
         self.root.join("target/submit")
     }
 
-    /// Parses the TOML file at `path`, which begins at the root of the workspace.
+    /// Parses the TOML file at `path`, which is relative to the workspace root.
     pub(crate) fn toml(&self, path: &str) -> Result<DocumentMut, String> {
         let text = fs::read_to_string(self.root.join(path)).map_err(|error| format!("{path}: {error}"))?;
         text.parse().map_err(|error| format!("{path}: {error}"))
     }
 
-    /// True if the starter's manifest at `path` has a key such as `dependencies.serde`.
+    /// Returns true if the manifest at `path` contained `key`, such as `dependencies.serde`, when it was handed out.
     pub(crate) fn was_given_key(&self, path: &str, key: &str) -> bool {
         self.handed_out
             .as_ref()
             .is_none_or(|files| files.get(path).is_some_and(|keys| keys.iter().any(|own| own == key)))
     }
 
-    /// True if the file at `path` is a page that the starter has in the crate of a part. The grader has these pages too.
+    /// Returns true if `path` is a Markdown file handed out in a part's crate. The grader also has these files.
     pub(crate) fn is_given_page(&self, path: &str) -> bool {
         let is_in_crate = self.course.parts.iter().any(|part| Path::new(path).starts_with(&part.package));
         is_in_crate && path.ends_with(".md") && self.handed_out.as_ref().is_none_or(|files| files.contains_key(path))
@@ -99,7 +97,7 @@ impl Workspace {
     }
 }
 
-/// Returns the digest that the list of handed-out files has for a file: FNV-1a of its text, with the line ends of Unix.
+/// Computes a file's digest as the list of handed-out files records it: FNV-1a of the text, with Unix line endings.
 fn digest(file: &Path) -> String {
     let text = fs::read_to_string(file).unwrap_or_default().replace("\r\n", "\n");
     let add = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);

@@ -81,13 +81,12 @@ impl Workspace {
         command
     }
 
-    /// Runs the command, asserts that it exits with `code` and says all `phrases`, and returns all that it has said.
+    /// Runs the command, asserts that it exits with `code` and prints all the `phrases`, and returns its output.
     #[track_caller]
     fn submit(&self, arguments: &str, code: i32, phrases: &[&str]) -> String {
         assert_says(self.command(arguments).output().expect("it starts"), code, phrases)
     }
 
-    /// Returns the name and the text of each file in the submission.
     fn submission(&self) -> Vec<(String, String)> {
         let mut zip = zip::ZipArchive::new(File::open(self.path("target/hand-in.zip")).expect("it is there")).unwrap();
         let count = zip.len();
@@ -99,7 +98,7 @@ impl Workspace {
         (0..count).map(entry).collect()
     }
 
-    /// Returns the seeds with which the test was run, except for seed 0, by which the parts are chosen.
+    /// Returns the seeds with which the test ran, except for seed 0, which is used only to detect the started parts.
     fn seeds(&self, test: &str) -> Vec<u64> {
         let calls = fs::read_to_string(self.path("calls.txt")).expect("`lab` was called");
         let ranges = calls
