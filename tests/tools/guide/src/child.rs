@@ -4,25 +4,24 @@ use std::io::{self, BufRead, BufReader};
 use std::process::{self, Command, ExitStatus, Stdio};
 use std::sync::mpsc::{self, Receiver, TryRecvError};
 
-/// A child process. Dropping it ends the process, and all processes that it has started.
+/// A child process. Dropping it kills the process and all of its descendants.
 pub(crate) struct Child {
     process: process::Child,
     lines: Receiver<String>,
     has_exited: bool,
 }
 
-/// What a child process has done.
 pub(crate) enum Output {
-    /// It has written a line to standard output or standard error.
+    /// A line that the process wrote to standard output or standard error.
     Line(String),
-    /// It has exited, and all its lines were read.
+    /// The process has exited, and all of its output has been read.
     Exit(ExitStatus),
 }
 
 impl Child {
     pub(crate) fn spawn(mut command: Command) -> io::Result<Self> {
         let (reader, writer) = io::pipe()?;
-        // The child gets no key of the terminal. It sees the end of its input if this process is killed.
+        // Piping stdin keeps the child from reading keystrokes, and gives it an EOF if this process is killed.
         command.stdin(Stdio::piped()).stdout(writer.try_clone()?).stderr(writer);
         #[cfg(unix)]
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
@@ -34,7 +33,7 @@ impl Child {
         Ok(Self { process, lines, has_exited: false })
     }
 
-    /// Returns the next line or the exit of the process, if there is one yet.
+    /// Returns the next line of output or the exit status, or `None` if neither is available yet.
     pub(crate) fn poll(&mut self) -> Option<Output> {
         match self.lines.try_recv() {
             Ok(line) => Some(Output::Line(line)),
@@ -51,9 +50,9 @@ impl Child {
 impl Drop for Child {
     fn drop(&mut self) {
         if self.has_exited {
-            return; // Another process may have its id by now.
+            return; // Its process ID may have been reused by now.
         }
-        // On Windows, cargo's children are in a job that ends with it, and the workers of `lab` end with their input.
+        // On Windows, cargo's job object kills its children when it exits, and `lab`'s workers exit when stdin closes.
         #[cfg(unix)]
         {
             use rustix::process::{Pid, Signal, kill_process_group};

@@ -1,4 +1,4 @@
-//! Guides a student through the course with the `lab watch` and `lab next` commands.
+//! Guides a student through the course with the `lab watch` and `lab next` commands. Start with `route.rs`.
 //!
 //! Both commands work in *rounds*. A round builds the workspace and finds the first test that the student's code fails.
 //! Because that code is compiled into the `lab` executable, each round starts the newly built `lab` as a child process.
@@ -45,7 +45,7 @@ pub use self::watch::Watch;
 /// The hidden subcommand of `lab` that runs the tests of one round.
 pub const ROUND_VERB: &str = "round";
 
-/// The environment variable that passes `--jobs` to the `lab` of a round.
+/// The environment variable that passes `--jobs` to the `lab` child process.
 pub const JOBS_VARIABLE: &str = "RAFTLAB_JOBS";
 
 /// The exit code for an invalid command line or unreadable input, as in all commands of the labs.

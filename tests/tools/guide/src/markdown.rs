@@ -8,7 +8,6 @@ use console::Style;
 
 use crate::text::{prose, styled, verbatim, without_controls};
 
-/// How a character is displayed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Font {
     Normal,
@@ -21,7 +20,7 @@ pub fn plain_text(markdown: &str, width: usize) -> String {
     Renderer { width, style: Style::new(), has_colors: false }.blocks(markdown).join("\n")
 }
 
-/// Renders Markdown for standard output. Normal text gets `style`.
+/// Renders Markdown for standard output, applying `style` to normal text.
 pub(crate) fn render(markdown: &str, width: usize, style: Style) -> Vec<String> {
     Renderer { width, style, has_colors: console::colors_enabled() }.blocks(markdown)
 }
@@ -65,7 +64,7 @@ impl Renderer {
         let letters = self.inline(&without_controls(&text[marker.len()..]), Font::Normal);
         let wrapped = prose(&String::from_iter(letters.iter().map(|(char, _)| char)), self.width - marker.len());
 
-        // Wrapping only drops spaces, so the remaining characters are found again in order.
+        // Wrapping only drops spaces, so each wrapped character's font can be found by scanning `letters` in order.
         let mut letters = letters.into_iter();
         let mut lines = Vec::new();
         for line in wrapped {

@@ -16,7 +16,7 @@ pub use crate::compat::PassedOver;
 
 const VERSION: u32 = 1;
 
-/// What is known about each part, by the part's name.
+/// The results of earlier rounds, keyed by part name.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Memory {
     version: u32,
@@ -25,18 +25,15 @@ pub struct Memory {
     path: Option<PathBuf>,
 }
 
-/// What is known about one part.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct PartMemory {
     /// The digest of the sources with which the part last passed a graded run. It is `None` unless the part is done.
     pub(crate) graded: Option<String>,
     /// The digest of the sources with which the part last passed a sample of its runs.
     pub(crate) sampled: Option<String>,
-    /// True if the graded run had warnings.
     pub(crate) has_warnings: bool,
-    /// The result of the graded run.
     pub(crate) grade: Option<Grade>,
-    /// The test and the seed of the run that failed last, which the next round tries first.
+    /// The test and seed of the most recent failure, which the next round runs first.
     pub(crate) failed: Option<(String, u64)>,
     /// The violations that the student has skipped and that are not known to be fixed.
     #[serde(default)]
@@ -50,11 +47,11 @@ pub struct SkippedViolation {
     pub code: String,
     /// The runs in which the finding is skipped.
     pub scope: Scope,
-    /// A run that has the finding.
+    /// A run that reproduces the finding.
     pub run: RunName,
 }
 
-/// The two kinds of runs of a part. Each kind has its own search for harm, since a step can show less harm than a test.
+/// Whether a run is of a step or a graded test. Each has its own harm search, as a test can expose more harm.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum Scope {
     /// The runs of the part's steps.
@@ -68,12 +65,12 @@ pub enum Scope {
 pub struct Grade {
     /// The points, such as `19.2/20`.
     pub points: String,
-    /// A line for each kind of warning, with its place in the sources if the tests know the place.
+    /// One line for each kind of warning, including its source location if known.
     pub warnings: Vec<String>,
 }
 
 impl Memory {
-    /// Reads the file at `path`, to which each change is written too.
+    /// Loads the results from the file at `path`. Later changes are written back to the same file.
     pub fn at(path: &Path) -> Self {
         let stored = fs::read(path).ok().and_then(|bytes| serde_json::from_slice::<Self>(&bytes).ok());
         let parts = stored.filter(|stored| stored.version == VERSION).unwrap_or_default().parts;

@@ -5,29 +5,29 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-/// What the `lab` of a round reports.
+/// A message from the `lab` child process.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Message {
-    /// The round is doing what the text says.
+    /// A description of what the round is currently doing.
     Activity(String),
-    /// The round has a result. A later message of the same round may replace it.
+    /// The round's result. A later message in the same round may replace it.
     Standing(Box<Standing>),
-    /// The program was not built from what these files now contain.
+    /// These source files have changed since `lab` was built.
     Stale(Vec<PathBuf>),
 }
 
-/// Where a student is in the course.
+/// A student's progress through the course.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Standing {
     /// The name and the state of each part of the workspace, in the course's order.
     pub parts: Vec<(String, PartState)>,
-    /// Sentences about the route, such as how to skip the current part.
+    /// Notes for the student, such as how to skip the current part.
     pub notes: Vec<String>,
     /// The first test that fails, or `None` if no test does.
     pub obstacle: Option<Obstacle>,
     /// True if no run has failed so far, but the current part is still being graded.
     pub is_grading: bool,
-    /// Warnings about the student's sources, which no run has caused. They have the form of a report.
+    /// Warnings about the student's sources and dependencies that do not come from a run, formatted as a report.
     pub warnings: String,
 }
 
@@ -38,14 +38,14 @@ impl Standing {
     }
 }
 
-/// How far a student is with one part.
+/// A student's progress on one part.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub enum PartState {
     /// The part has passed a graded run.
     Done,
     /// The part has passed a graded run, except for the violations that the student has skipped.
     PassedOver,
-    /// The student works on this part.
+    /// The student is working on this part.
     Current,
     /// The student has moved on to a later part, and this part has not passed a graded run.
     Skipped,
@@ -55,22 +55,22 @@ pub enum PartState {
     Ahead,
 }
 
-/// A step or a graded test that fails, with all that helps to get past it.
+/// A failing step or graded test, with its task, hints and failure report.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub struct Obstacle {
     /// The name of the step or the test.
     pub test: String,
-    /// The part, the number of the step, and what the test shows.
+    /// A one-line heading that gives the part, the step number and what the test checks.
     pub headline: String,
     /// What the step does to the servers. It is empty for a graded test.
     pub situation: String,
-    /// How many steps of the part pass.
+    /// The number of the part's steps that pass.
     pub steps_passed: usize,
-    /// How many steps the part has.
+    /// The total number of steps in the part.
     pub steps: usize,
-    /// The place in the handout, such as `raft/docs/2a.md:21`.
+    /// The task's location in the handout, such as `raft/docs/2a.md:21`.
     pub place: String,
-    /// The text at that place, in Markdown.
+    /// The text of the task, in Markdown.
     pub task: String,
     /// The hints, in the order in which they are given.
     pub hints: Vec<String>,
@@ -80,13 +80,13 @@ pub struct Obstacle {
     pub is_unwritten: bool,
     /// The page that shows the run, relative to the root of the workspace.
     pub page: Option<String>,
-    /// The exit code that `cargo lab run` has for this failure.
+    /// The exit code that `cargo lab run` would return for this failure.
     pub exit_code: u8,
     /// The failed run, if the student may ask to skip it because it violated a safety rule without showing any harm.
     pub passable: Option<RunName>,
 }
 
-/// A step or a test, under one seed.
+/// Identifies a run by its test and seed.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RunName {
     /// The name of the step or the test.

@@ -13,9 +13,9 @@ use crate::message::Standing;
 use crate::round::{Event, Options, Request, Round, Trouble};
 use crate::text;
 
-/// The width of the output, which reports have too.
+/// The width of the output, which matches the width of failure reports.
 const COLUMNS: usize = 80;
-/// The exit code if the workspace does not compile, which is cargo's.
+/// The exit code when the workspace does not compile. Cargo uses the same code.
 const NOT_BUILT: u8 = 101;
 /// The exit code when the only failures are skipped violations. `lab run` uses the same code for a rule violation.
 const RULE_BROKEN: u8 = 10;
@@ -56,7 +56,7 @@ impl Hint {
 }
 
 impl Next {
-    /// Runs one round. The exit code is 0 if all parts are done, and otherwise that of the failed run.
+    /// Runs one round. Returns exit code 0 if all parts are done, and the failed run's exit code otherwise.
     ///
     /// # Errors
     ///
@@ -99,7 +99,7 @@ fn exit_code(standing: &Standing) -> u8 {
     }
 }
 
-/// Runs a round and returns its last result. Returns `None` after a signal.
+/// Runs a round and returns its last result. Returns `None` if a signal interrupts it.
 fn last_standing(request: &Request, signals: &Signals) -> Result<Option<Standing>, Trouble> {
     let (mut round, mut last) = (Round::begin(request)?, None);
     while signals.exit_code().is_none() {
@@ -113,7 +113,7 @@ fn last_standing(request: &Request, signals: &Signals) -> Result<Option<Standing
     Ok(None)
 }
 
-/// Replaces the last line of standard error, if that is a terminal.
+/// Shows `activity` by overwriting the last line of standard error, if standard error is a terminal.
 fn show_activity(activity: &str) {
     if std::io::stderr().is_terminal() {
         let term = Term::stderr();
@@ -130,7 +130,7 @@ fn lines(standing: &Standing, hints: usize) -> Vec<String> {
         0 => "For a hint, add --hint.".to_owned(),
         _ => format!("For another hint, use --hint={}.", hints + 1),
     });
-    // A command in the report has to stay on one line, to be copied.
+    // The report is not wrapped, so that the commands in it can be copied.
     let (task, report) = (text::task(obstacle, COLUMNS), text::failure(obstacle, usize::MAX));
     let passing = "If you think this violation is harmless, run `next --pass-over`. It skips the violation unless \
         a search shows that it causes harm.";

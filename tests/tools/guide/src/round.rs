@@ -17,13 +17,13 @@ use crate::child::{Child, Output};
 use crate::message::{Message, RunName, Standing};
 use crate::{JOBS_VARIABLE, ROUND_VERB};
 
-/// How many of the compiler's errors are shown. Later errors often follow from the first.
+/// The maximum number of compiler errors shown. Later errors are often caused by the first.
 const ERRORS_SHOWN: usize = 3;
-/// How often a round builds again because cargo has overlooked a change.
+/// The maximum number of times that a round rebuilds because cargo missed a change.
 const REBUILDS_MAX: u32 = 3;
-/// The coarsest resolution of a file's time, which FAT has.
+/// The coarsest timestamp resolution of any common file system (FAT).
 const FILE_TIME_RESOLUTION: Duration = Duration::from_secs(2);
-/// After how many seconds the first build says that it may take long.
+/// How long the first build runs before the student is told that it takes a few minutes.
 const LONG_BUILD_SECONDS: u64 = 10;
 
 // The arguments that `watch`, `next` and `hint` share. Clap would show a doc comment in their help.
@@ -36,15 +36,14 @@ pub(crate) struct Options {
     jobs: Option<u16>,
 }
 
-/// What the rounds of one command are to do.
+/// The settings for the rounds of one command.
 #[derive(Clone)]
 pub(crate) struct Request {
     pub(crate) root: PathBuf,
-    /// The part that the command line names.
+    /// The part named on the command line.
     pub(crate) part: Option<String>,
-    /// How many runs execute in parallel, if the command line says so.
     jobs: Option<u16>,
-    /// True if that part is graded again even if it is done. That holds until a round has had a result.
+    /// True if `part` should be regraded even if it is done. This is cleared once a round has produced a result.
     pub(crate) reopens: bool,
     /// True if `lab` has never been built in this workspace.
     pub(crate) is_first_build: bool,
@@ -53,7 +52,7 @@ pub(crate) struct Request {
 }
 
 impl Request {
-    /// Finds the workspace around the working folder, and checks that it has the part `part`.
+    /// Finds the workspace that contains the current directory, and checks that `part` is one of its parts.
     pub(crate) fn new(Options { part, jobs }: Options) -> Result<Self, String> {
         let root = workspace_around(&std::env::current_dir().unwrap_or_default());
         let root = root.ok_or("this folder is not in a Raftlab workspace; `cd` into one first")?;
@@ -75,30 +74,28 @@ fn is_lab_built() -> bool {
     std::env::current_exe().is_ok_and(|guide| guide.with_file_name(name).is_file())
 }
 
-/// What a round reports.
 pub(crate) enum Event {
-    /// The round is doing what the text says.
+    /// A description of what the round is currently doing.
     Activity(String),
-    /// The round has a result, which a later event may replace.
+    /// The round's result, which a later event may replace.
     Standing(Box<Standing>),
-    /// The round is over.
     End(Result<(), Trouble>),
 }
 
 /// Why a round could not run the tests.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Trouble {
-    /// The workspace does not compile. The text has the first errors.
+    /// The workspace does not compile. The string contains the first few errors.
     Build(String),
-    /// Something else went wrong, as the text says.
+    /// Any other error, with its message.
     Other(String),
 }
 
-/// A round in progress. Dropping it ends its processes.
+/// A round in progress. Dropping it kills its processes.
 pub(crate) struct Round {
     request: Request,
     child: Child,
-    /// What cargo has reported, until the build is over.
+    /// The state of the build, or `None` once it has finished.
     build: Option<Build>,
     /// The lines of the child process that are not messages.
     printed: Vec<String>,
@@ -106,14 +103,13 @@ pub(crate) struct Round {
     began: Instant,
 }
 
-/// What cargo has reported of a build.
+/// The information collected from cargo's output during a build.
 #[derive(Default)]
 struct Build {
     is_first: bool,
     errors: Vec<String>,
     program: Option<PathBuf>,
     progress: Progress,
-    /// The activity that was last reported.
     told: String,
 }
 
@@ -136,7 +132,6 @@ impl Round {
         self.build.is_some()
     }
 
-    /// Returns the next event, if there is one yet.
     pub(crate) fn poll(&mut self) -> Option<Event> {
         loop {
             let Some(output) = self.child.poll() else {
@@ -171,7 +166,7 @@ impl Round {
         }
     }
 
-    /// Starts `lab` after cargo has exited, and ends the round after `lab` has.
+    /// Starts `lab` when cargo exits, and ends the round when `lab` exits.
     fn handle_exit(&mut self, status: ExitStatus) -> Result<Option<Event>, Trouble> {
         let printed = std::mem::take(&mut self.printed).join("\n");
         match self.build.take() {
@@ -192,8 +187,8 @@ impl Round {
         }
     }
 
-    /// Cargo overlooks a change if the file's time is not after the last build, as with the clock of a file server that
-    /// is behind. So the files get a later time.
+    /// Advances the modification times of `files` and restarts the round. Cargo misses a change if the file's time is
+    /// not later than the last build, which happens when a file server's clock is behind.
     fn build_again(&mut self, files: &[PathBuf]) -> Result<(), Trouble> {
         if self.rebuilds == REBUILDS_MAX {
             let file = files.first().map_or(Path::new("a file"), PathBuf::as_path).display();
@@ -209,7 +204,7 @@ impl Round {
 }
 
 impl Build {
-    /// Returns a line that says how far the build is, unless that line was the last to be returned.
+    /// Returns a line that describes the build's progress, or `None` if it has not changed since the last call.
     fn news(&mut self, elapsed: Duration) -> Option<String> {
         let is_long = elapsed.as_secs() >= LONG_BUILD_SECONDS;
         let remark = if self.is_first && is_long { ". The first build takes a few minutes" } else { "" };
@@ -217,7 +212,7 @@ impl Build {
         (std::mem::replace(&mut self.told, line.clone()) != line).then_some(line)
     }
 
-    /// Takes note of one of cargo's JSON messages.
+    /// Records the executable or the error in one of cargo's JSON messages.
     fn read(&mut self, message: &Value) {
         if let Some(program) = message["executable"].as_str() {
             self.program = Some(program.into());

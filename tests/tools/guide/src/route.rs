@@ -16,10 +16,9 @@
 use crate::memory::{Grade, Memory, Scope, SkippedViolation};
 use crate::message::PartState;
 
-/// How many warnings of a finished part are named.
 const WARNINGS_SHOWN: usize = 3;
 
-/// A part of the workspace, with all that the route needs to know about it.
+/// The information about one part that is needed to plan a round.
 #[derive(Clone, Debug)]
 pub struct Stage {
     /// The part's name, such as `2b`.
@@ -39,7 +38,7 @@ pub struct Stage {
 pub enum Depth {
     /// Only the first seeds are run.
     Sample,
-    /// All seeds of a graded run are run.
+    /// All the seeds that grading uses are run.
     Graded,
 }
 
@@ -50,16 +49,16 @@ pub struct Failed<R> {
     pub test: String,
     /// The seed of the run.
     pub seed: u64,
-    /// The result from which the report is made.
+    /// The run's result, from which the failure report is built.
     pub run: R,
 }
 
-/// Runs tests for the route, and shows its results.
+/// Runs the tests that [`follow`] selects, and displays the results.
 pub trait Examiner {
     /// The result of a failed run.
     type Run;
 
-    /// True if the student has begun to write this part.
+    /// Returns true if the student has started implementing this part.
     fn is_begun(&mut self, stage: &Stage) -> bool;
 
     /// Runs the part's steps in their order.
@@ -85,14 +84,14 @@ pub trait Examiner {
     /// occurred.
     fn take_skipped_violations(&mut self) -> Vec<SkippedViolation>;
 
-    /// Says that the current part of `parts` is about to be graded, which may take minutes.
+    /// Announces that the current part in `parts` is about to be graded, which may take minutes.
     fn announce_grading(&mut self, parts: Vec<(String, PartState)>);
 
-    /// Shows a result: the state of each part, notes about the route, and the failed run unless all is done.
+    /// Displays a result: the state of each part, notes for the student, and the failed run, if any.
     fn show(&mut self, parts: Vec<(String, PartState)>, notes: Vec<String>, failed: Option<Self::Run>);
 }
 
-/// Runs the tests of one round. It begins at the part named `chosen`, or else at the first part.
+/// Runs the tests of one round, starting at the part named `chosen`, or at the first part by default.
 pub fn follow(stages: &[Stage], chosen: Option<&str>, memory: &mut Memory, examiner: &mut impl Examiner) {
     let chosen = stages.iter().position(|stage| Some(&*stage.name) == chosen);
     let mut walk = Walk { stages, chosen, memory, examiner, passed: Vec::new(), skipped: Vec::new() };
@@ -109,7 +108,7 @@ pub fn follow(stages: &[Stage], chosen: Option<&str>, memory: &mut Memory, exami
     }
 }
 
-/// The place at which a round has found a failure.
+/// A failure that stopped a round.
 struct Stop<R> {
     /// The index of the part.
     at: usize,
@@ -124,12 +123,12 @@ struct Walk<'a, E> {
     examiner: &'a mut E,
     /// The parts that the student has finished, which must keep passing.
     passed: Vec<usize>,
-    /// The parts that the round has left out, since the student has moved on without them.
+    /// The parts that this round skipped because the student has moved on without them.
     skipped: Vec<usize>,
 }
 
 impl<E: Examiner> Walk<'_, E> {
-    /// Goes from part to part, until a run fails.
+    /// Checks each part in order, until a run fails.
     fn advance(&mut self) -> Result<(), Stop<E::Run>> {
         for (at, stage) in self.stages.iter().enumerate() {
             let known = self.memory.of(&stage.name);
@@ -163,19 +162,19 @@ impl<E: Examiner> Walk<'_, E> {
             Some(chosen) if at <= chosen => at < chosen && !self.stages[chosen].needs.contains(&stage.name),
             _ if self.memory.of(&stage.name).graded.is_some() && !stage.is_bonus => false,
             _ if stage.is_bonus => !self.examiner.is_begun(stage),
-            // A student who has chosen a part also wants the parts that continue it.
+            // Choosing a part also selects the later parts that depend on it.
             Some(chosen) if stage.needs.contains(&self.stages[chosen].name) => false,
             _ => self.alternative(at).is_some_and(|later| self.examiner.is_begun(&self.stages[later])),
         }
     }
 
-    /// Returns the next part that does not need the part `at`, and is no bonus.
+    /// Returns the next non-bonus part that does not depend on the part at index `at`.
     fn alternative(&self, at: usize) -> Option<usize> {
         let is_independent = |later: &Stage| !later.is_bonus && !later.needs.contains(&self.stages[at].name);
         (at + 1..self.stages.len()).find(|later| is_independent(&self.stages[*later]))
     }
 
-    /// Runs the tests of the parts behind the student, unless they have passed with the same sources.
+    /// Reruns the tests of the finished parts, unless they have already passed with the same sources.
     fn check_again(&mut self, depth: Depth) -> Result<(), Stop<E::Run>> {
         for at in self.passed.clone() {
             let (stage, depth) = (&self.stages[at], if self.is_before_chosen(at) { Depth::Sample } else { depth });
@@ -198,8 +197,8 @@ impl<E: Examiner> Walk<'_, E> {
         result.map_err(|failed| Stop { at, was_done, run: failed.run })
     }
 
-    /// If every run in a part's `scope` has just been executed, keeps only the skipped violations that occurred in
-    /// those runs.
+    /// Updates the part's list of skipped violations. If every run in `scope` has just been executed (`has_run_all`),
+    /// the violations in that scope that no longer occurred are removed.
     fn update_list(&mut self, stage: &Stage, scope: Scope, has_run_all: bool) {
         let met = self.examiner.take_skipped_violations();
         if has_run_all && !self.memory.skipped_violations(&stage.name).is_empty() {
@@ -243,7 +242,7 @@ impl<E: Examiner> Walk<'_, E> {
         self.examiner.show(self.named(states), notes, stop.map(|stop| stop.run));
     }
 
-    /// Returns the state of each part, if the student is at the part `current`.
+    /// Returns the state of each part, given the index of the current part.
     fn states(&self, current: usize) -> Vec<PartState> {
         let state = |(at, stage): (usize, &Stage)| match self.memory.of(&stage.name).graded {
             _ if at == current => PartState::Current,
@@ -311,7 +310,7 @@ impl<E: Examiner> Walk<'_, E> {
         codes.into_iter().map(line).collect()
     }
 
-    /// Returns the points and the warnings of a finished part, as long as its sources are those that were graded.
+    /// Returns the points and warnings of a finished part, or nothing if its sources have changed since it was graded.
     fn grade_notes(&self, stage: &Stage) -> Vec<String> {
         let known = self.memory.of(&stage.name);
         let Some(Grade { points, warnings }) = known.grade.filter(|_| known.graded.as_ref() == Some(&stage.digest))

@@ -9,10 +9,9 @@ use std::path::Path;
 use plumbing::build_output::profile_folder;
 use plumbing::cargo::Program;
 
-/// The extension of a renamed program.
 const ASIDE: &str = "watched";
 
-/// Renames the file of this process if it is `lab`, along with cargo's other hard links to it.
+/// Renames the running executable if it is `lab`, along with cargo's other hard links to it.
 pub fn move_aside() {
     let program = std::env::current_exe().unwrap_or_default();
     if let Some(folder) = profile_folder(&program).filter(|_| is_lab(&program)) {
@@ -21,7 +20,7 @@ pub fn move_aside() {
 }
 
 fn move_aside_below(folder: &Path) {
-    // The list is complete before the first file is renamed, so that no file appears twice.
+    // Collect the entries before renaming any, so that no file is visited twice.
     for entry in Vec::from_iter(fs::read_dir(folder).into_iter().flatten().flatten()) {
         let path = entry.path();
         if entry.file_type().is_ok_and(|kind| kind.is_dir()) {

@@ -11,20 +11,18 @@ use std::time::{Duration, Instant};
 
 use course_config::{COURSE_FILE, Course};
 
-/// The least time between two readings.
+/// The minimum time between two scans of the files.
 const INTERVAL: Duration = Duration::from_millis(100);
-/// On a slow file system, the time between two readings is this many times as long as a reading.
+/// On a slow file system, the time between scans is this multiple of the time that a scan takes.
 const INTERVAL_IN_READINGS: u32 = 10;
 
 type Contents = BTreeMap<PathBuf, Vec<u8>>;
 
-/// Watches the sources of the crates that a student writes.
 pub(crate) struct Saves {
-    /// The files and folders that are read.
     watched: Vec<PathBuf>,
     /// The contents at the last save that was reported.
     reported: Contents,
-    /// The contents at the last reading.
+    /// The contents at the most recent scan.
     latest: Contents,
     due: Instant,
 }
@@ -42,7 +40,7 @@ impl Saves {
         Self { watched, reported: latest.clone(), latest, due: Instant::now() }
     }
 
-    /// True once for each save. It reads the files only if it is time to.
+    /// Returns true once for each save. Does not read the files until the next scan is due.
     pub(crate) fn poll(&mut self) -> bool {
         let begun = Instant::now();
         if begun < self.due {
@@ -54,7 +52,7 @@ impl Saves {
         is_saved
     }
 
-    /// Reads the files. A change counts when two readings agree, since an editor may empty or move a file to save it.
+    /// Scans the files. A change counts only once two scans agree, as editors may truncate or move a file to save it.
     fn look(&mut self) -> bool {
         let before = std::mem::replace(&mut self.latest, read(&self.watched));
         let is_saved = before == self.latest && before != self.reported;
@@ -65,7 +63,7 @@ impl Saves {
     }
 }
 
-/// Reads the Rust and TOML files at or below `paths`, except for hidden files, such as an editor's.
+/// Reads the Rust and TOML files at or below `paths`, skipping hidden files such as editors' lock files.
 fn read(paths: &[PathBuf]) -> Contents {
     let (mut contents, mut paths) = (Contents::new(), paths.to_vec());
     while let Some(path) = paths.pop() {

@@ -10,7 +10,7 @@ use crate::message::{Obstacle, Standing};
 use crate::round::Trouble;
 use crate::text::{self, joined, prose, styled};
 
-/// The most lines that a task takes, with its place, if it does not fit on the screen together with the report.
+/// The height, including the location line, to which a task is folded if it does not fit on screen with the report.
 const FOLDED_TASK_LINES: usize = 6;
 /// The width beyond which the task and the hints would be hard to read.
 const PROSE_WIDTH_MAX: usize = 100;
@@ -18,33 +18,30 @@ const PROSE_WIDTH_MAX: usize = 100;
 const WELCOME: &str = "Building the workspace. Your next task will appear here, and the screen will update \
     whenever you save a file.";
 
-/// The contents of the screen.
 #[derive(Default)]
 pub(crate) struct Screen {
     /// The task to show until the tests have a result.
     first_task: Option<FirstTask>,
-    /// The latest result of the tests.
     standing: Option<Standing>,
     /// Why the latest round could not run the tests.
     trouble: Option<Trouble>,
     /// What the round is doing, or `None` between rounds.
     pub(crate) activity: Option<String>,
-    /// The answer to the last key, which takes the place of the activity.
+    /// The response to the last key press, which replaces the activity in the status line.
     pub(crate) answer: Option<String>,
-    /// The test that failed last.
     last_test: String,
     hints_shown: usize,
-    /// The places of the tasks that have been shown.
+    /// The handout locations of the tasks that have been shown.
     seen_tasks: Vec<String>,
-    /// True if the latest result is the first that has its task.
+    /// True if the latest result's task is being shown for the first time.
     is_task_new: bool,
-    /// Whether the student wants the whole task, or `None` if the key was not pressed.
+    /// Whether the student has expanded or folded the task with `t`, or `None` if they have not pressed the key.
     wants_whole_task: Option<bool>,
-    /// True if the student has asked for a hint or the task since the latest compiler errors, which then follow both.
+    /// True if the student has requested a hint or the task, which are then shown above the current compiler errors.
     is_help_first: bool,
-    /// How many lines are scrolled out at the top.
+    /// The number of lines scrolled off the top.
     scrolled: usize,
-    /// How many lines had room between the header and the footer, when the screen was last laid out.
+    /// The number of lines available between the header and the footer in the most recent layout.
     room: usize,
 }
 
@@ -89,7 +86,7 @@ impl Screen {
         self.is_help_first = self.trouble.is_none() || !self.is_help_first;
     }
 
-    /// The report of a new task or of a stub says little more than that the task is still to be done.
+    /// A new task, or one whose test reached a stub, is expanded by default, because its failure report says little.
     fn is_task_whole(&self) -> bool {
         let reached_stub = self.obstacle().is_some_and(|obstacle| obstacle.is_unwritten);
         self.wants_whole_task.unwrap_or(self.is_task_new || reached_stub)
@@ -100,17 +97,16 @@ impl Screen {
         self.scrolled = self.scrolled.saturating_add_signed(lines);
     }
 
-    /// Returns the number of lines by which a page key scrolls.
     pub(crate) fn page_lines(&self) -> isize {
         self.room.saturating_sub(1).max(1) as isize
     }
 
-    /// Returns the lines of a terminal with this many rows and columns.
+    /// Lays out the screen for a terminal of the given size, and returns its lines.
     pub(crate) fn lines(&mut self, rows: usize, columns: usize) -> Vec<String> {
         let width = columns.max(2); // A wide character takes two columns.
         let keys = styled(&Style::new().dim(), prose(&self.keys(), width));
         let mut lines = self.standing.as_ref().map_or(Vec::new(), |standing| text::header(standing, width));
-        // The rest of a long header scrolls.
+        // The header takes at most half of the screen. Any remaining header lines scroll with the body.
         let overflow = lines.split_off(lines.len().min(rows / 2));
         lines.extend((!lines.is_empty() && overflow.is_empty()).then(String::new));
         self.room = rows.saturating_sub(lines.len() + 1 + keys.len());
@@ -141,7 +137,7 @@ impl Screen {
         let Some(obstacle) = &standing.obstacle else { return trouble.unwrap_or(warnings) };
         let (hints, mut task) =
             (text::hints(obstacle, self.hints_shown, prose_width), text::task(obstacle, prose_width));
-        // The last report is of other code, so the compiler's errors take its place.
+        // The last report describes an older version of the code, so the compiler errors replace it.
         if let Some(trouble) = trouble {
             return joined(if self.is_help_first { [hints, task, trouble] } else { [trouble, hints, task] });
         }
@@ -154,7 +150,7 @@ impl Screen {
         joined([hints, task, report, warnings])
     }
 
-    /// Returns the line that says what the round is doing, and how many lines are `below` the screen.
+    /// Returns the status line, which shows the current activity and the number of lines `below` the visible area.
     fn status(&self, below: usize, width: usize) -> String {
         let state = match (self.answer.as_ref().or(self.activity.as_ref()), &self.trouble, self.obstacle()) {
             (Some(words), ..) => words,

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use console::{Key, Term};
 
-/// Switches to the alternate screen, hides the cursor, and turns off the wrapping of lines.
+/// Switches to the alternate screen, hides the cursor, and disables line wrapping.
 const ENTER: &str = "\x1b[?1049h\x1b[?25l\x1b[?7l";
 const LEAVE: &str = "\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l";
 
-/// The terminal, while `watch` has it.
+/// The terminal in full-screen mode. Dropping it restores the original settings.
 pub(crate) struct Terminal {
     term: Term,
     keys: Receiver<Key>,
@@ -19,20 +19,18 @@ pub(crate) struct Terminal {
     drawn: (Vec<String>, usize),
 }
 
-/// The settings that the terminal had before.
 #[derive(Clone)]
 struct Original {
     #[cfg(unix)]
     modes: rustix::termios::Termios,
 }
 
-/// True if the key ends `watch`.
 pub(crate) fn quits(key: &Key) -> bool {
     matches!(key, Key::CtrlC | Key::Char('q' | 'Q' | '\x03' | '\x04'))
 }
 
 impl Terminal {
-    /// True if input and output are a terminal that can move its cursor.
+    /// Returns true if standard input and output are both a terminal that supports cursor movement.
     pub(crate) fn exists() -> bool {
         io::stdin().is_terminal()
             && io::stdout().is_terminal()
@@ -41,17 +39,17 @@ impl Terminal {
 
     pub(crate) fn enter() -> io::Result<Self> {
         let (term, original) = (Term::stdout(), Original::replace()?);
-        term.features().colors_supported(); // On Windows, this question turns on the escape sequences.
+        term.features().colors_supported(); // On Windows, this call enables escape sequences as a side effect.
         let (sender, keys) = mpsc::channel();
         let terminal = Self { term: term.clone(), keys, original: original.clone(), drawn: Default::default() };
-        // A message on the alternate screen would be lost.
+        // Restore the terminal before printing a panic message, which would be lost on the alternate screen.
         let print_panic = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             original.restore();
             print_panic(panic);
         }));
         write(ENTER)?;
-        // Each reading changes the terminal's settings while it waits, so no reading follows the last key.
+        // `read_key_raw` changes the terminal's settings while it waits, so do not call it again after a quit key.
         std::thread::spawn(move || {
             while let Ok(key) = term.read_key_raw() {
                 let is_last = quits(&key);
@@ -63,7 +61,7 @@ impl Terminal {
         Ok(terminal)
     }
 
-    /// Waits for a key. A terminal that is gone counts as Ctrl-C.
+    /// Waits up to `timeout` for a key press. A closed terminal is reported as Ctrl-C.
     pub(crate) fn key(&self, timeout: Duration) -> Option<Key> {
         match self.keys.recv_timeout(timeout) {
             Ok(key) => Some(key),
@@ -72,13 +70,12 @@ impl Terminal {
         }
     }
 
-    /// Returns the numbers of rows and columns.
     pub(crate) fn size(&self) -> (usize, usize) {
         let (rows, columns) = self.term.size();
         (rows.into(), columns.into())
     }
 
-    /// Draws the lines that differ from those on the screen, or all lines after a change of size.
+    /// Redraws the lines that have changed, or all lines if the terminal was resized.
     pub(crate) fn draw(&mut self, lines: Vec<String>, columns: usize) -> io::Result<()> {
         let is_resized = (lines.len(), columns) != (self.drawn.0.len(), self.drawn.1);
         let changed = lines.iter().enumerate().filter(|(row, line)| is_resized || self.drawn.0[*row] != **line);
@@ -97,7 +94,7 @@ impl Drop for Terminal {
 }
 
 impl Original {
-    /// Turns off the echo, which `console` does only while it waits for a key, and returns the former settings.
+    /// Disables echo, which `console` does only while it waits for a key, and returns the previous settings.
     #[cfg(unix)]
     fn replace() -> io::Result<Self> {
         use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};

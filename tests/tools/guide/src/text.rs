@@ -16,7 +16,7 @@ const GRADING: &str = "Grading this part. No failures so far.";
 const ONLY_SKIPPED: &str = "Only the violations you skipped remain. Run `cargo lab run` to see the penalty.";
 const DONE: &str = "Done. Run `cargo lab run` to see your score.";
 
-/// Returns the lines that say where the student is: the parts, the failing test with its situation, and the notes about the route.
+/// Returns the header: the state of each part, the failing test and its situation, and any notes for the student.
 pub(crate) fn header(standing: &Standing, width: usize) -> Vec<String> {
     let mut lines = parts(standing, width);
     lines.extend(match &standing.obstacle {
@@ -59,7 +59,7 @@ fn parts(standing: &Standing, width: usize) -> Vec<String> {
     lines
 }
 
-/// Returns the place in the handout, and the text of the task. If the test reached a stub, the first line says so.
+/// Returns the task's location in the handout and its text. If the test reached a stub, the first line says so.
 pub(crate) fn task(obstacle: &Obstacle, width: usize) -> Vec<String> {
     let mut lines = stub(obstacle).map_or(Vec::new(), |stub| prose(&stub.to_string(), width));
     lines.extend(styled(&Style::new().cyan(), prose(&obstacle.place, width)));
@@ -74,7 +74,7 @@ pub(crate) fn first_task(task: &FirstTask, width: usize) -> Vec<String> {
     joined([prose(&task.introduction, width), lines])
 }
 
-/// Returns the report of the failed run. A stub needs no report.
+/// Returns the report of the failed run, or nothing if the run only reached a stub.
 pub(crate) fn failure(obstacle: &Obstacle, width: usize) -> Vec<String> {
     if stub(obstacle).is_some() { Vec::new() } else { report(&obstacle.report, width) }
 }
@@ -83,14 +83,13 @@ fn stub(obstacle: &Obstacle) -> Option<Stub> {
     Stub::in_report(&obstacle.report).filter(|_| obstacle.is_unwritten)
 }
 
-/// Returns the first `count` hints.
 pub(crate) fn hints(obstacle: &Obstacle, count: usize, width: usize) -> Vec<String> {
     let all = obstacle.hints.len();
     let hints = (1..=count).zip(&obstacle.hints).map(|(number, hint)| format!("Hint {number} of {all}: {hint}"));
     hints.flat_map(|hint| markdown::render(&hint, width, Style::new().yellow())).collect()
 }
 
-/// Returns a report of the tests or of the compiler. Both have the form of rustc's messages.
+/// Wraps and colors a test report or compiler output. Both use the format of rustc's diagnostics.
 pub(crate) fn report(text: &str, width: usize) -> Vec<String> {
     let line = |line: &str| {
         let style = match line {
@@ -104,8 +103,8 @@ pub(crate) fn report(text: &str, width: usize) -> Vec<String> {
     text.trim_matches('\n').lines().flat_map(line).collect()
 }
 
-/// Fits a line of a report into the width. A source line and its marks are cut, so that the marks stay in their columns.
-/// All other text is wrapped between its words.
+/// Fits a report line into `width`. Source lines and their `^^^` markers are truncated, so that they stay aligned.
+/// All other text is wrapped at word boundaries.
 fn report_line(line: &str, width: usize) -> Vec<String> {
     if measure_text_width(line) <= width {
         return vec![line.to_owned()];
@@ -133,7 +132,7 @@ fn report_line(line: &str, width: usize) -> Vec<String> {
     }
 }
 
-/// Joins the blocks that have lines, with an empty line between two blocks.
+/// Joins the nonempty blocks, separating them with blank lines.
 pub(crate) fn joined(blocks: impl IntoIterator<Item = Vec<String>>) -> Vec<String> {
     Vec::from_iter(blocks.into_iter().filter(|block| !block.is_empty())).join(&String::new())
 }
@@ -142,13 +141,13 @@ pub(crate) fn styled(style: &Style, lines: Vec<String>) -> Vec<String> {
     lines.into_iter().map(|line| style.apply_to(line).to_string()).collect()
 }
 
-/// Wraps a text between its words.
+/// Wraps text at word boundaries.
 pub(crate) fn prose(text: &str, width: usize) -> Vec<String> {
     let options = textwrap::Options::new(width).word_splitter(textwrap::WordSplitter::NoHyphenation);
     textwrap::wrap(&without_controls(text), options).iter().flat_map(|line| verbatim(line, width)).collect()
 }
 
-/// Breaks a line wherever it reaches the width.
+/// Wraps a line at exactly `width` columns, ignoring word boundaries.
 pub(crate) fn verbatim(line: &str, width: usize) -> Vec<String> {
     let (mut lines, mut last, mut used) = (Vec::new(), String::new(), 0);
     for char in without_controls(line).chars() {

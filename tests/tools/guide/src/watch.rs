@@ -16,7 +16,7 @@ use crate::screen::Screen;
 use crate::terminal::{Terminal, quits};
 use crate::text::NOT_SKIPPABLE;
 
-/// How long the loop waits for a key, before it looks at the round, the files and the terminal's size again.
+/// How long the main loop waits for a key before it polls the round, the source files and the terminal size again.
 const TICK: Duration = Duration::from_millis(25);
 
 /// The exit code after Ctrl-C, as a shell reports it.
@@ -74,12 +74,12 @@ struct Session {
     saves: Saves,
     screen: Screen,
     round: Option<Round>,
-    /// True if a new round is to begin as soon as possible.
+    /// True if a new round should start as soon as possible.
     is_due: bool,
 }
 
 impl Session {
-    /// Takes the news of the round, and begins a new round after a save. Returns true if the screen may have changed.
+    /// Handles the round's events, and starts a new round after a save. Returns true if the screen may have changed.
     fn advance(&mut self) -> bool {
         self.is_due |= self.saves.poll();
         let mut has_changed = false;
@@ -139,7 +139,7 @@ impl Session {
         }
     }
 
-    /// Shows the page of the failed run in a browser, and returns the answer for the screen.
+    /// Opens the failed run's page in a browser, and returns a message for the status line.
     fn open_page(&self) -> String {
         match self.screen.obstacle().and_then(|obstacle| obstacle.page.as_ref()) {
             None => "There is no run page to open yet.".to_owned(),

@@ -3,7 +3,7 @@
 use super::*;
 use crate::message::RunName;
 
-/// The parts, each with its crate and with all parts that it needs.
+/// The name, crate and prerequisites of each part.
 const COURSE: [(&str, &str, &str); 6] = [
     ("1a", "single", ""),
     ("1b", "single", "1a"),
@@ -15,14 +15,14 @@ const COURSE: [(&str, &str, &str); 6] = [
 
 #[derive(Default)]
 struct Student {
-    /// The parts that are written. All others fail their first step.
+    /// The parts that are implemented. All others fail their first step.
     written: &'static str,
-    /// The checks that fail although their part is written, such as `tests 2a Graded`.
+    /// The checks that fail even though their part is implemented, such as `tests 2a Graded`.
     failing: &'static str,
     /// The checks, such as `steps 2a`, whose runs continue after a skipped violation.
     with_skips: &'static str,
     met: Vec<SkippedViolation>,
-    /// The crate of each save so far.
+    /// The crate that each save so far has changed.
     saves: Vec<&'static str>,
     memory: Option<Memory>,
     /// The checks and the results of the last round.
