@@ -22,19 +22,18 @@ use crate::submission::{Contents, Defect, Identity, Submission};
 use crate::workspace::is_source_of;
 use crate::{results, student_report};
 
-/// The folder that has a folder for each student, with the files that the student gets back.
+/// The output folder that contains a subfolder of feedback files for each student.
 pub(crate) const STUDENTS: &str = "students";
-/// The default time limit for one submission.
 pub(crate) const TIME_LIMIT_S: u32 = 1800;
 pub(crate) const REPORT: &str = "report.txt";
 
-/// The grading of a class, or of one shard of it.
+/// The settings for grading a class, or one shard of it.
 pub(crate) struct Class<'a> {
     pub(crate) grader: &'a Grader,
     pub(crate) assignment: &'a Assignment,
     pub(crate) limits: Limits,
     pub(crate) out: &'a Path,
-    /// The grades of earlier calls, by key.
+    /// The journal entries from earlier invocations, by submission key.
     pub(crate) earlier: &'a BTreeMap<String, Entry>,
 }
 
@@ -44,7 +43,7 @@ impl Class<'_> {
     ///
     /// # Errors
     ///
-    /// If the results cannot be written, or the machine can grade nobody.
+    /// If the results cannot be written, or the machine is unable to grade any submission.
     pub(crate) fn grade_all(
         &self,
         submissions: &[Submission],
@@ -95,7 +94,7 @@ impl Class<'_> {
     /// interrupted.
     fn entry(&self, submission: &Submission) -> Result<Option<Entry>, String> {
         let identity = &submission.identity;
-        // A library that reads archives may panic at what a student has made.
+        // The archive libraries may panic on a malformed upload.
         let contents = catch_unwind(AssertUnwindSafe(|| self.grader.read(submission)));
         let unreadable =
             || Defect::new(Status::Damaged, "The submission could not be read.".to_owned(), "Ask for a new archive.");

@@ -9,7 +9,7 @@ use toml_edit::DocumentMut;
 
 use crate::workspace::Workspace;
 
-/// The errors about an item, a method, a trait or arguments that another version of a crate may have.
+/// The error codes that a different version of a crate could cause, such as a missing item or wrong arguments.
 const MISFITS: [&str; 8] = ["E0061", "E0277", "E0405", "E0412", "E0425", "E0432", "E0433", "E0599"];
 /// Phrases in compiler errors that indicate a file is missing from the submission.
 const MISSING_FILES: [&str; 4] =
@@ -35,7 +35,7 @@ pub(crate) fn of(workspace: &Workspace, folder: &str, files: &Files, messages: &
     notes
 }
 
-/// Names the crates that may be used, if the compiler misses another crate.
+/// Lists the allowed crates if the compiler reports an unresolved crate.
 fn on_missing_crate(workspace: &Workspace, folder: &str, messages: &str) -> Option<String> {
     let (missed, _) = messages.split_once("unlinked crate `")?.1.split_once('`')?;
     let manifest = manifest(workspace, folder)?;
@@ -56,13 +56,13 @@ fn on_versions(workspace: &Workspace, folder: &str, files: &Files, messages: &st
         let entry = declared.get(name).filter(|entry| entry.get("path").is_none())?;
         let version = entry.as_str().or_else(|| entry.get("version")?.as_str())?;
         let path = format!("{}::", name.replace('-', "_"));
-        // `labsim::rand::between` is no use of the crate `rand`.
+        // A path such as `labsim::rand::between` does not refer to the `rand` crate.
         let is_inner = |at: usize| sources[..at].ends_with(|last: char| last.is_alphanumeric() || ":_".contains(last));
         let is_used = sources.match_indices(&path).any(|(at, _)| !is_inner(at));
         let is_named = messages.contains(&path) || messages.contains(&format!("`{name}`"));
         (is_named || (is_used && has_misfit)).then(|| (is_named, format!("{name} {version}")))
     }));
-    // The crates that the compiler names are the better guess.
+    // If the errors mention any of these crates, list only those, since they are the likely cause.
     let has_named = versions.iter().map(|(is_named, _)| *is_named).max()?;
     versions.retain(|(is_named, _)| *is_named == has_named);
     let versions = Vec::from_iter(versions.into_iter().map(|(_, version)| version)).join(", ");

@@ -16,13 +16,12 @@ use crate::program::Program;
 use crate::sandbox::{Call, Finished};
 use crate::sweep::Sweep;
 
-/// The most runs that are repeated.
 const RUNS_MAX: usize = 6;
-/// The time for one repeated run. A run that hangs takes all of it.
+/// The time limit for one repeated run, which may hang.
 const RUN_TIME_MAX: Duration = Duration::from_secs(15);
-/// The codes of the runs that the student's code has ended itself.
+/// The finding codes of runs that the student's own code aborted.
 const ABRUPT_ENDS: [&str; 2] = ["panic", "outside-world"];
-/// What the code has tried, with the words in which std prints the error that the sandbox causes.
+/// Each denied action, with the phrases that appear when std prints the resulting error.
 const ERRORS: [(&str, &[&str]); 3] = [
     (
         "access a file outside the submission",
@@ -31,7 +30,7 @@ const ERRORS: [(&str, &[&str]); 3] = [
     ("read an environment variable", &[": NotPresent", "environment variable not found"]),
     ("make an unsupported system call", &["kind: Unsupported", "(os error 38)"]),
 ];
-/// The words with which sources read a file or a variable.
+/// Source fragments that suggest that the code reads a file or an environment variable.
 const READING: &[&str] = &[
     "fs::",
     "File::open",
@@ -50,14 +49,14 @@ pub(crate) struct Denial {
     /// True if runs aborted after the denial, or if none of a part's runs passed. False if the program tolerates the
     /// denied call, in which case the runs may have failed because of a bug in the program.
     pub(crate) has_stopped: bool,
-    /// One sentence, which the student reads too.
+    /// An explanation for both the instructor and the student.
     pub(crate) note: String,
 }
 
 /// The state used while repeating a submission's runs to look for denials.
 struct Search<'a, 'p> {
     program: &'a mut Program<'p>,
-    /// A run that has passed, if a test has passed under all seeds.
+    /// A passing run, taken from a test that passed with every seed.
     passed: Option<Example>,
     deadline: Instant,
 }
@@ -85,7 +84,7 @@ pub(crate) fn find(
     });
     let mut search = Search { program, passed, deadline };
     let mut harmless = None;
-    // One code stands for all panics, and each test may reach another panic.
+    // All panics share one finding code, but each test may hit a different panic, so also try a run from each test.
     let of_tests = tests().filter(|_| has_ended_itself).filter_map(|test| test.failure.as_ref());
     let mut seen = BTreeSet::new();
     let runs =
@@ -111,7 +110,7 @@ pub(crate) fn find(
         return Ok(harmless);
     }
     Ok(place_that_reads(sources).map(|place| Denial {
-        // The sources prove nothing, but no zero is imported while the sandbox may be its cause.
+        // Source text is weak evidence, so hold back the grade only if the code aborted and no run passed.
         has_stopped: has_ended_itself && tests().all(|test| test.passed == 0),
         note: format!(
             "{place} appears to read a file or an environment variable that is unavailable in the grader's sandbox. \
@@ -138,7 +137,7 @@ impl Search<'_, '_> {
             Call::Socket => "open a socket",
             Call::Process => "start a process",
         });
-        // Time may have run out before the kind was known.
+        // The deadline may have passed before the kind of call was identified.
         let attempt =
             if calls.is_empty() { "access the host system".to_owned() } else { Vec::from_iter(words).join(" and to ") };
         Ok(Some((attempt, !calls.is_empty() && self.continues_after(&calls, run)?)))
@@ -165,20 +164,20 @@ impl Search<'_, '_> {
     }
 }
 
-/// Returns what a run has tried, if it has printed an error that the sandbox causes.
+/// Returns the denied action, if the run printed an error that the sandbox can cause.
 fn printed_error(done: &Finished) -> Option<&'static str> {
     error_in(&format!("{} {}", String::from_utf8_lossy(&done.stdout), done.stderr))
 }
 
 fn error_in(printed: &str) -> Option<&'static str> {
-    // A report wraps its lines.
+    // Undo the report's line wrapping.
     let printed = Vec::from_iter(printed.split_whitespace()).join(" ");
-    // Such an error does not come from the operating system. A lab's simulated files return them.
+    // Ignore `Custom` errors, which come from a lab's simulated files and not from the operating system.
     let printed = printed.replace("Custom { kind:", "");
     ERRORS.iter().find(|(_, words)| words.iter().any(|words| printed.contains(words))).map(|(attempt, _)| *attempt)
 }
 
-/// Returns the first line of the sources that seems to read a file or a variable, such as `raft/src/lib.rs:7`.
+/// Returns the first location, such as `raft/src/lib.rs:7`, that appears to read a file or an environment variable.
 fn place_that_reads(sources: &Files) -> Option<String> {
     let mut files = sources.iter().filter(|(path, _)| path.extension().is_some_and(|ending| ending == "rs"));
     files.find_map(|(path, bytes)| {

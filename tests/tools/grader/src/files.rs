@@ -7,7 +7,7 @@ use std::path::Path;
 use sha2::{Digest, Sha256};
 use starter::Files;
 
-/// Returns a function that puts `path` in front of an error.
+/// Returns a function that formats an I/O error with `path` as a prefix.
 pub(crate) fn at(path: &Path) -> impl Fn(io::Error) -> String + Copy {
     move |error| format!("{}: {error}", path.display())
 }
@@ -22,7 +22,7 @@ pub(crate) fn digest(files: &Files) -> String {
     hasher.finalize()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-/// Creates a folder that only this user can enter, with its parents. An existing folder stays as it is.
+/// Creates a folder that only this user can access, and any missing parents. An existing folder is left unchanged.
 pub(crate) fn create_private_folder(path: &Path) -> Result<(), String> {
     path.parent().map_or(Ok(()), fs::create_dir_all).map_err(at(path))?;
     let mut builder = fs::DirBuilder::new();
@@ -31,7 +31,6 @@ pub(crate) fn create_private_folder(path: &Path) -> Result<(), String> {
     builder.recursive(true).create(path).map_err(at(path))
 }
 
-/// Removes a folder with all that is in it, if it exists.
 pub(crate) fn remove_folder(path: &Path) -> Result<(), String> {
     match fs::remove_dir_all(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(at(path)(error)),
@@ -39,13 +38,12 @@ pub(crate) fn remove_folder(path: &Path) -> Result<(), String> {
     }
 }
 
-/// Opens a file for reading and appending, and creates it if it is missing.
 pub(crate) fn open_or_create(path: &Path) -> Result<File, String> {
     File::options().read(true).append(true).create(true).open(path).map_err(at(path))
 }
 
-/// Locks a file, and returns false if another process has locked it. Some file systems of clusters have no locks, and
-/// there the file counts as locked.
+/// Locks a file, and returns false if another process holds the lock. Returns true on file systems that do not support
+/// locks, as on some clusters.
 pub(crate) fn try_lock(file: &File) -> bool {
     !matches!(file.try_lock(), Err(TryLockError::WouldBlock))
 }

@@ -10,75 +10,71 @@ use serde::{Deserialize, Serialize};
 use crate::status::Status;
 use crate::submission::Identity;
 
-/// What a whole class is graded on. Grades of different assignments cannot be joined.
+/// The parts, seeds and tests on which a class is graded. Grades from different assignments cannot be merged.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Assignment {
     /// The graded parts, in the order of the course.
     pub(crate) parts: Vec<AssignedPart>,
-    /// The seed with which each test begins. It is 0 for the public seeds.
+    /// The first seed of each test, which is 0 for the public seeds.
     pub(crate) first_seed: u64,
-    /// The number of seeds of each test, unless that is the number in `tests/course.toml`.
+    /// The number of seeds per test, or `None` to use the counts in `tests/course.toml`.
     pub(crate) seed_count: Option<u64>,
     /// The version of the tests, as `cargo lab --version` prints it.
     pub(crate) tests: String,
     /// The version of the compiler, as `rustc --version` prints it.
     pub(crate) toolchain: String,
-    /// A digest of the grading workspace, with its points and the compiler.
+    /// A digest of the grading workspace (including its point values) and the compiler version.
     pub(crate) framework: String,
 }
 
-/// A part of the course that is graded.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct AssignedPart {
     /// The name, such as `2a`.
     pub(crate) name: String,
     pub(crate) title: String,
-    /// The whole points that the part is worth.
+    /// The part's maximum score, in whole points.
     pub(crate) of: u64,
-    /// False for an optional part that is graded beside other parts.
+    /// False for an optional part, unless all the graded parts are optional.
     pub(crate) is_in_total: bool,
 }
 
-/// The result of grading one submission.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Grade {
     #[serde(rename = "hand_in")]
     pub(crate) submission: Identity,
     pub(crate) status: Status,
-    /// Sentences for the student and the instructor, each of one line. The first note explains a status other than `Graded`.
+    /// One-line notes for the student and the instructor. If the status is not `Graded`, the first note explains why.
     pub(crate) notes: Vec<String>,
-    /// Sentences that only the instructor reads, such as the next step.
+    /// Notes for the instructor only, such as what to do next.
     #[serde(default)]
     pub(crate) advice: Vec<String>,
     /// One result for each part of the assignment, in the same order.
     pub(crate) parts: Vec<PartGrade>,
-    /// The distinct findings of the runs, the worst first.
+    /// The distinct findings from all runs, most severe first.
     #[serde(rename = "mistakes")]
     pub(crate) findings: Vec<FindingSummary>,
-    /// True if the student's folder has `run.html`, the page of the worst run, beside `report.txt`.
+    /// True if the student's folder contains `run.html`, which visualizes the worst run, in addition to `report.txt`.
     pub(crate) has_page: bool,
     /// The CPU time of the build and the runs.
     pub(crate) cpu_ms: u64,
 }
 
-/// A submission's result for one part.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct PartGrade {
     pub(crate) name: String,
     /// The points after all deductions, in tenths.
     pub(crate) tenths: u64,
     pub(crate) has_safety_violation: bool,
-    /// The number of runs in which no harm was found, if a safety rule is broken and the part is not limited.
+    /// The number of runs searched without finding harm. Set if a safety rule was violated but the score is not capped.
     #[serde(default)]
     pub(crate) runs_without_harm: Option<u64>,
-    /// True if the part's search for harm was cut short, so that the points may be too high.
+    /// True if the part's harm search did not finish, so the score may be too high.
     #[serde(default)]
     pub(crate) is_provisional: bool,
-    /// Each test of the part. The list is empty if the part could not be run.
+    /// The result of each test. The list is empty if the part could not be run.
     pub(crate) tests: Vec<TestGrade>,
 }
 
-/// The runs of one test.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct TestGrade {
     pub(crate) name: String,
@@ -91,12 +87,12 @@ pub(crate) struct TestGrade {
 /// A finding, aggregated over all of a submission's runs.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct FindingSummary {
-    /// The code of the finding, such as `heartbeat-late`, which `cargo lab explain` takes.
+    /// The finding code, such as `heartbeat-late`, as accepted by `cargo lab explain`.
     pub(crate) code: String,
     pub(crate) class: Class,
     /// The id of the broken rule, such as `Leaders.4`.
     pub(crate) rule: Option<String>,
-    /// The number of runs that have the finding.
+    /// The number of runs in which the finding occurred.
     pub(crate) runs: u64,
     pub(crate) example: Example,
 }
@@ -104,14 +100,14 @@ pub(crate) struct FindingSummary {
 /// One run that shows a finding.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Example {
-    /// The finding in one line.
+    /// A one-line summary of the finding.
     pub(crate) headline: String,
     /// The arguments of `cargo lab run` that repeat the run, such as `reelection_2a --seed 17`.
     pub(crate) arguments: Vec<String>,
 }
 
 impl Assignment {
-    /// Returns the whole points of the parts that count towards the total.
+    /// Returns the maximum total score, in whole points.
     pub(crate) fn of(&self) -> u64 {
         self.parts.iter().filter(|part| part.is_in_total).map(|part| part.of).sum()
     }
@@ -121,7 +117,7 @@ impl Assignment {
         self.parts.iter().zip(&grade.parts).filter(|(part, _)| part.is_in_total).map(|(_, part)| part.tenths).sum()
     }
 
-    /// Returns the value of `--seeds` that names the graded seeds.
+    /// Returns the `--seeds` value that selects the graded seeds.
     pub(crate) fn seeds(&self) -> String {
         let end = self.seed_count.map(|count| (self.first_seed + count).to_string());
         format!("{}..{}", self.first_seed, end.unwrap_or_default())
@@ -135,12 +131,12 @@ impl Assignment {
 }
 
 impl Grade {
-    /// Returns true if a search for harm was cut short, so that the points may be too high.
+    /// Returns true if a harm search did not finish, so the score may be too high.
     pub(crate) fn is_provisional(&self) -> bool {
         self.parts.iter().any(|part| part.is_provisional)
     }
 
-    /// Returns true if the points are not final, and must not be imported.
+    /// Returns true if the score is not final, and so must not be imported into a gradebook.
     pub(crate) fn is_open(&self) -> bool {
         self.status.is_open() || self.is_provisional()
     }
@@ -182,7 +178,7 @@ impl PartGrade {
 }
 
 impl Example {
-    /// Returns the arguments of `lab` that repeat the run with the command `verb`.
+    /// Returns the `lab` arguments that repeat the run with the subcommand `verb`, such as `replay`.
     pub(crate) fn with_verb<'a>(&'a self, verb: &'a str) -> Vec<&'a str> {
         [verb].into_iter().chain(self.arguments.iter().map(String::as_str)).collect()
     }
@@ -193,7 +189,7 @@ impl Example {
     }
 }
 
-/// Quotes a word that comes from a submission's process, so that it stays one argument of a command.
+/// Makes an untrusted word safe as one shell argument, by quoting it and replacing special characters with `?`.
 pub(crate) fn shell_word(word: &str) -> String {
     let is_plain = |char: char| char.is_ascii_alphanumeric() || "-_=.".contains(char);
     if word.chars().all(is_plain) {

@@ -21,7 +21,7 @@ use crate::status::Status;
 use crate::submission;
 use crate::workspace::Workspace;
 
-/// The exit code for a fault of the machine, as in all commands of the labs.
+/// The exit code for a problem with the grading machine. All `lab` commands use the same code.
 const MACHINE_FAULT: u8 = 70;
 
 /// Grade a class's submissions.
@@ -211,7 +211,7 @@ impl GradeArguments {
     }
 }
 
-/// Names the first thing in which two assignments differ.
+/// Describes the first difference between two assignments, or returns `None` if they are equal.
 pub(crate) fn difference(a: &Assignment, b: &Assignment) -> Option<&'static str> {
     let names = |assignment: &Assignment| Vec::from_iter(assignment.parts.iter().map(|part| part.name.clone()));
     let differences = [

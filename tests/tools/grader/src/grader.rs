@@ -24,12 +24,12 @@ use crate::{compiler_notes, denials};
 const WIND_UP_TIME: Duration = Duration::from_secs(15);
 /// The minimum time allowed for checking failed runs for sandbox denials, even after the time limit has passed.
 const DENIAL_SEARCH_TIME_MIN: Duration = Duration::from_secs(5);
-/// How long the skeletons may take to compile.
+/// The time limit for compiling the skeleton code.
 const SKELETON_TIME_MAX: Duration = Duration::from_secs(10 * 60);
 
-/// The error for unsafe code that the compiler's own lint does not find.
+/// The error for unsafe code that the compiler's `unsafe_code` lint misses.
 const NO_UNSAFE: &str = "error: submissions must not contain unsafe code, even in macros or tests";
-/// What the compiler gets in place of a file that spells a word of unsafe code with escapes.
+/// The replacement for a source file that uses escape sequences to spell a word such as `unsafe`.
 const REJECTED_FILE: &str = "compile_error!(\"this file uses escapes to spell a forbidden word\");";
 
 /// Options for the machine that compiles and runs the submissions.
@@ -41,7 +41,7 @@ pub(crate) struct MachineOptions {
     pub(crate) cache: Option<PathBuf>,
     /// The memory limit for the compiler and for each run, in MiB
     #[arg(long, value_name = "MIB", default_value_t = 2048, value_parser = clap::value_parser!(u32).range(256..))]
-    // The rest of Gradescope's 768 MB is for the grader, the supervisor, and what a worker allocates between two checks.
+    // 448 MiB leaves room in Gradescope's 768 MB for the grader, the supervisor, and a worker's growth between checks.
     #[arg(default_value_if("kit", "gradescope", "448"))]
     pub(crate) memory: u32,
     /// Grade even if some sandbox protections are unavailable on this machine
@@ -61,7 +61,7 @@ pub(crate) struct Grader {
     compiles_skeletons: OnceLock<Result<(), String>>,
 }
 
-/// Whether a part with a broken safety rule is searched for harm. Without that search its points are provisional.
+/// Whether to search for harm in a part that violates a safety rule. Without the search, its score is provisional.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Searches {
     Made,
@@ -72,7 +72,7 @@ pub(crate) enum Searches {
 pub(crate) struct Build<'a> {
     /// `None` if no part can be run.
     pub(crate) program: Option<Program<'a>>,
-    /// The parts whose code is there and compiles.
+    /// The parts whose crates were submitted and compile.
     runnable: Vec<&'a str>,
     /// The submission's problems, each with a one-sentence description.
     problems: Vec<(Status, String)>,
@@ -81,11 +81,11 @@ pub(crate) struct Build<'a> {
     advice: Vec<String>,
     /// The submitted files that `program` was compiled from.
     sources: Files,
-    /// What the compiler has said about the crates that do not compile.
+    /// The compiler's output for the crates that failed to compile.
     pub(crate) compiler_messages: String,
-    /// The CPU time of the attempts that have failed.
+    /// The CPU time spent on failed compilation attempts.
     wasted_cpu: Duration,
-    /// How many seconds the runs of each test have taken in the latest sweep.
+    /// The total running time of each test in the latest sweep, in seconds.
     pub(crate) test_seconds: BTreeMap<String, f64>,
 }
 
@@ -101,7 +101,7 @@ impl MachineOptions {
 }
 
 impl Grader {
-    /// Builds the framework, unless the cache has it. The caller has checked the guards of the sandbox.
+    /// Builds the framework if it is not cached. The caller must have checked the sandbox's guards.
     pub(crate) fn new(
         workspace: Workspace,
         parts: Vec<Part>,
@@ -121,7 +121,7 @@ impl Grader {
         })
     }
 
-    /// Returns the assignment of this grader's parts under these seeds.
+    /// Returns the assignment that consists of this grader's parts and the given seeds.
     pub(crate) fn assignment(&self, first_seed: u64, seed_count: Option<u64>) -> Assignment {
         let Framework { description, toolchain, digest, .. } = &self.framework;
         let assigned = |part: &Part| AssignedPart {
@@ -141,12 +141,11 @@ impl Grader {
         }
     }
 
-    /// Returns the crates that the graded parts are written in.
+    /// Returns the student crates that the graded parts need.
     pub(crate) fn graded_crates(&self) -> BTreeSet<String> {
         self.parts.iter().flat_map(|part| self.workspace.crates_of(part)).collect()
     }
 
-    /// Reads the sources of a submission.
     pub(crate) fn read(&self, submission: &Submission) -> Result<Contents, Defect> {
         let graded = self.graded_crates();
         submission.read(&self.workspace.student_crates(), graded.first().filter(|_| graded.len() == 1))
@@ -198,7 +197,7 @@ impl Grader {
             };
             build.wasted_cpu += program.cpu;
             self.check_machine()?;
-            // The student may have changed a crate that is not graded, so that it fits the others.
+            // A skeleton crate failed to compile against the submitted ones, so retry with the student's version of it.
             if present.contains(&folder) && !own.contains(&folder) {
                 attempts.push_front(own.into_iter().chain([folder]).collect());
                 continue;
@@ -217,7 +216,7 @@ impl Grader {
             }
         }
         if is_guessed {
-            // The `src` may be that of another crate.
+            // The crate was only a guess, so the `src` folder may belong to a different crate.
             build.problems.push((
                 Status::Empty,
                 "No crate was found in the submission, and its `src` folder does not compile.".to_owned(),
@@ -226,7 +225,7 @@ impl Grader {
         Ok(build)
     }
 
-    /// Returns the sets of the student's crates with which some parts can be run. The set that can earn most is first.
+    /// Returns the combinations of `present` crates that can run some parts, highest attainable score first.
     fn attempts(&self, present: &BTreeSet<String>) -> VecDeque<BTreeSet<String>> {
         let needs = Vec::from_iter(self.parts.iter().map(|part| self.workspace.crates_of(part)));
         let mut sets = BTreeSet::new();
@@ -261,7 +260,7 @@ impl Grader {
         let mut program = self.program_of(&masked, own)?;
         let mut compiled = program.compile(own, deadline)?;
         if let (Err(error), true) = (&mut compiled, masked != sources) {
-            // The messages about the student's own text are clearer. This program is never started.
+            // Compile the unmasked sources to get error messages that match the student's text. The result never runs.
             let mut original = self.program_of(&sources, own)?;
             let own_error =
                 original.compile(own, deadline).ok().and_then(Result::err).filter(|other| other.folder == error.folder);
@@ -269,7 +268,7 @@ impl Grader {
                 own_error.map_or_else(|| format!("{NO_UNSAFE}\n{}", error.messages), |other| other.messages);
             program.cpu += original.cpu;
         }
-        program.write(&sources)?; // Reports quote them.
+        program.write(&sources)?; // Restore the unmasked sources, because reports quote them.
         Ok((program, compiled))
     }
 
@@ -280,7 +279,7 @@ impl Grader {
         Program::new(&self.framework, self.sandbox.cell()?, &workspace, self.memory_mib)
     }
 
-    /// Fails if not even the skeletons compile in the sandbox, so that no student is blamed for the machine.
+    /// Checks that the skeleton code compiles in the sandbox, so that a machine problem is not blamed on a student.
     pub(crate) fn check_machine(&self) -> Result<(), String> {
         let attempt = || {
             let crates = self.graded_crates();
@@ -407,7 +406,7 @@ impl Grader {
             problems.push((Status::TooLarge, "the runs produced too much output to process".to_owned()));
             return Ok(Sweep::default());
         }
-        // Without a worker, a supervisor prints the summary of the runs so far, and an error.
+        // If a supervisor cannot get a worker, it still prints a summary of the runs so far, but also reports an error.
         let has_lost_worker = done.stderr.lines().any(|line| line.starts_with("error: "));
         let sweep = Sweep::read(&done.stdout).filter(|_| !has_lost_worker);
         sweep.ok_or_else(|| format!("the tests did not finish ({}): {}", done.status, done.stderr.trim()))
@@ -415,7 +414,6 @@ impl Grader {
 }
 
 impl Build<'_> {
-    /// Returns the CPU time that the submission has used so far.
     pub(crate) fn cpu_ms(&self) -> u64 {
         (self.wasted_cpu + self.program.as_ref().map_or(Duration::ZERO, |program| program.cpu)).as_millis() as u64
     }

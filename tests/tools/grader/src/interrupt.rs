@@ -6,12 +6,12 @@ use plumbing::signals::{STOP, Signals};
 
 static SIGNALS: LazyLock<Signals> = LazyLock::new(Signals::default);
 
-/// Lets the two signals set a flag from now on. If that fails, they end the process, which loses no finished grade.
+/// Installs the signal handlers. Failure is ignored: a signal then kills the process, but finished grades are saved.
 pub(crate) fn note_signals() {
     let _ = SIGNALS.note(STOP);
 }
 
-/// Returns the exit code for the signal that has arrived, as a shell would report it.
+/// Returns the exit code for the signal that interrupted grading, if any.
 pub(crate) fn interrupted() -> Option<u8> {
     SIGNALS.exit_code()
 }

@@ -14,10 +14,10 @@ use serde::{Deserialize, Serialize};
 use crate::files::{self, at};
 use crate::grade::{Assignment, Grade};
 
-/// The version of the format. It rises when an older program would misread what a newer program writes.
+/// The format version. Increment it when an older program would misread a newer journal.
 const VERSION: u32 = 1;
 
-/// What one call of `lab grade` is to do.
+/// Describes the work of one `lab grade` invocation.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Header {
     pub(crate) assignment: Assignment,
@@ -26,11 +26,11 @@ pub(crate) struct Header {
     pub(crate) class: Vec<String>,
 }
 
-/// A grade, with what it was made from.
+/// A grade, with the inputs that determine whether it can be reused.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Entry {
     pub(crate) grade: Grade,
-    /// A digest of the sources, or of the reason why there are none.
+    /// A digest of the sources, or of the error if they could not be read.
     pub(crate) digest: String,
     pub(crate) limits: Limits,
     /// False if the entry was written by a grader that did not check failed runs for sandbox denials.
@@ -38,7 +38,6 @@ pub(crate) struct Entry {
     pub(crate) was_checked_for_denials: bool,
 }
 
-/// The limits under which a submission is graded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Limits {
     pub(crate) time_s: u32,
@@ -51,20 +50,19 @@ enum Line {
     Version(u32),
     Header(Header),
     Entry(Entry),
-    /// The scratch folder of a call, which the next call removes if that call was killed.
+    /// The invocation's scratch folder. If the invocation is killed, the next one removes the folder.
     Scratch(PathBuf),
     /// The invocation has processed all of its submissions. Without this line, a grade may be for outdated sources.
     Finished,
 }
 
-/// What a journal says.
 #[derive(Debug, Default)]
 pub(crate) struct Contents {
-    /// `None` if the grader was stopped before it could grade.
+    /// `None` if the grader was stopped before it started grading.
     pub(crate) header: Option<Header>,
     pub(crate) entries: BTreeMap<String, Entry>,
     pub(crate) scratch: Option<PathBuf>,
-    /// True if the call that has written the header has come to its end.
+    /// True if the invocation that wrote the last header ran to completion.
     pub(crate) is_finished: bool,
 }
 
@@ -91,7 +89,7 @@ pub(crate) fn find(folder: &Path) -> Result<Vec<(Shard, PathBuf)>, String> {
     Ok(found)
 }
 
-/// Reads a journal. A line that is damaged or was cut off counts as not written.
+/// Reads a journal, ignoring corrupt or truncated lines.
 pub(crate) fn read(path: &Path) -> Result<Contents, String> {
     let mut contents = Contents::default();
     for line in BufReader::new(File::open(path).map_err(at(path))?).split(b'\n') {
@@ -113,7 +111,7 @@ pub(crate) fn read(path: &Path) -> Result<Contents, String> {
 }
 
 impl Journal {
-    /// Opens or creates the journal of a shard, and returns what it says so far.
+    /// Opens or creates a shard's journal, and returns it with its existing contents.
     pub(crate) fn open(folder: &Path, shard: Shard) -> Result<(Self, Contents), String> {
         let shown = folder.display();
         if let Some((other, _)) = find(folder)?.into_iter().find(|(other, _)| other.count != shard.count) {
@@ -153,7 +151,7 @@ impl Journal {
     }
 
     fn append(&mut self, line: &Line) -> Result<(), String> {
-        // A killed grader may have left half a line before the first line of this call.
+        // Start each invocation on a new line, in case a killed grader left a partial line.
         let gap = if matches!(line, Line::Version(_)) && self.file.metadata().is_ok_and(|file| file.len() > 0) {
             "\n"
         } else {

@@ -1,4 +1,5 @@
-//! Implements `lab grade`, which grades a class's submissions. See `tests/docs/grading.md` for usage.
+//! Implements `lab grade`, which grades a class's submissions. Start with `grade_command.rs`. See
+//! `tests/docs/grading.md` for usage.
 //!
 //! Grading involves three programs, listed here from most to least trusted. The *supervisor* is a `lab` binary built
 //! with the skeleton code, and the *worker* is a `lab` binary built with the submission.
@@ -65,8 +66,8 @@ use workspace_features as _;
 pub use self::grade_command::GradeArguments;
 pub use self::report_command::{ReportArguments, is_class_report};
 
-/// Does the work of this process and returns its exit code, if the grader has started the process as a helper. A program
-/// that offers `lab grade` calls this function before anything else.
+/// If the grader started this process as a helper, runs the helper and returns its exit code. Any program that provides
+/// `lab grade` must call this function first.
 pub fn run_internal() -> Option<ExitCode> {
     sandbox::run_internal().or_else(framework::run_as_compiler_wrapper).or_else(kit::run_as_autograder)
 }

@@ -15,9 +15,9 @@ use crate::files::at;
 use crate::framework::{Framework, Unit, stem_of};
 use crate::sandbox::{Call, Cell, Finished, Limit, Policy, Role};
 
-/// The variable that tells a supervisor how to start its worker (`tests/tools/runner/src/run/submission.rs`).
+/// The environment variable that tells a supervisor how to start its worker (`runner/src/run/submission.rs`).
 const SUBMISSION_VARIABLE: &str = "LAB_HAND_IN";
-/// The most CPU time of one call of the compiler. The solution's Raft needs a few seconds.
+/// The CPU time limit for one compiler invocation. The reference Raft needs only a few seconds.
 const COMPILER_CPU_MAX: Duration = Duration::from_secs(120);
 /// The folder in the cell's workspace where a supervisor keeps its files.
 const RESULTS: &str = "target";
@@ -31,9 +31,8 @@ pub(crate) struct Program<'a> {
     pub(crate) cpu: Duration,
 }
 
-/// A compilation failure.
 pub(crate) struct CompileError {
-    /// The folder of the crate that does not compile, which need not be the student's own.
+    /// The folder of the crate that failed to compile, which may be a provided crate that depends on the submission.
     pub(crate) folder: String,
     pub(crate) messages: String,
 }
@@ -89,7 +88,7 @@ impl<'a> Program<'a> {
         Ok(Ok(()))
     }
 
-    /// Takes a crate as the framework has compiled it.
+    /// Copies a crate's prebuilt library from the framework into the cell.
     fn copy_given(&self, unit: &Unit) -> Result<(), String> {
         ["rlib", "rmeta"].iter().try_for_each(|ending| {
             let name = format!("lib{}.{ending}", unit.stem());
@@ -98,7 +97,7 @@ impl<'a> Program<'a> {
         })
     }
 
-    /// Calls the compiler, and returns its messages if it fails.
+    /// Runs the compiler on one crate, and returns its error messages if it fails.
     fn compile_unit(&mut self, unit: &Unit, is_own: bool, deadline: Instant) -> Result<Option<String>, String> {
         let Framework { toolchain, .. } = self.framework;
         let root = if is_own { self.root() } else { self.framework.workspace() };
@@ -114,7 +113,7 @@ impl<'a> Program<'a> {
                     .args(toolchain.version.contains("nightly").then_some("-Zallow-features="));
             }
             if !is_own {
-                // A report names the workspace's files as the student's own report does.
+                // Use relative paths, so that reports name these files just as they do on the student's machine.
                 rustc.arg(format!("--remap-path-prefix={}=", root.display()));
             }
             if unit.is_program() {
@@ -142,7 +141,7 @@ impl<'a> Program<'a> {
         })
     }
 
-    /// Adds cargo's arguments for `unit`, with the folders of this cell and with messages for people.
+    /// Adds the recorded arguments for `unit`, adjusted to use this cell's folders and human-readable diagnostics.
     fn add_arguments(&self, unit: &Unit, rustc: &mut Command) {
         let is_in_cell = |stem| self.framework.description.units.iter().any(|unit| Some(&*unit.stem()) == stem);
         let mut words = unit.arguments.iter().map(String::as_str).peekable();
@@ -168,18 +167,18 @@ impl<'a> Program<'a> {
         rustc.arg("--out-dir").arg(self.built());
     }
 
-    /// Returns a file outside of the cell's workspace that the compiler has read, by the list that it writes for `make`.
-    /// The sandbox lets it read the toolchain, and under another user all public files.
+    /// Returns a file outside the cell's workspace that the compiler read, according to its dep-info file. The sandbox
+    /// does not prevent this: it allows reading the toolchain and, with a separate user, any world-readable file.
     fn foreign_file(&self, unit: &Unit) -> Result<Option<String>, String> {
         let (list, root) = (self.built().join(format!("{}.d", unit.stem())), self.root());
         let list = String::from_utf8_lossy(&fs::read(&list).map_err(at(&list))?).into_owned();
-        // After the rules for its outputs, the list has a line `PATH:` for each input, and then comments.
+        // After the rules for the outputs, the dep-info file has a `PATH:` line for each input, followed by comments.
         let inputs = list.lines().filter(|line| !line.starts_with("# ")).filter_map(|line| line.strip_suffix(':'));
         let is_own = |path: &String| root.join(path).canonicalize().is_ok_and(|path| path.starts_with(&root));
         Ok(inputs.map(|path| path.replace("\\ ", " ")).find(|path| !is_own(path)))
     }
 
-    /// Removes the grader's folders from a text, since they differ from one call to the next.
+    /// Strips the grader's folders from the paths in `text`, because they differ between invocations.
     fn without_paths(&self, text: &str) -> String {
         let folders = [self.root(), self.cell.path().to_owned(), self.framework.workspace()];
         folders.iter().fold(text.to_owned(), |text, folder| text.replace(&format!("{}/", folder.display()), ""))
@@ -193,7 +192,7 @@ impl<'a> Program<'a> {
         (Policy { role: Role::Worker, readable, writable: Vec::new(), memory_mib, cpu }, program)
     }
 
-    /// Runs the supervisor with these arguments. It makes all runs in the worker, under the limit on memory.
+    /// Runs the supervisor with these arguments. It executes every run in the worker, subject to the memory limit.
     pub(crate) fn supervise(&mut self, arguments: &[&str], deadline: Instant) -> Result<Finished, String> {
         let (worker, program) = self.worker(deadline);
         let words = self.cell.words(&worker, &program)?;
@@ -206,7 +205,7 @@ impl<'a> Program<'a> {
         self.start(&policy, &supervisor, &[arguments, limit.as_slice()].concat(), &command, deadline)
     }
 
-    /// Runs the worker by itself with these arguments. The student's code may have written all that it prints.
+    /// Runs the worker without a supervisor. Its output is untrusted, because the student's code can print anything.
     pub(crate) fn run_unsupervised(&mut self, arguments: &[&str], deadline: Instant) -> Result<Finished, String> {
         let (policy, program) = self.worker(deadline);
         self.start(&policy, &program, arguments, "", deadline)
@@ -240,7 +239,7 @@ impl<'a> Program<'a> {
         Ok(done)
     }
 
-    /// Returns the path of a file in the folder that the supervisor can write to. No worker can.
+    /// Returns the path of a file in the results folder, which the supervisor can write to but workers cannot.
     pub(crate) fn results_file(&self, name: &str) -> PathBuf {
         self.root().join(RESULTS).join(name)
     }
@@ -252,11 +251,11 @@ fn is_fault_of_machine(unit: &Unit, done: &Finished) -> bool {
     let was_killed = ["SIGKILL", "SIGBUS"].iter().any(|signal| status.contains(signal));
     let lacks_room =
         ["No space left", "quota exceeded", "Cannot allocate"].iter().any(|words| done.stderr.contains(words));
-    // The program has only `main`, so its call does nothing but link.
+    // The binary crate contains only `main`, so its failure is a link error that is not blamed on the student.
     !done.status.success() && (unit.is_program() || was_killed || lacks_room)
 }
 
-/// Returns the folders that the system's linker needs besides the libraries. The modules of a cluster put `cc` elsewhere.
+/// Returns the non-library paths that the linker needs, including any `cc` provided by a cluster's module system.
 fn linker_folders() -> Vec<PathBuf> {
     const USUAL: [&str; 7] = [
         "/bin",

@@ -29,12 +29,11 @@ pub struct ReportArguments {
     results: ResultOptions,
 }
 
-/// Returns true if `lab report` with these arguments is about the folders of `lab grade`, and not about sweeps.
+/// Returns true if these `lab report` arguments name output folders of `lab grade`, as opposed to sweeps.
 pub fn is_class_report(words: &[OsString]) -> bool {
     words.iter().any(|word| Path::new(word).is_dir())
 }
 
-/// The grades of one journal.
 struct ShardGrades<'a> {
     folder: &'a Path,
     header: Header,
@@ -43,12 +42,12 @@ struct ShardGrades<'a> {
 }
 
 impl ReportArguments {
-    /// Writes the results of all shards together.
+    /// Merges the shards and writes the results.
     ///
     /// # Errors
     ///
-    /// If a shard is missing or not finished, or the shards do not belong together. Then nothing is written, since an
-    /// import of half a class would pass unnoticed.
+    /// If a shard is missing or unfinished, or the shards do not belong together. Nothing is written in that case,
+    /// because an instructor could import a partial class without noticing.
     pub fn execute(self) -> Result<ExitCode, String> {
         self.results.check()?;
         let (out, mut found) = (&self.folders[0], Vec::new());
@@ -76,7 +75,7 @@ impl ReportArguments {
 }
 
 impl<'a> ShardGrades<'a> {
-    /// Returns `None` if the shard was stopped before it could grade.
+    /// Reads a shard's journal. Returns `None` if the shard was stopped before it started grading.
     fn read(folder: &'a Path, path: &Path) -> Result<Option<Self>, String> {
         let journal::Contents { header, mut entries, is_finished, .. } = journal::read(path)?;
         Ok(header.map(|header| {
@@ -90,7 +89,7 @@ impl<'a> ShardGrades<'a> {
         format!("shard {} in {}", self.header.shard, self.folder.display())
     }
 
-    /// Copies the students' reports and the exported sources into another folder of grades.
+    /// Copies the students' reports and the exported sources into the output folder `out`.
     fn copy_to(&self, out: &Path) -> Result<(), String> {
         for key in self.grades.iter().map(|grade| &grade.submission.key) {
             let name = format!("{STUDENTS}/{key}");
@@ -103,7 +102,7 @@ impl<'a> ShardGrades<'a> {
     }
 }
 
-/// Returns one finished journal for each shard, and warns of a shard that is doubled.
+/// Selects one finished journal for each shard, and warns if a shard appears more than once.
 fn choose(found: Vec<ShardGrades>) -> Result<Vec<ShardGrades>, String> {
     let first = found.first().ok_or("no shard has started grading; run `lab grade` again")?;
     for other in &found {

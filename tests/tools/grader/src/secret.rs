@@ -12,16 +12,16 @@ use sha2::Sha256;
 
 use crate::files::at;
 
-/// The fewest bytes of a secret. Students could find a shorter secret by trying, once they know its seeds.
+/// The minimum length of a secret. Students who know the seeds could find a shorter secret by brute force.
 const BYTES_MIN: usize = 16;
-/// The secret seeds begin in this range, far from all seeds that students run.
+/// The range of the first secret seed, far from the seeds that students run.
 const FIRST_SEEDS: std::ops::Range<u64> = 1_000_000_000_000..10_000_000_000_000;
 
-/// The contents of a secret file, without the white space at its ends.
+/// The contents of a secret file, without leading or trailing whitespace.
 pub(crate) struct Secret(Vec<u8>);
 
 impl Secret {
-    /// Reads the secret in `path`. If the file is missing, a new secret is drawn and stored there.
+    /// Reads the secret in `path`, first generating a random one if the file is missing.
     pub(crate) fn read_or_create(path: &Path) -> Result<Self, String> {
         if !path.exists() {
             let advice = |error: std::io::Error| {
@@ -86,7 +86,7 @@ mod tests {
         Secret::read_or_create(file.path()).map(|secret| secret.first_seed(parts))
     }
 
-    /// The number comes from Python's `hmac`. A later release has to derive the same seeds from a stored secret.
+    /// The expected seed was computed with Python's `hmac`. It must never change, so that stored secrets stay valid.
     #[test]
     fn a_secret_names_the_same_seeds_however_its_file_was_saved() {
         for contents in ["correct horse battery", "\u{feff}correct horse battery\r\n"] {

@@ -16,7 +16,7 @@ pub(crate) enum Status {
     Refused,
     /// Some runs failed after the sandbox denied a call, so the score may be too low.
     Stopped,
-    /// A folder is missing that some of the parts need.
+    /// The submission lacks a crate that some of the parts need.
     Incomplete,
     DoesNotCompile,
     /// Some runs had to be stopped, or the submission reached its time limit.
@@ -27,17 +27,16 @@ pub(crate) enum Status {
 }
 
 impl Status {
-    /// Returns true if the grader has found no sources that it could grade.
+    /// Returns true if the grader could not extract any sources to grade.
     pub(crate) fn is_unread(self) -> bool {
         matches!(self, Self::Empty | Self::Damaged | Self::TooLarge | Self::Refused)
     }
 
-    /// Returns true if the points say nothing sure about the student's work. No platform gets such points.
+    /// Returns true if the score may not reflect the student's work. Such scores are omitted from import files.
     pub(crate) fn is_open(self) -> bool {
         self.is_unread() || matches!(self, Self::Stopped | Self::MachineFault)
     }
 
-    /// Returns the status in words, for a table.
     pub(crate) fn words(self) -> &'static str {
         match self {
             Self::Empty => "empty",

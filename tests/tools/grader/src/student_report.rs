@@ -16,17 +16,17 @@ use crate::grader::Build;
 use crate::program::Program;
 use crate::status::Status;
 
-/// How long each step towards a report may take, such as shrinking the worst run.
+/// The time limit for each stage of preparing a report, such as shrinking the worst run.
 pub(crate) const STEP_TIME_MAX: Duration = Duration::from_secs(90);
 const SHRUNK: &str = "This command shrinks the run, so server and term numbers may differ from those above.\n\
      It also saves the .run file mentioned at the end of the report.";
 const PAGE: &str = "run.html";
-/// The shrunk run that the page shows, and that the page's command names.
+/// The file name of the shrunk run that the page shows. The page's replay command refers to this file.
 pub(crate) const SAVED_RUN: &str = "worst.run";
-/// The exit code of `lab` for a file that it cannot read.
+/// The exit code with which `lab` reports an unreadable file.
 const UNREADABLE: i32 = 2;
 
-/// Returns the report of the build's latest grade. What is not ready at the `deadline` is left out.
+/// Returns the text report for the build's latest grade, omitting any sections that are not ready by the `deadline`.
 pub(crate) fn report(
     build: &mut Build,
     assignment: &Assignment,
@@ -52,8 +52,8 @@ pub(crate) fn report(
     Ok(sections.join("\n").replace(|char: char| char.is_control() && char != '\n', " "))
 }
 
-/// Returns the report that follows the card in the output of `lab run`. A run that reaches a stub has a notice there
-/// instead, which the student's report already contains.
+/// Returns the failure report that follows the report card in the output of `lab run`. Returns `None` if the run only
+/// reached a stub, because the student's report already contains that notice.
 fn report_in(output: &str) -> Option<&str> {
     let (_card, report) = output.split_once("\n\n")?;
     let first_line = report.lines().next()?;
@@ -61,9 +61,9 @@ fn report_in(output: &str) -> Option<&str> {
     (!is_notice).then_some(report)
 }
 
-/// Returns the page of the worst run, which [`report`] has shrunk, and the file of that run. The student's program only
-/// records the run, and the supervisor makes the page of that record. So no student chooses the scripts that an instructor's
-/// browser runs.
+/// Returns the HTML page and the `.run` file for the worst run, which [`report`] must already have shrunk. The
+/// student's program only records the run, and the supervisor renders the record, so a student cannot inject scripts
+/// into an instructor's browser.
 pub(crate) fn page(program: &mut Program, grade: &Grade) -> Result<Files, String> {
     let Some(worst) = grade.findings.first() else { return Ok(Files::new()) };
     let saved = fs::read_dir(program.results_file("lab")).into_iter().flatten().flatten();
@@ -86,7 +86,8 @@ pub(crate) fn page(program: &mut Program, grade: &Grade) -> Result<Files, String
     Ok(files)
 }
 
-/// Returns the record of a run, which follows what the run has printed. An event may have a field `version` too.
+/// Finds the run's record, which follows anything that the run printed. The header is matched on two keys, because an
+/// event may also have a `version` field.
 fn record_in(output: &[u8]) -> Option<&[u8]> {
     let is_header = |text: &[u8]| {
         let after_version = text.strip_prefix(br#"{"version":"#).and_then(|rest| rest.get(1..));
@@ -120,7 +121,7 @@ pub(crate) fn summary(assignment: &Assignment, grade: &Grade) -> String {
     text
 }
 
-/// Lists the commands that repeat the graded runs, and a run for each lost point.
+/// Lists the command that repeats all graded runs, and a command that reproduces each failing test and warning.
 fn lost_points(assignment: &Assignment, grade: &Grade) -> String {
     let Assignment { tests, toolchain, .. } = assignment;
     let sandbox = if grade.status == Status::Stopped { ", but without the sandbox" } else { "" };

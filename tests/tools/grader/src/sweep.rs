@@ -7,22 +7,22 @@ use serde::Deserialize;
 
 use crate::grade::{Example, FindingSummary, PartGrade, TestGrade};
 
-/// The most characters of a headline that are kept. A student's panic may have any message.
+/// The length at which headlines are truncated, since a student's panic message can be arbitrarily long.
 const HEADLINE_CHARS_MAX: usize = 200;
 
 /// The combined results of a submission's runs.
 #[derive(Debug, Default)]
 pub(crate) struct Sweep {
     pub(crate) parts: Vec<PartGrade>,
-    /// The distinct findings, the worst first.
+    /// The distinct findings, most severe first.
     pub(crate) findings: Vec<FindingSummary>,
     /// The tests in which a thread blocks forever or spins.
     pub(crate) hanging_tests: BTreeSet<String>,
-    /// True if runs count as failed because the time limit came first.
+    /// True if some runs count as failures because the time limit was reached before they could start.
     pub(crate) is_out_of_time: bool,
-    /// The number of runs to which the machine has given no result.
+    /// The number of runs that have no verdict because of a problem with the machine.
     pub(crate) unknown_runs: u64,
-    /// How many seconds the runs of each test have taken.
+    /// The total running time of each test, in seconds.
     pub(crate) test_seconds: BTreeMap<String, f64>,
 }
 
@@ -43,7 +43,7 @@ struct PartLine {
 }
 
 impl Sweep {
-    /// Reads the output of a supervisor. Returns `None` unless it has only runs and then one summary.
+    /// Parses a supervisor's output. Returns `None` unless it consists only of runs followed by one summary.
     pub(crate) fn read(output: &[u8]) -> Option<Self> {
         let mut lines = output.trim_ascii_end().split(|byte| *byte == b'\n').map(serde_json::from_slice);
         let Line::Summary { parts } = lines.next_back()?.ok()? else { return None };
@@ -65,7 +65,7 @@ impl Sweep {
         Some(sweep)
     }
 
-    /// Counts a run. `worst_classes` has the class of each test's example.
+    /// Adds a run to the totals. `worst_classes` tracks the severity of each test's example failure.
     fn add(&mut self, run: &Run, worst_classes: &mut BTreeMap<String, Option<Class>>) -> Option<()> {
         let tests = &mut self.parts.iter_mut().find(|part| part.name == run.part)?.tests;
         if tests.last().is_none_or(|test| test.name != run.test) {

@@ -2,8 +2,8 @@
 
 use rawzip::time::UtcDateTime;
 
-/// Reads a time with its zone, such as `2026-12-20 07:59:12.123 Z` or `2026-12-19T23:59-08:00`. A time without seconds
-/// stands for the end of its minute, as a deadline does.
+/// Parses a time with its zone, such as `2026-12-20 07:59:12.123 Z` or `2026-12-19T23:59-08:00`. If the seconds are
+/// omitted, they default to 59, so that a deadline includes its whole minute.
 pub(crate) fn parse(text: &str) -> Option<i64> {
     let (date, rest) = text.trim().split_once([' ', 'T'])?;
     let (clock, zone) = rest.split_at(rest.find(['Z', 'U', '+', '-'])?);

@@ -7,23 +7,23 @@ use std::path::{Path, PathBuf};
 use course_config::{COURSE_FILE, Course, Metadata, Part, workspace_around};
 use starter::{Files, Sources, Starter};
 
-/// The files with which a workspace may choose its compiler.
+/// The files that a workspace can use to select its Rust toolchain.
 pub(crate) const TOOLCHAIN_FILES: [&str; 2] = ["rust-toolchain.toml", "rust-toolchain"];
 
 /// A starter, held in memory.
 pub(crate) struct Workspace {
     pub(crate) files: Files,
     pub(crate) course: Course,
-    /// The parts that students write in this workspace.
+    /// The parts that are assigned to students in this workspace.
     written: Vec<Part>,
-    /// The folder that the workspace was read or made from, unless this program carries it.
+    /// The folder that the workspace was read or generated from, or `None` if it came from this program's own sources.
     pub(crate) folder: Option<PathBuf>,
 }
 
 impl Workspace {
-    /// Reads the workspace that the user has named, or else the workspace around the working folder. From a clone of the
-    /// repository a starter is made, and outside of a workspace from the `carried` sources. It has the default parts, and
-    /// the `graded` parts.
+    /// Reads the `named` workspace, or by default the one that contains the current directory. If that is a clone of
+    /// the repository, generates a starter from it. Outside any workspace, generates one from the `carried` sources. A
+    /// generated starter contains the default parts and the `graded` parts.
     pub(crate) fn choose(
         named: Option<&Path>,
         graded: &[String],
@@ -52,12 +52,12 @@ impl Workspace {
         Ok(Self { files, written: written.into_iter().cloned().collect(), course, folder: Some(root) })
     }
 
-    /// Makes a new starter with the default parts and the `graded` parts.
+    /// Generates a starter with the default parts and the `graded` parts.
     pub(crate) fn of_sources(sources: &Sources, graded: &[String], folder: Option<PathBuf>) -> Result<Self, String> {
         let course = sources.course()?;
         let mut names = sources.default_part_names()?;
         names.extend(graded.iter().map(|name| name.to_lowercase()));
-        // A part needs only parts above it.
+        // A part needs only earlier parts, so one backward pass finds all on-request prerequisites.
         for part in course.parts.iter().rev() {
             if part.on_request && names.contains(&part.name) {
                 names.extend(
@@ -73,8 +73,8 @@ impl Workspace {
         Ok(Self { files, written: starter.parts().to_vec(), course, folder })
     }
 
-    /// Returns the parts with these names, in the order of the course. Without names, it returns the parts that all
-    /// students write.
+    /// Returns the named parts in course order. If `names` is empty, returns the assigned parts that are neither
+    /// optional nor a bonus, or all assigned parts if there are none.
     pub(crate) fn select(&self, names: &[String]) -> Result<Vec<Part>, String> {
         if names.is_empty() {
             let required = Vec::from_iter(self.written.iter().filter(|part| !part.optional && !part.bonus).cloned());
@@ -96,14 +96,14 @@ impl Workspace {
         BTreeSet::from_iter(self.written.iter().map(|part| part.package.clone())).into_iter().collect()
     }
 
-    /// Returns the crates that have to be a student's own for the points of `part`: its crate, and the crates of the
-    /// parts that it builds on, unless they were given solved.
+    /// Returns the crates that a student must submit to earn points for `part`: its own crate and those of its
+    /// prerequisites, except for any that were provided already solved.
     pub(crate) fn crates_of(&self, part: &Part) -> BTreeSet<String> {
         let needed = self.written.iter().filter(|other| part.needs.contains(&other.name));
         needed.flat_map(|other| self.crates_of(other)).chain([part.package.clone()]).collect()
     }
 
-    /// Returns the sources that students began with in these crates.
+    /// Returns the skeleton sources of these crates.
     pub(crate) fn skeleton(&self, crates: &BTreeSet<String>) -> Files {
         self.files_where(|path| is_source_of(crates, path))
     }
@@ -120,7 +120,7 @@ impl Workspace {
                 || is_in_crate
                     && (path.ends_with("Cargo.toml") || path.extension().is_some_and(|ending| ending == "md"))
         });
-        // `lab` recognises its workspace by such a file.
+        // Add an empty `src/lib.rs` to each crate, because `lab` looks for this file to recognize its workspace.
         let roots = crates.iter().map(|folder| Path::new(folder).join("src/lib.rs"));
         files.extend(roots.filter(|root| self.files.contains_key(root)).map(|root| (root, Vec::new())));
         files

@@ -22,15 +22,13 @@ pub(crate) use self::unit::{Unit, run_as_compiler_wrapper, stem_of};
 use crate::files::{self, at};
 use crate::workspace::{TOOLCHAIN_FILES, Workspace};
 
-/// The version of a built framework's layout. It is a part of the folder's name, so no release reads another layout.
+/// The version of a built framework's layout. It is part of the folder name, so incompatible releases do not collide.
 const LAYOUT: u32 = 1;
-/// The file that describes a built framework. Its time says when the framework was last used.
+/// The file that describes a built framework. Its modification time records when the framework was last used.
 const DESCRIPTION: &str = "framework.json";
 const LOCK: &str = "Cargo.lock";
-/// How long a built framework stays in the cache without being used.
 const UNUSED_TIME_MAX: Duration = Duration::from_secs(14 * 24 * 60 * 60);
 
-/// A built framework.
 pub(crate) struct Framework {
     folder: PathBuf,
     /// A digest of the workspace and the compiler's version.
@@ -39,12 +37,11 @@ pub(crate) struct Framework {
     pub(crate) description: Description,
 }
 
-/// What the build of a framework has found out.
+/// The information recorded while building a framework.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Description {
     /// The compiler invocations that depend on a submission's sources. The last one links `lab`.
     pub(crate) units: Vec<Unit>,
-    /// The version of the tests.
     pub(crate) version: String,
     pub(crate) tests: Vec<ListedTest>,
 }
@@ -56,15 +53,15 @@ pub(crate) struct ListedTest {
     pub(crate) points: u64,
 }
 
-/// The Rust compiler that a workspace chooses.
+/// The Rust toolchain that a workspace selects.
 pub(crate) struct Toolchain {
     pub(crate) sysroot: PathBuf,
-    /// The line of `rustc --version`.
+    /// The output of `rustc --version`.
     pub(crate) version: String,
 }
 
 impl Framework {
-    /// Returns the built framework of `workspace`, and builds it if `cache` does not have it.
+    /// Returns the framework for `workspace`, building it first if it is not in the `cache`.
     pub(crate) fn prepare(workspace: &Workspace, cache: &Path) -> Result<Self, String> {
         let cache = fs::create_dir_all(cache).and_then(|()| cache.canonicalize()).map_err(at(cache))?;
         let sources = with_allowed_dependencies(workspace)?;
@@ -86,7 +83,7 @@ impl Framework {
                 remove_unused(&cache);
             }
         }
-        // The cache may be read-only.
+        // Mark the framework as used. Errors are ignored because the cache may be read-only.
         let _ = File::options().append(true).open(&described).and_then(|file| file.set_modified(SystemTime::now()));
         let description = serde_json::from_slice(&fs::read(&described).map_err(at(&described))?);
         let description = description.map_err(|error| {
@@ -95,12 +92,11 @@ impl Framework {
         Ok(Self { folder, digest, toolchain, description })
     }
 
-    /// Returns the folder with the files of the workspace.
     pub(crate) fn workspace(&self) -> PathBuf {
         self.folder.join("workspace")
     }
 
-    /// Returns the lock file of the workspace, by which `lab` finds out whether a program uses the `log` crate.
+    /// Returns the workspace's `Cargo.lock`, which `lab` reads to detect whether a program uses the `log` crate.
     pub(crate) fn lock_file(&self) -> Result<Files, String> {
         starter::collect(&self.workspace(), [LOCK])
     }
@@ -110,19 +106,19 @@ impl Framework {
         self.folder.join("libraries")
     }
 
-    /// Returns the folder with the other compiled crates, as the workspace has them.
+    /// Returns the folder containing the skeleton builds of the student crates and of the crates that depend on them.
     pub(crate) fn given_libraries(&self) -> PathBuf {
         self.folder.join("given")
     }
 
-    /// Returns the `lab` of the workspace, which contains no student's code.
+    /// Returns the path of the `lab` that was built from the workspace alone, without any submitted code.
     pub(crate) fn supervisor(&self) -> PathBuf {
         self.folder.join("lab")
     }
 }
 
 impl Toolchain {
-    /// Asks the compiler that a workspace with these files chooses.
+    /// Queries the compiler that rustup selects for a workspace with these files.
     pub(crate) fn of(sources: &Files) -> Result<Self, String> {
         let folder = tempfile::tempdir().map_err(at(&std::env::temp_dir()))?;
         let choice = sources.iter().filter(|(path, _)| TOOLCHAIN_FILES.iter().any(|name| *path == Path::new(name)));
@@ -136,10 +132,10 @@ impl Toolchain {
     }
 }
 
-/// Returns a command for `cargo` or `rustc` that works in `folder`.
+/// Returns a command that runs `cargo` or `rustc` in `folder`.
 fn tool(name: &str, folder: &Path) -> Command {
     let mut command = Command::new(name);
-    // `cargo lab` sets this variable, which would overrule the workspace's choice.
+    // `cargo lab` sets this variable, which would override the workspace's toolchain file.
     if TOOLCHAIN_FILES.iter().any(|name| folder.join(name).exists()) {
         command.env_remove("RUSTUP_TOOLCHAIN");
     }
@@ -147,7 +143,7 @@ fn tool(name: &str, folder: &Path) -> Command {
     command
 }
 
-/// Runs a command, and returns its standard output. Its standard error is ours.
+/// Runs a command and returns its standard output. Standard error is inherited.
 fn output_of(command: &mut Command) -> Result<String, String> {
     let name = command.get_program().display().to_string();
     let output = command.stderr(Stdio::inherit()).output().map_err(|error| match error.kind() {
@@ -178,7 +174,7 @@ fn with_allowed_dependencies(workspace: &Workspace) -> Result<Files, String> {
     Ok(files)
 }
 
-/// Has cargo build `sources` in `work`, and puts the result into the new folder `finished`.
+/// Builds `sources` with cargo in the folder `work`, and moves the result to the new folder `finished`.
 fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Result<(), String> {
     let [root, records, target, new] = ["workspace", "records", "target", "new"].map(|name| work.join(name));
     synchronise(sources, crates, &root)?;
@@ -186,14 +182,14 @@ fn build(sources: &Files, crates: &[String], work: &Path, finished: &Path) -> Re
         files::remove_folder(folder)?;
         fs::create_dir(folder).map_err(at(folder))?;
     }
-    // The wrapper's path is a part of cargo's fingerprints, so it stays the same for all graders.
+    // Cargo's fingerprints include the wrapper's path, so copy the wrapper to a path that is the same for every grader.
     let wrapper = work.join("wrapper");
     let _ = fs::remove_file(&wrapper);
     std::env::current_exe().and_then(|program| fs::copy(program, &wrapper)).map_err(at(&wrapper))?;
     let mut cargo = tool("cargo", &root);
     cargo.args(["build", "--quiet"]).args(Program::LAB.selection()).arg("--target-dir").arg(&target);
     cargo.env("RUSTC_WORKSPACE_WRAPPER", &wrapper).env(unit::RECORDS, &records).env("CARGO_INCREMENTAL", "0");
-    // A compiler cache would answer in place of the wrapper.
+    // Disable any compiler cache, because a cache hit would bypass the wrapper.
     cargo.env("RUSTC_WRAPPER", "").env_remove("CARGO_BUILD_TARGET").env("CARGO_BUILD_BUILD_DIR", &target);
     let messages = output_of(cargo.args(["--message-format", "json-render-diagnostics"]))?;
     let artifacts = Vec::from_iter(messages.lines().filter_map(|line| serde_json::from_str(line).ok()));
@@ -237,8 +233,8 @@ fn link(from: &Path, to: &Path) -> Result<(), String> {
     fs::hard_link(from, to).or_else(|_| fs::copy(from, to).map(drop)).map_err(at(to))
 }
 
-/// Makes `root` a copy of `sources`. Unchanged files keep their times, so that cargo reuses their builds. The crates of
-/// students are always written, since their calls of the compiler have to be recorded.
+/// Makes `root` a copy of `sources`. Unchanged files keep their modification times, so that cargo reuses their builds.
+/// Each student crate's `lib.rs` is always rewritten, to force a compiler invocation that can be recorded.
 fn synchronise(sources: &Files, crates: &[String], root: &Path) -> Result<(), String> {
     let old = if root.exists() { starter::collect(root, [""])? } else { Files::new() };
     for path in old.keys().filter(|path| !sources.contains_key(*path)).map(|path| root.join(path)) {
@@ -251,7 +247,7 @@ fn synchronise(sources: &Files, crates: &[String], root: &Path) -> Result<(), St
     starter::write_over(&due.map(|(path, bytes)| (path.clone(), bytes.clone())).collect(), root)
 }
 
-/// Removes the built frameworks that nobody has used for a long time.
+/// Removes the cached frameworks that have not been used for `UNUSED_TIME_MAX`.
 fn remove_unused(cache: &Path) {
     for folder in fs::read_dir(cache).into_iter().flatten().flatten().map(|entry| entry.path()) {
         let used = fs::metadata(folder.join(DESCRIPTION)).and_then(|file| file.modified());

@@ -13,13 +13,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::files::at;
 
-/// The environment variable that makes this program the wrapper of the compiler. It names the folder for the records.
+/// The environment variable that makes this program act as cargo's rustc wrapper. It names the folder for the records.
 pub(super) const RECORDS: &str = "LAB_RECORD_COMPILER";
 
-/// One call of the compiler.
+/// One recorded compiler invocation.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Unit {
-    /// The folder of the package, from the root of the workspace.
+    /// The package's folder, relative to the workspace root.
     pub(crate) folder: String,
     pub(crate) arguments: Vec<String>,
     /// The variables that cargo and the package's build script set for the compiler.
@@ -27,7 +27,7 @@ pub(crate) struct Unit {
 }
 
 impl Unit {
-    /// Returns the values of each flag with this name.
+    /// Returns the argument that follows each occurrence of `flag`.
     fn values<'a>(&'a self, flag: &'a str) -> impl Iterator<Item = &'a str> {
         self.arguments.windows(2).filter(move |pair| pair[0] == flag).map(|pair| pair[1].as_str())
     }
@@ -36,7 +36,7 @@ impl Unit {
         self.values("--crate-type").any(|kind| kind == "bin")
     }
 
-    /// Returns the name that all outputs of this call have in common, such as `raft-0123abcd`.
+    /// Returns the file stem shared by this invocation's outputs, such as `raft-0123abcd`.
     pub(crate) fn stem(&self) -> String {
         let extra = self.values("-C").find_map(|option| option.strip_prefix("extra-filename="));
         format!("{}{}", self.values("--crate-name").next().unwrap_or_default(), extra.unwrap_or_default())
@@ -53,7 +53,7 @@ pub(crate) fn stem_of(library: &Path) -> Option<&str> {
     library.file_stem()?.to_str()?.strip_prefix("lib")
 }
 
-/// Records a call of the compiler and makes it, if cargo has started this process as the wrapper of the compiler.
+/// If cargo started this process as its rustc wrapper, records the invocation, runs it, and returns its exit code.
 pub(crate) fn run_as_compiler_wrapper() -> Option<ExitCode> {
     let records = PathBuf::from(std::env::var_os(RECORDS)?);
     let mut words = std::env::args().skip(1);
@@ -64,7 +64,7 @@ pub(crate) fn run_as_compiler_wrapper() -> Option<ExitCode> {
 }
 
 fn record(records: &Path, arguments: &[String]) -> std::io::Result<()> {
-    // Cargo also calls the compiler to ask it questions, outside of any package.
+    // Ignore invocations outside any package, which cargo uses only to query the compiler.
     let root = std::env::current_dir()?;
     let package = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
     let Some(folder) = package.as_ref().and_then(|package| package.strip_prefix(root).ok()) else { return Ok(()) };
@@ -84,8 +84,8 @@ fn record(records: &Path, arguments: &[String]) -> std::io::Result<()> {
     std::fs::write(records.join(unit.stem()), serde_json::to_vec(&unit)?)
 }
 
-/// Reads the recorded calls for the crates in `folders`, and for all crates that use them. A crate comes after its
-/// dependencies, so the program is last.
+/// Reads the recorded invocations for the crates in `folders` and all crates that depend on them. Each crate comes
+/// after its dependencies, so the binary is last.
 pub(super) fn read_dependents(records: &Path, folders: &[String]) -> Result<Vec<Unit>, String> {
     let mut all = BTreeMap::new();
     for entry in std::fs::read_dir(records).map_err(at(records))? {

@@ -20,7 +20,7 @@ use crate::grader::MachineOptions;
 use crate::results::ResultOptions;
 use crate::workspace::Workspace;
 
-/// The flags about kits.
+/// The flags for generating a kit.
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Gradescope and Slurm")]
 pub(crate) struct KitOptions {
@@ -37,7 +37,7 @@ pub(crate) struct KitOptions {
     shards: Option<u32>,
 }
 
-/// What a kit is for.
+/// The platform that a kit targets.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub(crate) enum Platform {
     /// An autograder zip file; takes no SUBMISSIONS, and --memory defaults to 448
@@ -46,16 +46,15 @@ pub(crate) enum Platform {
     Slurm,
 }
 
-/// The other arguments of `lab grade`.
+/// The remaining `lab grade` arguments, which the kit passes on to the grader.
 pub(crate) struct Request<'a> {
     pub(crate) workspace: &'a Workspace,
     pub(crate) parts: &'a [Part],
     pub(crate) submissions: &'a [PathBuf],
     pub(crate) out: &'a Path,
-    /// The file of the secret, or `None` for the public seeds.
+    /// The path of the secret file, or `None` to use the public seeds.
     pub(crate) secret: Option<PathBuf>,
     pub(crate) seed_count: Option<u64>,
-    /// The time limit per submission.
     pub(crate) time_limit_s: u32,
     pub(crate) jobs: Option<u16>,
     pub(crate) results: &'a ResultOptions,
@@ -63,7 +62,7 @@ pub(crate) struct Request<'a> {
 }
 
 impl KitOptions {
-    /// Writes the kit, and prints the next steps. `carried` returns the sources of this program.
+    /// Writes the kit, and prints the next steps. `carried` returns this program's own source code.
     pub(crate) fn write(&self, request: &Request, carried: &dyn Fn() -> Result<Sources, String>) -> Result<(), String> {
         files::print(&match (self.kit, self.shards) {
             (Some(Platform::Slurm), Some(shards)) => slurm::write(request, shards)?,
@@ -79,7 +78,7 @@ impl Request<'_> {
     }
 }
 
-/// Replaces a file in one step, so that nobody finds half of it. On Unix the file gets this `mode`.
+/// Replaces a file atomically, so that readers never see a partial file. On Unix, `mode` sets its permissions.
 fn replace(path: &Path, bytes: &[u8], mode: u32) -> Result<(), String> {
     let mut builder = tempfile::Builder::new();
     #[cfg(unix)]

@@ -2,7 +2,7 @@
 
 use std::ffi::OsStr;
 
-/// Returns the template with each `@NAME@` replaced by its value. What a value contains is not replaced again.
+/// Returns the template with each `@NAME@` replaced by its value. Placeholders inside a value are not expanded.
 pub(super) fn fill(template: &str, values: &[(&str, String)]) -> String {
     let (mut text, mut rest) = (String::new(), template);
     while let Some((before, after)) = rest.split_once('@') {
@@ -15,7 +15,7 @@ pub(super) fn fill(template: &str, values: &[(&str, String)]) -> String {
     text + rest
 }
 
-/// Returns the text that a shell splits into exactly these words.
+/// Quotes the `words` for a shell, and joins them with spaces.
 pub(super) fn quote(words: impl IntoIterator<Item = impl AsRef<OsStr>>) -> Result<String, String> {
     let quoted = |word: &OsStr| {
         let quoted = word.to_str().and_then(|word| shlex::try_quote(word).ok()).map(String::from);

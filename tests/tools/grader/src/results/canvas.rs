@@ -15,9 +15,9 @@ pub(super) const TEAM_NOTE: &str = "Canvas identifies only one member of a team.
      other members' grades after importing.";
 
 const HEADINGS: [&str; 3] = ["Student", "ID", "Section"];
-/// The importer takes any row that has these words in its first cell for the row of possible points.
+/// Canvas's importer treats any row whose first cell contains these words as the row of maximum scores.
 const POINTS_POSSIBLE: &str = "Points Possible";
-/// The importer ignores a column that has one of these names in its heading.
+/// Canvas's importer ignores any column whose heading contains one of these phrases.
 const TOTALS: [&str; 8] = [
     "Current Score",
     "Current Points",
@@ -61,7 +61,7 @@ pub(super) fn check_title(title: &str) -> Result<(), String> {
     }
 }
 
-/// Reads a gradebook. Returns `None` if the rows are no gradebook.
+/// Parses a gradebook. Returns `None` if the rows are not a Canvas gradebook.
 pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<Roster, String>> {
     let (first, id, section) = rows.iter().enumerate().find_map(|(index, row)| {
         let find = |heading: &str| row.iter().position(|cell| cell.eq_ignore_ascii_case(heading));
@@ -90,12 +90,12 @@ pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<
             return Err("the gradebook has no students; export it again without a filter".into());
         }
         let headings = HEADINGS.map(String::from).into();
-        // The importer finds the assignment by the id at the end, so an apostrophe in front does no harm.
+        // Escaping the heading with an apostrophe is safe, because Canvas finds the assignment by the ID at the end.
         Ok(Roster { platform: Platform::Canvas, headings, column: text::cell(&header[column]), maximum, students })
     }))
 }
 
-/// Finds the assignment that `wanted` names by its heading, its title or its id, or else the only assignment.
+/// Finds the column whose heading, title or ID matches `wanted`. Without `wanted`, there must be only one assignment.
 fn find_column(header: &[String], section: usize, wanted: Option<&str>) -> Result<usize, String> {
     let assignments = header.iter().enumerate().skip(section + 1).filter_map(|(column, heading)| {
         let (title, id) = heading.strip_suffix(')')?.rsplit_once(" (")?;
@@ -117,7 +117,7 @@ fn find_column(header: &[String], section: usize, wanted: Option<&str>) -> Resul
     }
 }
 
-/// Returns a student's row. The importer goes by the ID, so the name may be changed to keep it harmless.
+/// Returns a student's row. Canvas matches students by ID, so the name can safely be sanitized.
 fn student(id: &str, name: &str, section: &str) -> Student {
     let shown = text::cell(name).replace(POINTS_POSSIBLE, &POINTS_POSSIBLE.to_lowercase());
     let cells = vec![shown, id.to_owned(), text::cell(section)];

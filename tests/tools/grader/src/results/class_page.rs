@@ -9,12 +9,12 @@ use super::{table, tenths_by_column};
 use crate::grade::{Assignment, Grade, points};
 use crate::status::Status;
 
-/// A list shows this many items, and folds the others away.
+/// The number of items that a list shows. The rest are collapsed.
 const SHOWN_MAX: usize = 8;
 const NAME_WIDTH_MAX: usize = 60;
 const NOTE_WIDTH_MAX: usize = 400;
 
-/// Returns the text of the page. `import_notes` says what the files for the platforms have and lack.
+/// Returns the page's HTML. `import_notes` describes what the Canvas and Moodle import files include and omit.
 pub(super) fn text(assignment: &Assignment, grades: &[Grade], import_notes: &[String]) -> String {
     let parts = markup(&Vec::from_iter(assignment.parts.iter().map(|part| part.name.to_uppercase())).join(", "));
     let seeds = if assignment.first_seed == 0 {
@@ -65,7 +65,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade], import_notes: &[St
 fn distributions(assignment: &Assignment, grades: &[Grade]) -> String {
     let closed = grades.iter().filter(|grade| !grade.is_open());
     let rows = Vec::from_iter(closed.map(|grade| tenths_by_column(assignment, grade)));
-    // The only part is the total.
+    // With a single part, show only the total, since the part's histogram would be identical.
     let parts = assignment.parts.iter().enumerate().filter(|_| assignment.parts.len() > 1).map(|(column, part)| {
         let optional = if part.is_in_total { "" } else { " (not in the total)" };
         (column, format!("{}: {}{optional}", part.name.to_uppercase(), part.title), part.of)
@@ -115,7 +115,7 @@ fn attention(grades: &[Grade]) -> String {
         let notes = Vec::from_iter(grade.notes.iter().map(|note| with_code(&short_line(note, NOTE_WIDTH_MAX))));
         format!("<div class=\"row\">{}{}<span>{}</span></div>\n", student(grade), status(grade), notes.join("<br>"))
     });
-    // No open grade is folded away.
+    // Never collapse a grade that is not final.
     let open = grades.iter().filter(|grade| grade.is_open()).count();
     let repair = if open > 0 { format!("<p class=\"muted\">{}</p>", markup(table::REPAIR)) } else { String::new() };
     folded_after(open.max(SHOWN_MAX), items.collect(), "No submissions need attention.") + &repair
@@ -125,7 +125,7 @@ fn imports(notes: &[String]) -> String {
     String::from_iter(notes.iter().map(|note| format!("<p class=\"import\">{}</p>\n", with_code(note.trim()))))
 }
 
-/// Returns the markup of a text in which backticks enclose code.
+/// Escapes `text` as HTML, and wraps each span in backticks in a `<code>` element.
 fn with_code(text: &str) -> String {
     if text.matches('`').count() % 2 == 1 {
         return markup(text);
@@ -228,7 +228,7 @@ fn student(grade: &Grade) -> String {
     format!("<a dir=\"auto\" href=\"{}/report.txt\">{}</a>", folder(grade), markup(&short_line(name, NAME_WIDTH_MAX)))
 }
 
-/// Returns the relative address of the student's folder.
+/// Returns the relative URL of the student's folder.
 fn folder(grade: &Grade) -> String {
     let encode = |byte: u8| match byte {
         b'-' | b'_' | b'.' | b'0'..=b'9' | b'a'..=b'z' | b'A'..=b'Z' => char::from(byte).to_string(),

@@ -27,7 +27,6 @@ pub(super) const MOODLE_FILE: &str = "moodle-feedback.zip";
 
 type Zip = ZipWriter<Cursor<Vec<u8>>>;
 
-/// The zip file for one platform.
 pub(super) struct Feedback {
     pub(super) file: &'static str,
     pub(super) bytes: Vec<u8>,
@@ -80,7 +79,7 @@ pub(super) fn pack(out: &Path, grades: &[Grade]) -> Result<(Vec<Feedback>, Vec<S
 
 /// Returns the file name prefix that `platform` uses to identify a submission's author.
 fn prefix(platform: Platform, submission: &Identity) -> Option<String> {
-    // Both platforms split a name at its underscores, and ignore the first piece unless it is a number or `anon`.
+    // Both platforms split a file name at underscores, and ignore the first field unless it is a number or `anon`.
     let name = submission.key.replace('_', "-");
     match (platform, &submission.account, &submission.attachment) {
         (Platform::Canvas, Account::Canvas { id: None }, Some(file)) => Some(format!("{}_{}_", file.owner, file.id)),
@@ -92,8 +91,8 @@ fn prefix(platform: Platform, submission: &Identity) -> Option<String> {
     }
 }
 
-/// Canvas shows each file under the name of the student's own upload, so the feedback is one file of that format. For a
-/// format that is no archive, it is the text of the report.
+/// Packs the feedback into one file with the same format as the student's upload, because Canvas shows it under the
+/// upload's name. If the upload was not an archive, only the text report is returned.
 fn as_one_file(mut files: Files, upload: &str) -> io::Result<Files> {
     let (name, bytes) = match upload.to_lowercase().rsplit('.').next() {
         Some("zip") => {

@@ -8,7 +8,7 @@ use std::path::Path;
 pub(super) fn replace(path: &Path, bytes: &[u8], scratch: &Path) -> Result<(), String> {
     let write = || -> io::Result<()> {
         path.parent().map_or(Ok(()), fs::create_dir_all)?;
-        // Unlike a temporary file, a result has the permissions that the umask gives.
+        // `make_in` lets the umask set the permissions. An ordinary temporary file would be private to this user.
         let mut file = tempfile::Builder::new().make_in(scratch, |path| fs::File::create_new(path))?;
         file.write_all(bytes)?;
         file.persist(path)?;

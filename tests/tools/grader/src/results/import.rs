@@ -15,27 +15,25 @@ use crate::grade::{Assignment, Grade};
 use crate::status::Status;
 use crate::submission::{Account, Identity};
 
-/// The students of a platform, from the instructor's sheet or from the download.
+/// The students on a platform, taken from the `--sheet` file or from the bulk download.
 #[derive(Debug, PartialEq)]
 pub(super) struct Roster {
     pub(super) platform: Platform,
-    /// The headings of the columns that are written before the points.
+    /// The headings of the columns that precede the score column.
     pub(super) headings: Vec<String>,
-    /// The heading of the points.
+    /// The heading of the score column.
     pub(super) column: String,
     /// The points that the assignment is worth on the platform.
     pub(super) maximum: Option<f64>,
     pub(super) students: Vec<Student>,
 }
 
-/// A platform that imports grades.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Platform {
     Canvas,
     Moodle,
 }
 
-/// A row of a roster.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Student {
     /// The `ID` in Canvas, or the participant's number in Moodle.
@@ -43,33 +41,33 @@ pub(super) struct Student {
     pub(super) name: String,
     /// The other cells that can identify the student, such as a login, an e-mail address or a group.
     pub(super) aliases: Vec<String>,
-    /// The cells of a worksheet that may have the student's group.
+    /// The cells of a Moodle worksheet that may contain the student's group name.
     pub(super) groups: Vec<String>,
-    /// What a worksheet says about the student's submission. It is empty if the sheet says nothing.
+    /// The submission status in a Moodle worksheet. It is empty if the sheet has no status column.
     pub(super) status: String,
-    /// The grade that the sheet has already.
+    /// The student's existing grade in the sheet.
     pub(super) grade: String,
-    /// The cells below the roster's `headings`, ready to be written.
+    /// The student's sanitized values for the columns in the roster's `headings`.
     pub(super) cells: Vec<String>,
 }
 
-/// A file for a platform.
+/// A grade file for a platform to import.
 pub(super) struct Import {
     pub(super) file: &'static str,
     pub(super) text: String,
-    /// Lines for the instructor about what the file has and lacks.
+    /// Notes for the instructor about what the file includes and omits.
     pub(super) notes: Vec<String>,
 }
 
-/// What the instructor should know, and whom it concerns.
+/// A remark for the instructor, and the student or submission that it concerns.
 type Gap = (&'static str, String);
 
 impl Roster {
-    /// Reads a gradebook of Canvas or a grading worksheet of Moodle. `column` is the value of `--column`.
+    /// Parses a Canvas gradebook or a Moodle grading worksheet. `column` is the value of `--column`.
     pub(super) fn read(bytes: &[u8], column: Option<&str>) -> Result<Self, String> {
         let readings = sheet::readings(bytes)?;
         let gradebook = readings.iter().find_map(|rows| canvas::read(rows, column));
-        // Under a wrong separator, a piece of a cell can pass for an identifier. So a reading without an error wins.
+        // With the wrong separator, a cell fragment can look like an identifier, so prefer a reading that has no error.
         let worksheet = || readings.iter().filter_map(|rows| moodle::read(rows, column)).min_by_key(Result::is_err);
         let roster = gradebook.or_else(worksheet).ok_or(
             "expected a Canvas gradebook (Grades > Export) or a Moodle grading worksheet (Download grading worksheet, \
@@ -103,7 +101,7 @@ impl Roster {
         }
     }
 
-    /// Returns the grades with the sheet's names in place of those that Canvas has squeezed into the names of files.
+    /// Returns the grades with the sheet's full names in place of the condensed names from Canvas's file names.
     pub(super) fn with_full_names(&self, grades: &[Grade]) -> Vec<Grade> {
         let mut named = grades.to_vec();
         for (student, owned) in self.students.iter().zip(self.owners(grades).0) {
@@ -116,7 +114,7 @@ impl Roster {
         named
     }
 
-    /// Returns the file with the points of `grades`.
+    /// Returns the import file, filled in with the scores from `grades`.
     pub(super) fn fill_in(&self, assignment: &Assignment, grades: &[Grade]) -> Import {
         let (owners, mut gaps) = self.owners(grades);
         let states = self.states(&owners, grades);
@@ -131,7 +129,7 @@ impl Roster {
                 }
             };
             let points = self.scale(assignment.tenths(grade), assignment.of());
-            // Both platforms read a decimal point in every language.
+            // Both platforms accept a decimal point in every locale.
             rows.push(student.cells.iter().cloned().chain([points.to_string()]).collect());
             let is_unsubmitted = matches!(grade.submission.account, Account::Moodle { .. })
                 && worksheet_status::is_unsubmitted(worksheet_status::state(&student.status), &states);
@@ -182,7 +180,7 @@ impl Roster {
         let has_cell = |cell: &str| self.platform == Platform::Canvas && student.grade.eq_ignore_ascii_case(cell);
         let read = Vec::from_iter(owned.iter().copied().filter(|grade| !grade.status.is_unread()));
         match read[..] {
-            // Canvas exports this cell for a student who does not have the assignment, and its importer drops such a grade.
+            // Canvas exports "N/A" for a student who was not given the assignment, and would discard the grade.
             _ if has_cell("N/A") => Err("Not assigned in Canvas (N/A), so no grade is imported"),
             _ if owned.is_empty() => Err("No submission, so the grade is unchanged"),
             _ if has_cell("EX") => Err("Excused, so the grade is unchanged"),
@@ -268,10 +266,10 @@ impl Roster {
         vec![(submission.key.clone(), Fit::Rows(rows))]
     }
 
-    /// Returns the points on the platform, to two decimals.
+    /// Scales a score to the platform's maximum, rounding to two decimal places.
     fn scale(&self, tenths: u64, of: u64) -> f64 {
         match self.maximum {
-            // Moodle skips a grade that rounding has lifted above the maximum.
+            // Clamp the result, because Moodle skips a grade that has been rounded up past the maximum.
             Some(maximum) if of > 0 => ((tenths as f64 * 10.0 * maximum / of as f64).round() / 100.0).min(maximum),
             _ => tenths as f64 / 10.0,
         }
@@ -279,13 +277,12 @@ impl Roster {
 }
 
 impl Student {
-    /// Returns the name and the id, for a message.
     fn label(&self) -> String {
         format!("{} ({})", self.name, self.id).trim_start().to_owned()
     }
 }
 
-/// Returns the form in which names, logins and ids are compared. A Mac may have split the accents off a folder's name.
+/// Normalizes a name, login or ID for comparison. NFC is needed because macOS may decompose accents in folder names.
 pub(super) fn comparable(alias: &str) -> String {
     sheet::id(alias.trim()).unwrap_or(alias.trim()).to_lowercase().nfc().collect()
 }

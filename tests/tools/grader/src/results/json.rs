@@ -17,7 +17,6 @@ pub(super) const FILE: &str = "grades.json";
 const FORMAT: &str = "raftlab-grades";
 const VERSION: u64 = 1;
 
-/// Returns the text of the file.
 pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
     let parts = assignment
         .parts
@@ -29,7 +28,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
         "assignment": {
             "parts": Value::from_iter(parts),
             "of": assignment.of(),
-            // A seed is a string, since many readers round a number beyond 53 bits.
+            // The seed is a string, because many JSON parsers round integers larger than 53 bits.
             "first_seed": assignment.first_seed.to_string(),
             "seed_count": assignment.seed_count,
             "public_seeds": assignment.first_seed == 0,
@@ -43,7 +42,7 @@ pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
     format!("{file:#}\n")
 }
 
-/// Returns true if `folder` has the file of an earlier grading.
+/// Returns true if `folder` contains a `grades.json` written by the grader.
 pub(super) fn is_in(folder: &Path) -> bool {
     fs::read_to_string(folder.join(FILE)).is_ok_and(|text| text.contains(&format!("\"format\": \"{FORMAT}\"")))
 }

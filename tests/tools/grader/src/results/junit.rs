@@ -8,7 +8,6 @@ use super::total;
 use crate::grade::{Assignment, Grade, points};
 use crate::status::Status;
 
-/// The numbers in the attributes of a suite.
 #[derive(Default)]
 struct Counts {
     tests: usize,
@@ -16,7 +15,6 @@ struct Counts {
     errors: usize,
 }
 
-/// Returns the text of `junit.xml`.
 pub(super) fn text(assignment: &Assignment, grades: &[Grade]) -> String {
     let mut all = Counts::default();
     let suites = String::from_iter(grades.iter().map(|grade| suite(assignment, grade, &mut all)));

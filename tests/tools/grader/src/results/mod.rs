@@ -37,7 +37,7 @@ use crate::status::Status;
 use crate::submission::Account;
 use crate::timestamp;
 
-/// The flags about results, which `lab grade` and `lab report` share.
+/// The flags that control the result files. `lab grade` and `lab report` share them.
 #[derive(Args, Debug, Default)]
 pub(crate) struct ResultOptions {
     /// Fill in this Canvas gradebook or Moodle grading worksheet (CSV), scaling scores to the assignment's maximum
@@ -49,7 +49,7 @@ pub(crate) struct ResultOptions {
     /// Mark Gradescope submissions as late after this deadline; include the time zone, as in "2026-12-19 23:59 -08:00"
     #[arg(long, value_name = "TIME", value_parser = parse_due)]
     pub(crate) due: Option<i64>,
-    /// The sheet is read once, since it may be a pipe.
+    /// The parsed sheet. It is cached because the file may be a pipe, which can be read only once.
     #[arg(skip)]
     roster: OnceLock<Result<Option<Roster>, String>>,
 }
@@ -80,7 +80,7 @@ impl ResultOptions {
         table.extend(zip_notes.iter().map(|note| format!("{note}\n")));
         let import_notes = Vec::from_iter(imports.iter().flat_map(|import| import.notes.iter().cloned()));
 
-        // The first file marks the folder as a folder of results.
+        // Write `grades.json` first, because `protect_inputs` uses it to recognize a folder of results.
         let texts = [
             (json::FILE, json::text(assignment, named)),
             ("grades.txt", table.clone()),
@@ -108,13 +108,13 @@ impl ResultOptions {
         Ok(table)
     }
 
-    /// Returns the grades as the instructor sees them: with the advice among the notes, and with what the sheet and the
-    /// deadline say.
+    /// Returns the grades as the instructor sees them: the advice is appended to the notes, and submissions are marked
+    /// as late or unsubmitted according to `--due` and the sheet.
     fn annotated(&self, grades: &[Grade]) -> Result<Vec<Grade>, String> {
         let mut grades = grades.to_vec();
         for Grade { submission, notes, advice, .. } in &mut grades {
             notes.append(advice);
-            // A journal may have `false` where the platform has said nothing.
+            // Only Canvas reports lateness. For other platforms, a `false` in the journal may just mean unknown.
             if submission.is_late != Some(true) && !matches!(submission.account, Account::Canvas { .. }) {
                 submission.is_late =
                     submission.submitted_at.zip(self.due).map(|(submitted_at, due)| submitted_at > due);
@@ -126,7 +126,7 @@ impl ResultOptions {
         Ok(grades)
     }
 
-    /// Notes in `out` that a sheet was filled in. Returns a warning if an earlier command had a sheet, and this has none.
+    /// Records the `--sheet` flags in `out`. Returns a warning if they are missing but an earlier command used them.
     fn note_sheet(&self, out: &Path) -> Result<String, String> {
         let note = out.join("last-sheet.txt");
         if let Some(sheet) = &self.sheet {
@@ -154,7 +154,7 @@ impl ResultOptions {
         self.roster.get_or_init(read).as_ref().map(Option::as_ref).map_err(String::clone)
     }
 
-    /// Fails if one of the files `names` in `out` is the instructor's own.
+    /// Fails if writing the files `names` to `out` would overwrite the sheet or a file that the grader did not create.
     fn protect_inputs(&self, out: &Path, names: &[&str]) -> Result<(), String> {
         let sheet = self.sheet.as_ref().and_then(|sheet| sheet.canonicalize().ok());
         for path in names.iter().map(|name| out.join(name)) {
@@ -192,17 +192,17 @@ pub(crate) fn copy_sources(from: &Path, out: &Path, key: &str) -> Result<(), Str
     export_sources(out, key, &read(from.join("similarity/folders").join(key))?)
 }
 
-/// Exports the sources that all students began with, which a similarity checker is to ignore.
+/// Exports the skeleton code, so that a similarity checker can ignore it.
 pub(crate) fn export_skeleton(out: &Path, files: &Files) -> Result<(), String> {
     similarity::export(out, "skeleton", "skeleton.rs", files)
 }
 
-/// Returns the total in tenths, or `None` if a fault of the machine has left the grade open.
+/// Returns the total in tenths of a point, or `None` if a machine fault prevented grading.
 fn total(assignment: &Assignment, grade: &Grade) -> Option<u64> {
     (grade.status != Status::MachineFault).then(|| assignment.tenths(grade))
 }
 
-/// Returns the tenths of each part and then the total. All are `None` if the grade is open.
+/// Returns each part's score and then the total, in tenths. All are `None` if a machine fault prevented grading.
 fn tenths_by_column(assignment: &Assignment, grade: &Grade) -> Vec<Option<u64>> {
     let total = total(assignment, grade);
     grade.parts.iter().map(|part| total.and(Some(part.tenths))).chain([total]).collect()

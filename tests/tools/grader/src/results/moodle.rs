@@ -21,7 +21,7 @@ pub(super) const TEAM_NOTE: &str = "This file works only if Moodle is set to Eng
 pub(super) const STATUS_NOTE: &str = "Drafts and late submissions are not marked because the worksheet has no \
      \"Status\" column. Rename the column that shows the submission status to \"Status\".";
 
-/// Moodle's word for a date that is not set.
+/// Moodle's placeholder for a date that is not set.
 const NO_DATE: &str = "-";
 
 /// Returns the import file for the submissions that came from a Moodle download, if there are any.
@@ -44,11 +44,11 @@ pub(super) fn from_download(assignment: &Assignment, grades: &[Grade]) -> Option
     (!roster.students.is_empty()).then(|| roster.fill_in(assignment, grades))
 }
 
-/// Reads a worksheet. Returns `None` if the rows are no worksheet.
+/// Parses a worksheet. Returns `None` if the rows are not a Moodle grading worksheet.
 pub(super) fn read(rows: &[Vec<String>], wanted: Option<&str>) -> Option<Result<Roster, String>> {
     let filled = |row: &&Vec<String>| row.iter().filter(|cell| !cell.is_empty()).count();
     let first = 1 + rows.iter().skip(1).position(|row| filled(&row) > 2 && participant(&row[0]).is_some())?;
-    // A title or a remark above the students has fewer cells than the header.
+    // The header is the fullest row above the students, since a title or remark has fewer cells.
     let header = rows[..first].iter().rev().max_by_key(filled)?;
     Some(read_students(header, &rows[first..], wanted))
 }
@@ -78,7 +78,7 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
         });
     };
 
-    // The importer needs "Last modified (grade)". Keeping every column of its kind serves all languages.
+    // Moodle requires "Last modified (grade)", but its heading is localized, so keep every date column after the grade.
     let is_date = |&column: &usize| {
         header[column].ends_with([')', '）']) || rows.iter().all(|row| row[column] == NO_DATE || has_year(&row[column]))
     };
@@ -92,7 +92,7 @@ fn read_students(header: &[String], rows: &[Vec<String>], wanted: Option<&str>) 
         id: participant(&row[0]).unwrap_or_default().to_owned(),
         name: row[1].clone(),
         aliases: row[..grade].iter().skip(2).cloned().collect(),
-        // The group follows the status, as the marker and some dates do.
+        // The group is one of the columns between the status and the grade, which also include the marker and dates.
         groups: row[..grade].iter().skip(status.unwrap_or(1) + 1).cloned().collect(),
         status: status.map_or(String::new(), |column| row[column].clone()),
         grade: row[grade].clone(),
@@ -113,7 +113,7 @@ fn participant(identifier: &str) -> Option<&str> {
     sheet::id(number).filter(|_| !word.is_empty() && !word.contains([',', ';', '\t']))
 }
 
-/// Returns a harmless cell. PHP's reader takes a backslash before a closing quote as an escape, and would join two rows.
+/// Sanitizes a cell. Backslashes are replaced because PHP treats `\"` as an escape, which would merge two rows.
 fn cell(text: &str) -> String {
     if text == NO_DATE { text.to_owned() } else { text::cell(text).replace('\\', "/") }
 }

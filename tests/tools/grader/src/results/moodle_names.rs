@@ -29,12 +29,12 @@ pub(super) fn fit(name: &str, numbered: Option<usize>, students: &[Student]) -> 
     if let Some(row) = numbered.filter(|&row| file_name(&students[row].name) == name) {
         return Fit::Rows(vec![row]);
     }
-    // The worksheet of some versions has the name after `format_string`.
+    // Some Moodle versions have already applied `format_string` to the group names in the worksheet.
     let is_group =
         |group: &&String| !name.is_empty() && (file_name(group) == name || file_name(&formatted(group)) == name);
     let group_of = |row: usize| students[row].groups.iter().find(is_group);
     let members = Vec::from_iter((0..students.len()).filter(|&row| group_of(row).is_some()));
-    // The members of one group have one submission, so two states show two groups of the same name.
+    // A group's members share one submission, so different submission states indicate two groups with the same name.
     let groups = BTreeSet::from_iter(members.iter().map(|&row| (group_of(row), state(&students[row].status))));
     match (groups.len(), numbered) {
         (0, Some(row)) => fit_by_number(name, row, &students[row]),
@@ -50,7 +50,7 @@ fn fit_by_number(name: &str, row: usize, student: &Student) -> Fit {
     if !name.is_empty() && words(&file_name(identifier)) == name {
         return Fit::Rows(vec![row]);
     }
-    // A legacy encoding leaves no letter of some names.
+    // Saving the sheet in a legacy encoding can destroy every letter of a name, which leaves `known` empty.
     let known = words(&file_name(&student.name));
     if known.is_empty() || name.iter().any(|word| known.contains(word)) {
         Fit::Doubtful(row)
@@ -59,13 +59,13 @@ fn fit_by_number(name: &str, row: usize, student: &Student) -> Fit {
     }
 }
 
-/// Returns a name as it is in the name of a file.
+/// Returns a name as it appears in Moodle's file names.
 fn file_name(name: &str) -> String {
     let kept = name.nfc().filter(|letter| !letter.is_control() && !"&<>\"`|':\\/".contains(*letter));
     String::from_iter(kept).replace('_', " ").trim().to_owned()
 }
 
-/// Returns a name after `format_string`, which drops tags and escapes what HTML would take for markup.
+/// Mimics Moodle's `format_string`, which strips HTML tags and escapes `<`, `>` and `&`.
 fn formatted(name: &str) -> String {
     let mut text = String::new();
     let mut is_in_tag = false;

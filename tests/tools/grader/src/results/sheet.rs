@@ -2,13 +2,13 @@
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
-/// The cells of a sheet, without the spaces around them. All rows have the same length, and no row or column is empty.
+/// The trimmed cells of a sheet. All rows have the same length, and no row or column is empty.
 pub(super) type Rows = Vec<Vec<String>>;
 
-/// Returns the rows under each separator that the file may have. Counting cannot tell the separator, since names and
-/// numbers have commas too. The caller takes the reading that has the columns of a platform.
+/// Parses the file once for each possible separator, so that the caller can pick the result with the expected columns.
+/// Counting characters cannot identify the separator, because names and numbers also contain commas.
 pub(super) fn readings(bytes: &[u8]) -> Result<Vec<Rows>, String> {
-    // The first bytes of a zip archive (xlsx, ods, numbers), and of an xls file.
+    // These are the magic numbers of a zip archive (xlsx, ods, numbers) and of an xls file.
     if bytes.starts_with(b"PK\x03\x04") || bytes.starts_with(b"\xd0\xcf\x11\xe0") {
         return Err(
             "this is a workbook (xlsx, xls or ods) or an archive; save the sheet as CSV and use that file instead"
@@ -23,14 +23,14 @@ pub(super) fn readings(bytes: &[u8]) -> Result<Vec<Rows>, String> {
     })
 }
 
-/// Reads a number with a decimal point or comma. As in Canvas, the last mark is the decimal mark.
+/// Parses a number with a decimal point or comma. As in Canvas, the last `.` or `,` is the decimal separator.
 pub(super) fn number(cell: &str) -> Option<f64> {
     let (whole, fraction) = cell.rsplit_once(['.', ',']).unwrap_or((cell, "0"));
     let whole = whole.replace(['.', ',', '\'', ' ', '\u{a0}', '\u{202f}'], "");
     (is_digits(&whole) && is_digits(fraction)).then(|| format!("{whole}.{fraction}").parse().ok())?
 }
 
-/// Reads a numeric id, to which a spreadsheet may have added `.0` and from which it may have taken leading zeros.
+/// Normalizes a numeric ID, because a spreadsheet may have appended `.0` or removed leading zeros.
 pub(super) fn id(cell: &str) -> Option<&str> {
     let digits = [".0", ",0", ".00", ",00"].iter().find_map(|zeros| cell.strip_suffix(zeros)).unwrap_or(cell);
     is_digits(digits).then(|| digits.trim_start_matches('0')).map(|id| if id.is_empty() { "0" } else { id })
@@ -41,7 +41,7 @@ fn is_digits(text: &str) -> bool {
 }
 
 fn decode(bytes: &[u8]) -> String {
-    // Without a byte order mark, UTF-16 shows in the zero bytes of its separators and digits.
+    // Detect UTF-16 without a byte order mark from the zero bytes in its ASCII characters.
     let zeros = |first: usize| bytes.iter().skip(first).step_by(2).filter(|&&byte| byte == 0).count();
     let encoding: &Encoding = match (zeros(0), zeros(1)) {
         (even, odd) if odd > even.max(1) => UTF_16LE,
@@ -49,14 +49,14 @@ fn decode(bytes: &[u8]) -> String {
         _ if str::from_utf8(bytes).is_ok() => UTF_8,
         _ => WINDOWS_1252,
     };
-    // A byte order mark overrides the guess. DOS ends a file with a control character.
+    // A byte order mark overrides the guess. DOS programs may end the file with Ctrl-Z.
     encoding.decode(bytes).0.trim_end_matches(['\0', '\x1a']).to_owned()
 }
 
 fn split(text: &str, separator: u8) -> Rows {
     let mut builder = csv::ReaderBuilder::new();
     let mut reader = builder.has_headers(false).flexible(true).delimiter(separator).from_reader(text.as_bytes());
-    // A record has an error only if a separator beyond ASCII has split a character.
+    // Errors are dropped. They occur only if a non-ASCII separator byte splits a UTF-8 character.
     let mut rows: Rows =
         reader.records().flatten().map(|row| row.iter().map(|cell| cell.trim().to_owned()).collect()).collect();
     rows.retain(|row| row.iter().any(|cell| !cell.is_empty()));

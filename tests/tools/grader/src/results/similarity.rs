@@ -12,16 +12,16 @@ use starter::Files;
 
 use super::{files, text};
 
-/// Replaces the `folder` and the `joined` file, which are named relative to the export in `out`.
+/// Writes `sources` both as `folder` and as the single file `joined`. Both paths are relative to `out/similarity`.
 pub(super) fn export(out: &Path, folder: &str, joined: &str, sources: &Files) -> Result<(), String> {
     sources.keys().map(PathBuf::as_path).try_for_each(check_relative)?;
     let root = &out.join("similarity");
     let is_rust = |path: &Path| path.extension().is_some_and(|extension| extension == "rs");
-    // A module can be in a file of any name, so only binary files are left out. The checkers need valid UTF-8.
+    // A module's file can have any name, so only binary files are omitted. The checkers need valid UTF-8.
     let texts = sources.iter().filter(|(path, bytes)| is_rust(path) || !bytes.contains(&0));
     let mut texts =
         Vec::from_iter(texts.map(|(path, bytes)| (path, String::from_utf8_lossy(bytes).replace("\r\n", "\n"))));
-    // Other files come last, where they cannot upset the parsing of the Rust.
+    // Put non-Rust files last, so that they cannot disrupt the parsing of the Rust code.
     texts.sort_by_key(|(path, _)| !is_rust(path));
 
     let (folder, joined) = (root.join(folder), root.join(joined));
@@ -38,7 +38,7 @@ pub(super) fn export(out: &Path, folder: &str, joined: &str, sources: &Files) ->
     wanted.iter().try_for_each(|(path, source)| files::replace(path, source.as_bytes(), root))
 }
 
-/// Fails unless `path` leads to something below the folder that it is joined to.
+/// Fails unless `path` is a relative path that stays inside the folder that it is joined to.
 pub(super) fn check_relative(path: &Path) -> Result<(), String> {
     if path.file_name().is_some() && path.components().all(|component| matches!(component, Component::Normal(_))) {
         return Ok(());
@@ -46,7 +46,7 @@ pub(super) fn check_relative(path: &Path) -> Result<(), String> {
     Err(format!("{path:?} is not a path inside the export"))
 }
 
-/// Removes everything at or below `path` that is neither a wanted file nor a folder above one. Follows no link.
+/// Removes everything at or below `path` except the `wanted` files and their parent folders. Links are not followed.
 fn remove_others(path: &Path, wanted: &BTreeMap<PathBuf, String>) -> io::Result<()> {
     let remove = || match fs::symlink_metadata(path)?.is_dir() {
         true if wanted.keys().any(|file| file != path && file.starts_with(path)) => {

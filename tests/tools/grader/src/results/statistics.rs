@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::grade::{FindingSummary, Grade};
 
-/// The points of a class in one part, or in all parts. Points are in tenths.
+/// The distribution of a class's scores for one part or for the total. Scores are in tenths of a point.
 pub(super) struct Distribution {
     /// The number of submissions in each tenth of the score range, followed by the number with full points.
     pub(super) bins: [usize; 11],
@@ -13,14 +13,12 @@ pub(super) struct Distribution {
     pub(super) mean: u64,
 }
 
-/// A finding that occurs in one or more submissions.
 pub(super) struct CommonFinding<'a> {
-    /// The occurrence of the worst class.
+    /// The most severe occurrence.
     pub(super) example: (&'a Grade, &'a FindingSummary),
     pub(super) grades: Vec<&'a Grade>,
 }
 
-/// A test that fails in one or more submissions.
 pub(super) struct FailedTest<'a> {
     pub(super) name: &'a str,
     pub(super) failed: usize,

@@ -16,7 +16,7 @@ const NOTE_WIDTH_MAX: usize = 320;
 pub(super) const REPAIR: &str = "To repair a downloaded submission, put the sources in a folder named after the \
                                  submission's key (shown in the \"hand-in\" column), then grade that folder together \
                                  with the download.";
-/// The heading of the submissions whose points are provisional.
+/// The heading for the list of submissions whose scores are provisional.
 pub(super) const PROVISIONAL: &str =
     "The search for harm did not finish, so the score is provisional; run `lab grade` again";
 
@@ -79,7 +79,7 @@ pub(super) fn csv(assignment: &Assignment, grades: &[Grade]) -> String {
         let student = |id: Option<&String>| {
             vec![Submitter { name: grade.submission.name.clone(), sid: id.cloned(), email: None }]
         };
-        // Each member of a team has a row, so that a spreadsheet can look the member up.
+        // Give each team member a row, so that spreadsheet lookups can find every student.
         let students = match &grade.submission.account {
             Account::Gradescope { submitters } if !submitters.is_empty() => submitters.clone(),
             Account::Canvas { id } => student(id.as_ref()),
@@ -100,7 +100,7 @@ pub(super) fn csv(assignment: &Assignment, grades: &[Grade]) -> String {
     format!("\u{feff}{}", text::csv(&rows))
 }
 
-/// Joins the notes of a grade. A note that quotes the compiler has no full stop of its own.
+/// Joins a grade's notes, adding a full stop between them where one is missing.
 fn notes(grade: &Grade) -> String {
     let mut text = String::new();
     for note in &grade.notes {

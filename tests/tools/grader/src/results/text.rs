@@ -2,14 +2,13 @@
 
 use unicode_width::UnicodeWidthStr;
 
-/// The characters with which a spreadsheet's formula begins.
 const FORMULA_SIGNS: [char; 4] = ['=', '+', '-', '@'];
 
 /// Returns the text as one line that can neither control a terminal nor reorder the text around it.
 pub(super) fn line(text: &str) -> String {
     let harmless = |character: char| match character {
         '\t' | '\n' | '\r' | '\u{2028}' | '\u{2029}' => ' ',
-        // The controls of bidirectional text, and the two code points that XML forbids.
+        // Replace bidirectional control characters, and the two code points that XML forbids.
         '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => '\u{fffd}',
         '\u{fffe}' | '\u{ffff}' => '\u{fffd}',
         _ if character.is_control() => '\u{fffd}',
@@ -18,9 +17,9 @@ pub(super) fn line(text: &str) -> String {
     text.chars().map(harmless).collect()
 }
 
-/// Returns the [`line()`] of the text, cut to `width` columns of a terminal.
+/// Sanitizes the text with [`line()`], and truncates it to `width` terminal columns.
 pub(super) fn short_line(text: &str, width: usize) -> String {
-    // Combining characters have no width, so their number needs a limit of its own.
+    // Combining characters have zero width, so limit the number of characters as well.
     let mut short = String::from_iter(line(text).chars().take(4 * width));
     if short.width() > width {
         while short.width() >= width {
@@ -31,13 +30,13 @@ pub(super) fn short_line(text: &str, width: usize) -> String {
     short
 }
 
-/// Returns the [`line()`] of the text for an element or a quoted attribute of HTML or XML.
+/// Sanitizes the text with [`line()`], and escapes it for use in an HTML or XML element or a quoted attribute.
 pub(super) fn markup(text: &str) -> String {
     line(text).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
-/// Returns the [`line()`] of the text, with an apostrophe wherever a spreadsheet could see the start of a formula.
-/// That includes the text after a semicolon, at which the spreadsheets of many countries split a line.
+/// Sanitizes the text with [`line()`], and inserts an apostrophe wherever a spreadsheet could see a formula. This
+/// includes after a semicolon, which is the CSV separator in many locales.
 pub(super) fn cell(text: &str) -> String {
     let guard = |piece: &str| {
         let is_formula = piece.trim_start_matches([' ', '"']).starts_with(FORMULA_SIGNS);
@@ -46,7 +45,7 @@ pub(super) fn cell(text: &str) -> String {
     Vec::from_iter(line(text).split(';').map(guard)).join(";")
 }
 
-/// Returns rows of equal length as CSV with commas.
+/// Formats rows of equal length as comma-separated CSV.
 pub(super) fn csv(rows: &[Vec<String>]) -> String {
     let mut writer = csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(Vec::new());
     for row in rows {

@@ -6,7 +6,7 @@
 
 use super::import::comparable;
 
-/// The heading of the column in the most common languages.
+/// The heading of the Status column in the most common languages.
 #[rustfmt::skip]
 const HEADINGS: [&str; 22] = [
     "status", "statut", "estado", "estatus", "estat", "stato", "stav", "stan", "stare", "tila", "durum", "állapot", "egoera",
@@ -23,17 +23,18 @@ pub(super) fn state(status: &str) -> &str {
     status.split(SEPARATOR).next().unwrap_or_default().trim()
 }
 
-/// Returns `None` if the worksheet has no status. Of the remarks on a submission, only its delay and the date of an
-/// extension have numbers.
+/// Returns whether the submission was late, or `None` if the status is empty. Only two remarks contain numbers: the
+/// delay of a late submission, and the date of an extension, which is recognized by its year.
 pub(super) fn is_late(status: &str) -> Option<bool> {
     let is_delay = |remark: &str| remark.contains(char::is_numeric) && !has_year(remark);
     (!status.is_empty()).then(|| status.split(SEPARATOR).skip(1).any(is_delay))
 }
 
-/// Returns true if a student whose files are in the download may not have submitted them. `all` has the states of all
-/// students with files.
+/// Returns true if a student whose files are in the download may not have submitted them. `all` contains the states of
+/// all students with files.
 ///
-/// Translations keep the brackets of `Draft (not submitted)`. Any other state is known only by not being that of most students.
+/// A draft is recognized by the parentheses in `Draft (not submitted)`, which translations keep. Any other translated
+/// state counts as unsubmitted unless most students have it.
 pub(super) fn is_unsubmitted(state: &str, all: &[&str]) -> bool {
     let is_plain = |state: &str| {
         state.contains(['(', '（'])

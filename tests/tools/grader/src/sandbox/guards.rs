@@ -11,17 +11,17 @@ use std::time::{Duration, Instant};
 use super::{CONTAINER_ADVICE, Mechanisms, Policy, Role, Sandbox, system};
 use crate::files::{at, create_private_folder};
 
-/// The first argument with which this program tries the guards. The other arguments are paths that it must not read.
+/// The first argument that makes this program run the probe. The other arguments are paths that must be unreadable.
 pub(super) const PROBE: &str = "--internal-probe";
-/// The last line of the probe's output. Each line before it names a guard that does not hold.
+/// The last line of the probe's output. Each earlier line names a guard that the probe bypassed.
 const DONE: &str = "done";
 const TIME_MAX: Duration = Duration::from_secs(120);
 
 /// A protection that prevents submissions from performing some action.
 struct Guard {
-    /// The guard in words, for a list.
+    /// The description shown in the list of guards.
     name: &'static str,
-    /// Does what the guard forbids, and returns true if that has worked.
+    /// Attempts the forbidden action, and returns true if it succeeded.
     is_passed: fn() -> bool,
 }
 
@@ -38,7 +38,7 @@ impl Sandbox {
     ///
     /// # Errors
     ///
-    /// If a guard does not hold, unless `may_lack_guards` is true.
+    /// If a guard is ineffective, unless `may_lack_guards` is true.
     pub(crate) fn check_guards(&self, private: &[PathBuf], may_lack_guards: bool) -> Result<(), String> {
         let missing = self.missing_guards(private)?;
         let all = [READING].into_iter().chain(GUARDS.map(|guard| guard.name));
@@ -88,7 +88,7 @@ impl Sandbox {
         Err(format!("this kernel lacks Landlock, so submissions must be compiled and run as a separate user:{faults}"))
     }
 
-    /// Returns a line for each guard that does not hold.
+    /// Runs the probe, and returns a line for each ineffective guard.
     fn missing_guards(&self, private: &[PathBuf]) -> Result<Vec<String>, String> {
         let neighbour = self.path().join("neighbour");
         create_private_folder(&neighbour)?;
@@ -133,7 +133,7 @@ impl Mechanisms {
     }
 }
 
-/// Tries to get past each guard, and prints the guards that do not hold.
+/// Tries to bypass each guard, and prints the ones that are ineffective.
 pub(super) fn probe(private: &[OsString]) -> ExitCode {
     if let Some(path) = private.iter().map(Path::new).find(|path| File::open(path).is_ok()) {
         println!("{READING}: a submission can read {}", path.display().to_string().escape_debug());
@@ -143,7 +143,7 @@ pub(super) fn probe(private: &[OsString]) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Landlock does not cover the permissions of files.
+/// Tries `chmod`, which needs its own check because Landlock does not restrict it.
 fn changes_permissions() -> bool {
     fs::metadata(".").and_then(|folder| fs::set_permissions(".", folder.permissions())).is_ok()
 }
@@ -152,7 +152,7 @@ fn starts_process() -> bool {
     std::env::current_exe().and_then(|program| Command::new(program).arg("--help").output()).is_ok()
 }
 
-/// A worker's memory has the token that marks its answers, and so does the pipe that the worker writes to.
+/// Tries `/proc/self/mem`, from which a worker could read the token that authenticates its replies to the supervisor.
 fn reads_own_memory() -> bool {
     let mut byte = [0];
     let address = byte.as_ptr().addr() as u64;

@@ -24,38 +24,37 @@ use tempfile::TempDir;
 
 use crate::files::at;
 
-/// The first argument with which this program confines itself, and becomes the program in its other arguments.
+/// The first argument that makes this program confine itself and then execute the command in its other arguments.
 const CONFINE: &str = "--internal-confine";
-/// The start of the name of a sandbox's folder.
 const FOLDER_PREFIX: &str = "raftlab-grade-";
 /// The advice for a machine that cannot sandbox submissions.
 const CONTAINER_ADVICE: &str = "grade as root in a Linux container: start it with `docker run --rm -it -v \"$PWD:/root/class\" \
     -w /root/class rust bash`, install `lab` in it, and add `--cache /var/cache/raftlab` to this command";
-/// The users that confined programs run as, where another user is the guard. Debian allocates no user in this range.
+/// The user IDs for confined programs when they must run as a separate user. Debian allocates no users in this range.
 const OTHER_USERS: std::ops::Range<u32> = 61_000..64_000;
 
 /// What a confined program may do.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Policy {
     pub(crate) role: Role,
-    /// The files and folders that the program may read and execute, besides the libraries of the system.
+    /// The files and folders that the program may read and execute, in addition to the system libraries.
     pub(crate) readable: Vec<PathBuf>,
     pub(crate) writable: Vec<PathBuf>,
-    /// The most resident memory of the program, in MiB.
+    /// The limit on the program's anonymous resident memory.
     pub(crate) memory_mib: u64,
-    /// The most CPU time of the program. This limit holds even if the grader is killed.
+    /// The CPU time limit. The kernel enforces it even if the grader is killed.
     pub(crate) cpu: Duration,
 }
 
-/// How far a confined program is trusted.
+/// How much a confined program is trusted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) enum Role {
-    /// The program is ours and reads a student's text, as the compiler does.
+    /// A trusted program that processes untrusted input, such as the compiler or a supervisor.
     Tool,
-    /// The program runs a student's code. It can neither write a file nor start a process.
+    /// A program that runs a student's code. It can neither write a file nor start a process.
     Worker,
-    /// The program is a worker that is killed by its first call of this kind, or of any kind. A worker only gets an
-    /// error, which leaves no trace if its code drops the error.
+    /// A worker that is killed on its first denied call of the given kind (of any kind if `None`). This reveals denials
+    /// that would go unnoticed in an ordinary worker, whose code can ignore the error.
     Watched(Option<Call>),
 }
 
@@ -67,20 +66,20 @@ pub(crate) enum Call {
     Process,
 }
 
-/// The features of the kernel with which programs are confined.
+/// The kernel features that are available for confining programs.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 struct Mechanisms {
     landlock: bool,
     seccomp: bool,
-    /// True if the grader is root and the kernel lacks Landlock.
+    /// True if programs run as a separate user, which happens when the grader is root and the kernel lacks Landlock.
     other_user: bool,
 }
 
-/// The scratch folder of a grader, in which its confined programs work. It is removed when this value is dropped.
+/// The grader's scratch folder, in which confined programs run. The folder is deleted when this value is dropped.
 pub(crate) struct Sandbox {
     folder: TempDir,
     mechanisms: Mechanisms,
-    /// Counts the cells, so that cells that exist at the same time have different users.
+    /// A counter that assigns different user IDs to cells that exist at the same time.
     next_user: AtomicU32,
 }
 
@@ -91,19 +90,17 @@ pub(crate) struct Cell<'a> {
     user: Option<u32>,
 }
 
-/// How a confined program has ended.
 pub(crate) struct Finished {
     pub(crate) status: ExitStatus,
-    /// The limit at which the grader has killed the program, if it did.
+    /// The limit that the program exceeded, if any.
     pub(crate) exceeded: Option<Limit>,
     pub(crate) stdout: Vec<u8>,
-    /// The beginning of the standard error.
+    /// The standard error, truncated if it is long.
     pub(crate) stderr: String,
     /// The CPU time of the program and of the children that it has waited for.
     pub(crate) cpu: Duration,
 }
 
-/// A resource of which a program has used too much.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Limit {
     Time,
@@ -116,20 +113,20 @@ impl Call {
 }
 
 impl Finished {
-    /// Returns true if a [watched](Role::Watched) worker has made a call that it was watched for.
+    /// Returns true if a [watched](Role::Watched) worker was killed for making a denied call.
     pub(crate) fn has_made_watched_call(&self) -> bool {
         system::was_killed_by_filter(self.status)
     }
 }
 
 impl Sandbox {
-    /// Creates the scratch folder, and finds out what the kernel offers.
+    /// Creates the scratch folder, and detects the kernel's sandboxing features.
     pub(crate) fn new() -> Result<Self, String> {
         let mechanisms = system::mechanisms()?;
         let temporary = std::env::temp_dir().canonicalize().map_err(at(&std::env::temp_dir()))?;
         let folder = tempfile::Builder::new().prefix(FOLDER_PREFIX).tempdir_in(&temporary).map_err(at(&temporary))?;
         let sandbox = Self { folder, mechanisms, next_user: AtomicU32::new(std::process::id().wrapping_mul(101)) };
-        // Another user may be unable to reach this executable, and an update may replace it while a class is graded.
+        // Launch from a copy: a separate user may be unable to access this executable, or an update may replace it.
         let copied = std::env::current_exe().and_then(|program| fs::copy(program, sandbox.launcher()));
         copied.and_then(|_| system::set_mode(&sandbox.launcher(), 0o755)).map_err(at(&sandbox.launcher()))?;
         system::set_mode(sandbox.path(), 0o711).map_err(at(sandbox.path()))?;
@@ -140,7 +137,7 @@ impl Sandbox {
         self.folder.path()
     }
 
-    /// Removes the scratch folder that a killed grader has left behind. Any other folder stays.
+    /// Removes the scratch folder that a killed grader left behind. Does nothing if `path` is not named like one.
     pub(crate) fn remove_abandoned(path: &Path) {
         if path.file_name().and_then(OsStr::to_str).is_some_and(|name| name.starts_with(FOLDER_PREFIX)) {
             let _ = fs::remove_dir_all(path);
@@ -151,7 +148,6 @@ impl Sandbox {
         self.path().join("launcher")
     }
 
-    /// Creates an empty cell.
     pub(crate) fn cell(&self) -> Result<Cell<'_>, String> {
         let folder = tempfile::Builder::new().prefix("cell-").tempdir_in(self.path()).map_err(at(self.path()))?;
         system::set_mode(folder.path(), 0o700).map_err(at(folder.path()))?;
@@ -165,8 +161,8 @@ impl Cell<'_> {
         self.folder.path()
     }
 
-    /// Returns the words of a command that starts `program` under `policy`. A program whose own policy lets it read the
-    /// [launcher](Self::launcher) may use them to start a more confined program.
+    /// Returns the command line that starts `program` under `policy`. A confined program that can read the
+    /// [launcher](Self::launcher) can use this command to start another program with tighter restrictions.
     pub(crate) fn words(&self, policy: &Policy, program: &Path) -> Result<Vec<String>, String> {
         let text = |path: &Path| path.to_str().map(str::to_owned);
         let rules = serde_json::to_string(&(self.sandbox.mechanisms, policy)).ok();
@@ -179,8 +175,8 @@ impl Cell<'_> {
         self.sandbox.launcher()
     }
 
-    /// Runs `program` under `policy` until it ends or exceeds a limit, and ends all processes that it has started.
-    /// `prepare` adds the arguments, the folder and the variables.
+    /// Runs `program` under `policy` until it exits or exceeds a limit, and then kills any processes that it started.
+    /// `prepare` sets the arguments, the working directory and the environment.
     ///
     /// # Errors
     ///
@@ -202,7 +198,7 @@ impl Cell<'_> {
     }
 }
 
-/// Confines this process or tries its guards, if the grader has started the process for that.
+/// If the grader started this process as the launcher or the guard probe, runs that mode and returns its exit code.
 pub(crate) fn run_internal() -> Option<ExitCode> {
     let words = Vec::<OsString>::from_iter(std::env::args_os().skip(1));
     match &words[..] {

@@ -21,7 +21,7 @@ const UPLOADS_MAX: usize = 100_000;
 
 /// Returns the submissions in the file at `path`, or `None` if it is not a bulk download.
 pub(super) fn submissions(path: &Path) -> Result<Option<Vec<Submission>>, String> {
-    // A file that cannot be listed may be a student's, and gets a row that says what is wrong with it.
+    // An unreadable file may be one student's upload, so let the error be reported in that student's row instead.
     let Ok(zip) = File::open(path).and_then(ZipFile::open) else { return Ok(None) };
     let Some(uploads) = uploads(&zip, path) else { return Ok(None) };
     let layout = Layout::of(&uploads);
@@ -67,7 +67,7 @@ fn wrappers(zip: &ZipFile) -> io::Result<Vec<String>> {
     let Ok(()) = zip.each(None, |entry| {
         let EntryPath { mut names, escapes } = entry.path;
         let is_file = entry.kind != Kind::Folder;
-        // The folder of a student is no wrapper, even if it is the only one.
+        // A student's Moodle folder is never a wrapper, even if the download contains only one student.
         let student = names.iter().position(|name| platform::moodle(name).is_some());
         if !escapes && (is_file || student.is_some()) && !names.iter().any(|name| platform::is_hidden(name)) {
             names.truncate(student.unwrap_or(names.len().saturating_sub(1)));

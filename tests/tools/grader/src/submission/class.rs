@@ -18,10 +18,10 @@ use super::walk::{self, Limits};
 use super::{bulk, platform};
 use crate::status::Status;
 
-/// The most folders around a class.
+/// The maximum number of nested wrapper folders around a class.
 const WRAPPERS_MAX: usize = 4;
 
-/// What an argument is.
+/// The classification of a command-line path.
 enum Finding {
     /// A single submission, with an explanatory note if the classification is not obvious.
     One(Upload, Option<String>),
@@ -30,15 +30,14 @@ enum Finding {
 
 struct Search<'a> {
     crates: &'a [String],
-    /// True if there are several arguments, as after `class/*`.
+    /// True if there are several arguments, as when the shell expands `class/*`.
     is_one_of_many: bool,
 }
 
-/// Returns the submissions in all of `paths`.
 pub(super) fn submissions(paths: &[PathBuf], crates: &[String]) -> Result<Vec<Submission>, String> {
     let search = Search { crates, is_one_of_many: paths.len() > 1 };
     let (mut submissions, mut seen, mut notes) = (Vec::new(), BTreeSet::new(), BTreeMap::new());
-    // Arguments from one folder are sorted by student as that folder would be.
+    // Arguments with the same parent folder are grouped by student, just as if that folder had been passed.
     let mut neighbours = BTreeMap::<_, Vec<Upload>>::new();
     for path in paths {
         fs::metadata(path).map_err(|error| unreadable(path, &error))?;
@@ -73,7 +72,7 @@ impl Search<'_> {
         match upload.kind {
             _ if is_of_one_student => Ok(Finding::One(upload, None)),
             Kind::File => Ok(bulk::submissions(&upload.path)?.map_or(Finding::One(upload, None), Finding::Class)),
-            // A folder that cannot be listed gets a row that says so.
+            // An unreadable folder is treated as one submission, whose row will report the error.
             Kind::Folder if depth < WRAPPERS_MAX => match Upload::all_in(&upload.path, usize::MAX) {
                 Ok(children) => self.look_into(upload, children, depth),
                 Err(_) => Ok(Finding::One(upload, None)),
@@ -147,7 +146,7 @@ impl Search<'_> {
         }
     }
 
-    /// Returns true if `upload` is the folder that a crate's path begins with.
+    /// Returns true if `upload` is named like the first component of a student crate's path, such as `kvraft`.
     fn is_crate(&self, upload: &Upload) -> bool {
         self.crates.iter().any(|name| name.split('/').next() == Some(&upload.name))
     }
@@ -156,20 +155,20 @@ impl Search<'_> {
         self.is_crate(upload) || matches!(upload.name.as_str(), "Cargo.toml" | "src") || upload.name.ends_with(".rs")
     }
 
-    /// Returns true if the folder `upload` is a crate with a `src`, and not a student who is called like a crate.
+    /// Returns true if the workspace around `upload` has a crate's `src`. A student's folder named `raft` would not.
     fn has_sources(&self, upload: &Upload) -> bool {
         let is_there = |name: &String| fs::symlink_metadata(upload.path.with_file_name(name).join("src")).is_ok();
         upload.kind == Kind::Link || self.crates.iter().any(is_there)
     }
 
-    /// Returns true if `upload` has sources, or would have to be repaired before one could tell.
+    /// Returns true if `upload` contains sources, or has a defect that makes it impossible to tell.
     fn holds(&self, upload: &Upload) -> bool {
         let read = walk::read(std::slice::from_ref(upload), self.crates, Limits::USUAL);
         !read.is_err_and(|defect| defect.status == Status::Empty)
     }
 }
 
-/// Returns true for a name of Canvas with an id too long to be a date, such as that of `submissions_2026_12_01.zip`.
+/// Returns true for a Canvas file name that cannot be a dated name such as `submissions_2026_12_01.zip`.
 fn is_sure_to_be_of_canvas(name: &str) -> bool {
     platform::canvas(name).is_some_and(|name| name.file.is_none_or(|file| file.len() > 2))
 }

@@ -2,15 +2,14 @@
 
 use starter::Files;
 
-/// The sources of a submission.
 #[derive(Debug, Default)]
 pub(crate) struct Contents {
-    /// The files below `src` of each crate that was found, by paths such as `raft/src/lib.rs`.
+    /// The files in the `src` folder of each crate that was found, keyed by paths such as `raft/src/lib.rs`.
     pub(crate) files: Files,
     /// Notes for the student and the instructor about how the submission was read.
     pub(crate) notes: Vec<String>,
-    /// What only the instructor should know.
+    /// Notes for the instructor only.
     pub(crate) advice: Vec<String>,
-    /// True if the sources were in a `src` whose folder is not named after their crate.
+    /// True if the sources came from a bare `src` folder, so the crate that they belong to is only a guess.
     pub(crate) is_guessed: bool,
 }

@@ -20,46 +20,44 @@ use super::platform;
 use super::upload::Upload;
 use crate::status::Status;
 
-/// The most copies of one crate. With the next limit, it bounds the memory.
+/// The maximum number of copies of one crate. Together with `KEPT_BYTES_MAX`, this bounds memory use.
 const COPIES_MAX: usize = 10;
-/// The most bytes of all copies together.
+/// The maximum total size of all copies.
 const KEPT_BYTES_MAX: u64 = 6 * SubmissionRules::BYTES_MAX;
-/// The most bytes of a source's path below `src`. Every system takes a name of this length.
+/// The maximum length of a source file's path below `src`, chosen to be valid on every system.
 const PATH_BYTES_MAX: usize = 200;
-/// The most notes of one kind.
 const NOTES_MAX: usize = 5;
 
-/// The role of an entry within a submission.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
     Skipped,
     /// The entry is a crate's `src` folder, or is inside one.
     Source,
-    /// The entry may have sources within it.
+    /// A folder or possible archive outside the sources, which may contain sources.
     Other,
 }
 
 pub(super) struct Copies<'a> {
     crates: &'a [String],
-    /// True if there is one crate, and each `src` counts as a copy of it, whatever its folder is called.
+    /// True if there is only one crate, and any `src` folder counts as a copy of it regardless of its parent's name.
     takes_bare_src: bool,
-    /// The copies of each crate, by the paths of their `src`.
+    /// For each crate, its copies, keyed by the path of their `src` folder.
     copies: Vec<BTreeMap<Vec<String>, Copy>>,
     kept_bytes: u64,
-    /// The files outside of the sources that could not be looked into.
+    /// The errors for unreadable files and archives outside the sources.
     obstacles: Vec<Defect>,
-    /// The first link outside of the sources.
+    /// The error for the first link or special file outside the sources.
     link: Option<Defect>,
-    /// The first Rust file outside of the sources.
+    /// The first Rust file outside the sources, which is mentioned if no sources are found.
     rust_file: Option<String>,
-    /// What the uploads are that are no archives.
+    /// Descriptions of the uploads that are not archives, such as PDFs.
     documents: Vec<String>,
 }
 
-/// One `src` of a crate.
+/// One copy of a crate's `src` folder.
 #[derive(Default)]
 struct Copy {
-    /// The files by their paths below `src`.
+    /// The files, keyed by their paths relative to `src`.
     files: BTreeMap<String, Vec<u8>>,
     bytes: u64,
     notes: Vec<String>,
@@ -81,15 +79,15 @@ impl<'a> Copies<'a> {
         }
     }
 
-    /// Returns a collection that takes each `src` for a copy of the crate `name`.
+    /// Returns a collection that treats every `src` folder as a copy of the crate `name`.
     pub(super) fn of_bare_src(name: &'a String) -> Self {
         Self { takes_bare_src: true, ..Self::new(std::slice::from_ref(name)) }
     }
 
-    /// Returns the role of an entry. The first name of a path is that of the upload.
+    /// Classifies an entry. The first component of `path` is the name of the upload.
     pub(super) fn admit(&mut self, path: &[String], kind: Kind) -> Result<Role, Defect> {
         let src = self.src_of(path);
-        // Below `src`, `target` is the name of a module.
+        // Skip `target` only outside `src`, because inside `src` it could be a module.
         let outside = &path[1..src.map_or(path.len(), |(_, length)| length)];
         if path[1..].iter().any(|name| names::is_litter(name)) || outside.iter().any(|name| name == "target") {
             return Ok(Role::Skipped);
@@ -106,7 +104,7 @@ impl<'a> Copies<'a> {
         Ok(Role::Skipped)
     }
 
-    /// Reads a file whose role is `Source`.
+    /// Reads a source file, and adds it to the copy that it belongs to. The inner error is a read error.
     pub(super) fn add(&mut self, path: &[String], file: &mut dyn Read) -> Result<io::Result<()>, Defect> {
         let (index, length) = self.src_of(path).expect("a source lies below a crate's `src`");
         let (src, name) = (&path[..length], path[length..].join("/"));
@@ -170,12 +168,12 @@ impl<'a> Copies<'a> {
         Ok(())
     }
 
-    /// Returns the sources of the submission.
+    /// Selects one copy of each crate, and returns their files.
     pub(super) fn choose(mut self, uploads: &[Upload]) -> Result<Contents, Defect> {
         let (mut files, mut notes, mut chosen, mut workspaces) = (Files::new(), vec![], vec![], BTreeSet::new());
         for (name, copies) in self.crates.iter().zip(&mut self.copies) {
             copies.retain(|_, copy| !copy.files.is_empty() || copy.defect.is_some());
-            // A bare `src` has no folders of its crate around it.
+            // A bare `src` is not nested in its crate's folders.
             let depth = if self.takes_bare_src { 0 } else { name.split('/').count() };
             let Some(src) = winner(name, depth, copies, &mut notes)? else { continue };
             let copy = copies.remove(&src).expect("the winner is one of the copies");
@@ -210,10 +208,10 @@ impl<'a> Copies<'a> {
         Ok(Contents { files, notes, advice: Vec::new(), is_guessed: self.takes_bare_src })
     }
 
-    /// Returns the crate of the outermost `src` on `path`, and the length of the path of that `src`.
+    /// Finds the outermost crate `src` folder on `path`, and returns the crate's index and the folder's path length.
     fn src_of(&self, path: &[String]) -> Option<(usize, usize)> {
         if self.takes_bare_src {
-            // The archive `src.zip` has the folder, or else the files of the folder.
+            // An archive named `src.zip` may contain either the `src` folder or just that folder's files.
             let has_files = |at: usize| path.get(at + 1).is_some_and(|next| next != "src");
             let is_src = |&at: &usize| path[at] == "src" || (has_files(at) && platform::stands_for(&path[at], "src"));
             return (0..path.len()).find(is_src).map(|at| (0, at + 1));
@@ -261,7 +259,7 @@ impl<'a> Copies<'a> {
         }
     }
 
-    /// Returns the most telling reason why there are no sources.
+    /// Returns the most helpful explanation of why no sources were found.
     fn absence(mut self) -> Defect {
         if !self.obstacles.is_empty() {
             return self.obstacles.swap_remove(0);
@@ -292,7 +290,7 @@ impl Copy {
         self.files == other.files && self.defect.is_none() && other.defect.is_none()
     }
 
-    /// Finds a name that is both a file and a folder, also for a file system that ignores case.
+    /// Finds a path that is both a file and a folder. Case is ignored, as it is on some file systems.
     fn clash(&self, src: &[String]) -> Option<Defect> {
         let files = BTreeSet::from_iter(self.files.keys().map(|path| path.to_lowercase()));
         let mut folders = files.iter().flat_map(|path| path.match_indices('/').map(|(at, _)| &path[..at]));
@@ -301,7 +299,7 @@ impl Copy {
     }
 }
 
-/// Returns the path of the copy of the crate `name` that is graded.
+/// Selects which copy of the crate `name` to grade, and returns the path of its `src`.
 fn winner(
     name: &str,
     depth: usize,

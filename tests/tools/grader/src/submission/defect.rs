@@ -2,14 +2,13 @@
 
 use crate::status::Status;
 
-/// The reason why a submission cannot be graded.
 #[derive(Clone, Debug)]
 pub(crate) struct Defect {
-    /// `Empty`, `Damaged`, `TooLarge` or `Refused`. It is `MachineFault` if a temporary file cannot be written.
+    /// `Empty`, `Damaged`, `TooLarge` or `Refused`, or `MachineFault` if the problem is not in the submission.
     pub(crate) status: Status,
-    /// One sentence, which the student reads too.
+    /// A one-sentence explanation for both the instructor and the student.
     pub(crate) reason: String,
-    /// The instructor's next step.
+    /// What the instructor should do next.
     pub(crate) advice: String,
 }
 

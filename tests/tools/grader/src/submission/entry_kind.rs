@@ -2,14 +2,13 @@
 
 use std::fs::FileType;
 
-/// The type of an entry in a folder or an archive.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
     File,
     Folder,
     /// A symbolic link, or a hard link in an archive.
     Link,
-    /// A FIFO, a device, a socket or a sparse file of tar.
+    /// A FIFO, a device, a socket, or a sparse file in a tar archive.
     Special,
 }
 

@@ -2,15 +2,14 @@
 
 use std::io::{self, Read};
 
-/// What a file is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Format {
     Zip,
     Tar,
     Gzip,
-    /// An archive that cannot be read here, with the name of its format.
+    /// An archive in an unsupported format, with the format's name.
     Foreign(&'static str),
-    /// Any other file, with a few words that say what it is.
+    /// Any other file, with a short description such as "a PDF".
     Other(&'static str),
 }
 
@@ -35,7 +34,6 @@ pub(super) fn sniff(file: &mut dyn Read) -> io::Result<(Format, Vec<u8>)> {
     Ok((format, head))
 }
 
-/// Returns true if the ending of `name` promises an archive.
 pub(super) fn is_named_as_archive(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     [".zip", ".tar", ".gz", ".tgz", ".7z", ".rar"].iter().any(|ending| name.ends_with(ending))

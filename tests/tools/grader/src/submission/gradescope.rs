@@ -19,15 +19,15 @@ use crate::timestamp;
 pub(super) const METADATA: &str = "submission_metadata.yml";
 /// The keys whose values are kept.
 const KEYS: [&str; 5] = [":submitters", ":name", ":sid", ":email", "utc"];
-/// The most bytes of a text that is kept.
+/// The maximum length of a string. Longer strings are discarded.
 const TEXT_BYTES_MAX: usize = 1000;
 const DEPTH_MAX: usize = 100;
 const RECORD_START: &str = "---\n";
 
-/// The teams by the number of their submission.
+/// The teams, keyed by submission number.
 pub(super) type Teams = BTreeMap<String, Team>;
 
-/// What is kept of a value.
+/// A YAML value, reduced to the parts that the grader needs.
 #[derive(Clone)]
 enum Node {
     Nothing,
@@ -36,12 +36,12 @@ enum Node {
     Map(Rc<BTreeMap<Rc<str>, Node>>),
 }
 
-/// The characters of the file, with each record as a document of its own, so that an open bracket or quote ends there. The
-/// marks of documents that some exports have between records are dropped. The parser keeps its anchors across documents.
+/// Yields the file's characters, starting a new YAML document at each record so that an unclosed bracket or quote ends
+/// there. Existing document markers are dropped. Anchors still work, because the parser keeps them across documents.
 struct Text<R> {
     reader: R,
     line: String,
-    /// The place in `line` of the next character.
+    /// The byte offset of the next character in `line`.
     at: usize,
     line_count: u64,
     error: Option<io::Error>,
@@ -71,7 +71,7 @@ pub(super) fn teams(file: impl Read) -> io::Result<Teams> {
 impl<I: Iterator<Item = char>> Records<I> {
     fn read_into(&mut self, teams: &mut Teams) -> Option<()> {
         loop {
-            // Between two records, the map of one document ends and that of the next begins.
+            // Skip the events that end one document and start the next, up to the record's folder name.
             let Event::Scalar(folder, ..) = self.event()? else { continue };
             let start = self.event()?;
             let number = platform::gradescope_number(&folder);
@@ -98,7 +98,7 @@ impl<I: Iterator<Item = char>> Records<I> {
         self.parser.next_event()?.ok().map(|(event, _)| event)
     }
 
-    /// Reads the next key and value of a map, unless the map ends.
+    /// Reads a map's next key and value. Returns `Some(None)` at the end of the map, and `None` on an error.
     fn pair(&mut self, depth: usize) -> Option<Option<(Node, Node)>> {
         let key = match self.event()? {
             Event::MappingEnd => return Some(None),
@@ -116,7 +116,7 @@ impl<I: Iterator<Item = char>> Records<I> {
                 let is_null = style == ScalarStyle::Plain && matches!(&*text, "~" | "null");
                 let bytes = match tag {
                     _ if is_null || text.len() > TEXT_BYTES_MAX => Vec::new(),
-                    // Ruby writes a text in Base64 if it does not know the encoding.
+                    // Ruby writes a string in Base64 if it does not know the string's encoding.
                     Some(tag) if tag.suffix == "binary" => {
                         STANDARD.decode(String::from_iter(text.split_whitespace())).unwrap_or_default()
                     }
@@ -140,7 +140,7 @@ impl<I: Iterator<Item = char>> Records<I> {
             }
             _ => return None,
         };
-        // The anchor 0 stands for none.
+        // The parser uses 0 for a node without an anchor.
         if anchor != 0 && !matches!(node, Node::Nothing) {
             self.anchors.insert(anchor, node.clone());
         }
@@ -153,7 +153,7 @@ impl Node {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
-    /// Ruby writes a time as a text, or as an object that has the text under `utc`.
+    /// Parses a time, which Ruby writes either as a string or as an object with the string in its `utc` key.
     fn time(&self) -> Option<i64> {
         match self {
             Self::Map(map) => map.get("utc")?.time(),
@@ -175,7 +175,7 @@ impl<R: BufRead> Text<R> {
         if self.error.is_none() {
             self.error = self.reader.read_until(b'\n', &mut bytes).err();
         }
-        // The parser takes a NUL for the end of the file.
+        // Replace NUL characters, which the parser would treat as the end of the file.
         self.line = String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').replace('\0', "?");
         if matches!(self.line.trim_end(), "---" | "...") {
             self.line.clear();

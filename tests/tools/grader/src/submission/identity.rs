@@ -3,13 +3,12 @@
 
 use serde::{Deserialize, Serialize};
 
-/// Identifies a submission and its author.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Identity {
     /// A name that is unique within the class, and safe to use as a folder name or in a shell. It does not depend on
     /// the machine, the argument order or the other submissions.
     pub(crate) key: String,
-    /// The name of the student or the team, as the download has it.
+    /// The name of the student or team, as it appears in the download.
     pub(crate) name: String,
     pub(crate) account: Account,
     /// Whether the submission is late, or `None` if the platform did not report this.
@@ -23,25 +22,25 @@ pub(crate) struct Identity {
 /// A file that a student has uploaded to Canvas.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Attachment {
-    /// The user's id, or `anon_CODE` under anonymous grading.
+    /// The Canvas user ID, or `anon_CODE` with anonymous grading.
     pub(crate) owner: String,
-    /// Canvas numbers the files in the order in which it receives them.
+    /// The Canvas file ID. Later uploads have higher IDs.
     pub(crate) id: u128,
-    /// The name that the student has given the file.
+    /// The file name that the student chose.
     pub(crate) name: String,
 }
 
-/// What a learning platform knows a student by.
+/// A student's identifier on a learning platform.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "platform")]
 pub(crate) enum Account {
     /// The submission is a plain folder or archive.
     None,
-    /// `id` is the `ID` of the gradebook. It is `None` under anonymous grading.
+    /// `id` matches the gradebook's `ID` column. It is `None` with anonymous grading.
     Canvas {
         id: Option<String>,
     },
-    /// `participant` is the number in the `Identifier` of the assignment's worksheet.
+    /// `participant` is the number in the `Identifier` column of the assignment's worksheet.
     Moodle {
         participant: String,
     },
@@ -58,11 +57,11 @@ pub(crate) struct Submitter {
     pub(crate) email: Option<String>,
 }
 
-/// Who has made a submission, and when.
+/// The authors and time of a Gradescope submission.
 #[derive(Default, PartialEq, Eq, Debug)]
 pub(super) struct Team {
     pub(super) submitters: Vec<Submitter>,
-    /// The seconds since 1970.
+    /// The submission time, in seconds since the Unix epoch.
     pub(super) submitted_at: Option<i64>,
 }
 

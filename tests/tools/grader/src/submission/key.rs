@@ -3,11 +3,10 @@
 
 use sha2::{Digest, Sha256};
 
-/// The most bytes that a name contributes to a key.
 const NAME_MAX: usize = 56;
 
-/// Returns the key of a student whom only a name tells from others. A name that has to be changed gets a digest, so that
-/// `Zoë` and `zoe` stay two students.
+/// Returns the key for a student who is identified only by name. If the name has to be altered, a digest is appended so
+/// that `Zoë` and `zoe` get different keys.
 pub(super) fn of_name(name: &str) -> String {
     let slug = slug(name);
     if slug == name && !is_device_of_windows(name) {
@@ -17,7 +16,7 @@ pub(super) fn of_name(name: &str) -> String {
     format!("{slug}-{digest}")
 }
 
-/// Returns the key of a student whom a platform has given a number of at most 20 digits.
+/// Returns the key for a student who has a platform-assigned number of at most 20 digits.
 pub(super) fn of_number(name: &str, number: &str) -> String {
     format!("{}-{number}", slug(name))
 }

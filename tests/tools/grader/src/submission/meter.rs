@@ -3,11 +3,10 @@
 use std::cell::Cell;
 use std::io::{self, Read};
 
-/// Counts the bytes that readers deliver, and makes them fail at a limit.
+/// Counts the bytes read through the readers that it wraps, and makes them fail once a limit is exceeded.
 pub(super) struct Meter {
     /// The bytes that remain, or `None` once a reader has gone past the limit.
     pub(super) left: Cell<Option<u64>>,
-    /// True once a reader has come to its end.
     pub(super) has_ended: Cell<bool>,
 }
 

@@ -4,15 +4,14 @@ use super::identity::{Account, Attachment, Identity, Team};
 use super::key;
 use super::names::{is_litter, printable, stem};
 
-/// What follows the student in each name of a download of Moodle.
+/// The marker that follows the student's name and number in every entry of a Moodle download.
 pub(super) const MOODLE_MARK: &str = "_assignsubmission_";
 
-/// The parts of a name in a download of Canvas.
 pub(super) struct CanvasName<'a> {
     pub(super) identity: Identity,
-    /// The user's id, or the code of anonymous grading.
+    /// The user ID, or the anonymous grading code.
     pub(super) user: &'a str,
-    /// The id of the file. A typed text and a link have none.
+    /// The file ID, or `None` for a text entry or a link.
     pub(super) file: Option<&'a str>,
 }
 
@@ -21,8 +20,8 @@ pub(super) fn plain(name: &str) -> Identity {
     Identity::new(key::of_name(name), printable(name), Account::None)
 }
 
-/// Parses `NAME_[LATE_]USER_FILE_ORIGINAL`, as `lib/content_zipper.rb` of Canvas writes it. Anonymous grading has no `NAME`, and
-/// `anon_CODE` as the user. A typed text or a link has `text.html` or `link.html` after the user.
+/// Parses `NAME_[LATE_]USER_FILE_ORIGINAL`, the format written by Canvas's `lib/content_zipper.rb`. Anonymous grading
+/// omits `NAME` and uses `anon_CODE` as the user. Text entries and links end in `USER_text.html` or `USER_link.html`.
 pub(super) fn canvas(name: &str) -> Option<CanvasName<'_>> {
     let words = Vec::from_iter(name.split('_'));
     let file_after = |at: usize| match words[at + 1..] {
@@ -30,10 +29,10 @@ pub(super) fn canvas(name: &str) -> Option<CanvasName<'_>> {
         [file, _, ..] if is_number(file) => Some(Some(file)),
         _ => None,
     };
-    // The first match counts: Canvas removes `_DIGITS_` from the student's name, but not from the original name of the file.
+    // Use the first match, because Canvas removes `_DIGITS_` from the student's name but not from the file's name.
     let (at, file) = (1..words.len()).find_map(|at| {
         let is_user = is_number(words[at]) || matches!(words[..at], ["anon"] | ["LATE", "anon"]);
-        // It does leave the number at the end of `team_7`, which shows by being far shorter than the two ids after it.
+        // A name such as `team_7` keeps its trailing number, which is recognizably shorter than the IDs after it.
         let is_id = |word: &str| is_number(word) && word.len() > 3;
         let ends_name = words[at].len() < 3
             && matches!(words[at + 1..], [user, next, ..] if is_id(user) && (is_id(next) || next.ends_with(".html")))
@@ -44,7 +43,7 @@ pub(super) fn canvas(name: &str) -> Option<CanvasName<'_>> {
     let attachment = |owner: &str| {
         Some(Attachment { owner: owner.to_owned(), id: file?.parse().ok()?, name: words[at + 2..].join("_") })
     };
-    // A code has five letters or digits.
+    // An anonymous grading code has five letters or digits.
     let identity = if user.len() == 5 && matches!(words[..at], ["anon"] | ["LATE", "anon"]) {
         let account = Account::Canvas { id: None };
         let owner = format!("anon_{user}");
@@ -63,8 +62,8 @@ pub(super) fn canvas(name: &str) -> Option<CanvasName<'_>> {
     Some(CanvasName { identity, user, file })
 }
 
-/// Parses `NAME_NUMBER_assignsubmission_PLUGIN..`, as `mod/assign/classes/downloader.php` of Moodle writes it for a folder or a
-/// file. The team of the students who are in no group has no number.
+/// Parses `NAME_NUMBER_assignsubmission_PLUGIN..`, the format written by Moodle's `mod/assign/classes/downloader.php`
+/// for folders and files. The default group, for students without a group, has no number.
 pub(super) fn moodle(name: &str) -> Option<Identity> {
     let (owner, _) = name.split_once(MOODLE_MARK)?;
     let Some((student, number)) = owner.rsplit_once('_').filter(|(_, number)| is_number(number)) else {
@@ -74,14 +73,14 @@ pub(super) fn moodle(name: &str) -> Option<Identity> {
     Some(Identity::new(key::of_number(student, number), printable(student), account))
 }
 
-/// Returns the name that the student has given a file, without what Canvas or Moodle has put in front of it.
+/// Returns the file name that the student chose, without the prefix added by Canvas or Moodle.
 pub(super) fn original_name(name: &str) -> String {
     let of_moodle = || Some(name.split_once(MOODLE_MARK)?.1.split_once('_')?.1.to_owned());
     let of_canvas = || Some(canvas(name)?.identity.attachment?.name);
     of_moodle().or_else(of_canvas).unwrap_or_else(|| name.to_owned())
 }
 
-/// Returns the number in the name of a folder of Gradescope, which is `submission_NUMBER`.
+/// Returns the number in a Gradescope folder name of the form `submission_NUMBER`.
 pub(super) fn gradescope_number(name: &str) -> Option<&str> {
     name.strip_prefix("submission_").filter(|number| is_number(number))
 }
@@ -96,14 +95,14 @@ pub(super) fn gradescope(number: &str, Team { submitters, submitted_at }: Team) 
     Identity { submitted_at, ..Identity::new(key, name, Account::Gradescope { submitters }) }
 }
 
-/// Returns true for a name that stands for no student in the folder of a class. On Moodle, a student who has only one name may
-/// have a dot as the first name.
+/// Returns true for an entry that should be ignored in a class's folder. Moodle entries are kept even if they start
+/// with a dot, which a student who has only one name may use as a first name.
 pub(super) fn is_hidden(name: &str) -> bool {
     is_litter(name) || (name.starts_with('.') && !name.contains(MOODLE_MARK))
 }
 
-/// Returns true if `name` is the folder `folder`, or an archive of it. A platform may have put the student in front of the
-/// name. Canvas turns a second `raft.zip` into `raft-1.zip`, and a browser turns it into `raft (1).zip`.
+/// Returns true if `name` is `folder` or an archive named after it, ignoring any platform prefix. Also accepts renamed
+/// duplicates, such as Canvas's `raft-1.zip` and a browser's `raft (1).zip`.
 pub(super) fn stands_for(name: &str, folder: &str) -> bool {
     let original = original_name(name);
     let stem = stem(&original);

@@ -11,7 +11,7 @@ use super::platform;
 use super::student_uploads::Submission;
 use super::upload::Upload;
 
-/// The most entries of a folder, hidden entries included, among which a single repair is looked for.
+/// The maximum number of entries, including hidden ones, that `only_entry` reads from a folder.
 const ENTRIES_MAX: usize = 16;
 
 /// Returns the submissions to grade. The downloads in `submissions` must be in command-line order.
@@ -77,7 +77,7 @@ fn replacing(mut winner: Submission, mut loser: Submission) -> Submission {
 /// matches.
 fn repaired_by(repair: &Submission, submissions: &[Submission]) -> Option<usize> {
     let Identity { key, name, .. } = &repair.identity;
-    // Among other arguments, a name of Canvas has not been taken for one.
+    // A Canvas file name may have been classified as a plain name because the other arguments were not from Canvas.
     let of_canvas = repair.uploads.first().and_then(|upload| platform::canvas(&upload.name));
     let canvas_owner = of_canvas.map(|parsed| owner(&parsed.identity));
     let inner = repair.uploads.first().filter(|_| repair.is_named).and_then(only_entry);

@@ -9,7 +9,7 @@ use super::student_uploads::Submission;
 use super::upload::Upload;
 use super::{format, platform};
 
-/// How the uploads of a folder are named.
+/// The naming scheme of the uploads in a folder.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Layout {
     Plain,
@@ -33,8 +33,8 @@ impl Layout {
     }
 }
 
-/// Returns true if most names are those of Canvas. Names such as `ada_2026_12_01.zip` and `lab_2_1_ada.zip` have the same form,
-/// but then the numbers repeat as the ids of Canvas never do.
+/// Returns true if most names follow Canvas's format. Names such as `ada_2026_12_01.zip` and `lab_2_1_ada.zip` also fit
+/// that format, but are rejected when their numbers repeat, which Canvas's IDs never do.
 fn is_from_canvas(uploads: &[Upload]) -> bool {
     let (mut students, mut files, mut count) = (BTreeMap::new(), BTreeSet::new(), 0);
     for upload in uploads {
@@ -69,7 +69,7 @@ pub(super) fn by_student(uploads: Vec<Upload>, layout: Layout, mut teams: Teams)
             }),
         };
         let identity = identity.unwrap_or_else(|| platform::plain(upload.stem()));
-        // Two students stay apart even if their keys should be the same.
+        // Include the name, so that two students are not merged if their keys collide.
         let student = (identity.key.clone(), identity.name.clone());
         let submission =
             submissions.entry(student).or_insert(Submission { notes, ..Submission::new(identity.clone(), Vec::new()) });
@@ -78,7 +78,7 @@ pub(super) fn by_student(uploads: Vec<Upload>, layout: Layout, mut teams: Teams)
             submission.identity = identity;
         }
     }
-    // A submission without files has no folder.
+    // Gradescope lists a submission without files in its metadata, but creates no folder for it.
     let without_files = teams.into_iter().map(|(number, team)| platform::gradescope(&number, team));
     let without_files = without_files.map(|identity| Submission::new(identity, Vec::new()));
     submissions.into_values().chain(without_files).collect()

@@ -40,7 +40,7 @@ impl Submission {
         let mut read = self.read_uploads(crates, lone_crate);
         let mut advice = self.notes.clone();
         for other in &self.replaced {
-            // Two downloads of a class have the same sources for most students.
+            // Mention a replacement only if the sources differ, since most are identical in two downloads of a class.
             let is_same = match (&read, other.read_uploads(crates, lone_crate)) {
                 (Ok(own), Ok(others)) => own.files == others.files,
                 _ => false,

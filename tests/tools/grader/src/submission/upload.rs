@@ -13,7 +13,7 @@ use super::zip_file::Run;
 pub(super) struct Upload {
     pub(super) name: String,
     pub(super) kind: Kind,
-    /// The upload itself, or the bulk download that contains it.
+    /// The path of the upload itself, or of the bulk download that contains it.
     pub(super) path: PathBuf,
     /// Where the upload is within the bulk download, if it is packed.
     pub(super) packed: Option<Packed>,
@@ -22,13 +22,13 @@ pub(super) struct Upload {
 /// The entries of a zip archive that make up an upload.
 #[derive(Clone, Debug)]
 pub(super) struct Packed {
-    /// The number of folders that the archive has around the upload.
+    /// The number of wrapper folders around the upload within the archive.
     pub(super) depth: usize,
     pub(super) runs: Vec<Run>,
 }
 
 impl Upload {
-    /// Returns the upload at a path that the instructor has named. Such a path may be a link.
+    /// Returns the upload at a path given on the command line, following links.
     pub(super) fn named(path: &Path) -> Self {
         let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let name = decoded(path.file_name().or(real.file_name()).unwrap_or(real.as_os_str()));
@@ -36,7 +36,7 @@ impl Upload {
         Self { name, kind, path: real, packed: None }
     }
 
-    /// Returns the first `count_max` entries of a folder, in the order of their names. It follows no link among them.
+    /// Reads up to `count_max` entries of a folder, and returns them sorted by name. Links are not followed.
     pub(super) fn all_in(folder: &Path, count_max: usize) -> io::Result<Vec<Self>> {
         let mut uploads = Vec::new();
         for entry in fs::read_dir(folder)?.take(count_max) {
@@ -48,12 +48,11 @@ impl Upload {
         Ok(uploads)
     }
 
-    /// Returns the name without the ending of a file.
+    /// Returns the name, without its extension unless the upload is a folder.
     pub(super) fn stem(&self) -> &str {
         if self.kind == Kind::Folder { &self.name } else { names::stem(&self.name) }
     }
 
-    /// Quotes the name for a message.
     pub(super) fn shown(&self) -> String {
         names::shown(std::slice::from_ref(&self.name))
     }

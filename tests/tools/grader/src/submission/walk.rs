@@ -26,15 +26,14 @@ use crate::status::Status;
 const NESTING_MAX: usize = 3;
 /// The maximum nesting depth of folders on disk.
 const DEPTH_MAX: usize = 64;
-/// The most bytes of the headers of one entry of a tar archive. The library reads them into memory.
+/// The maximum size of one tar entry's headers, which the `tar` crate reads into memory.
 const TAR_HEADERS_MAX: u64 = 1 << 20;
 
-/// The resource limits for reading one submission.
 #[derive(Clone, Copy)]
 pub(super) struct Limits {
-    /// The most bytes that are read and unpacked together. This is also the limit on the size of an archive.
+    /// The maximum total number of bytes read and decompressed. This also limits the size of an archive.
     pub(super) bytes: u64,
-    /// The maximum total size that zip entries may declare. Skipping an entry takes no work.
+    /// The maximum total size that zip entries may declare. It exceeds `bytes`, as skipped entries are not read.
     pub(super) claimed_bytes: u64,
     pub(super) entries: usize,
 }
@@ -53,7 +52,7 @@ pub(super) fn read(uploads: &[Upload], crates: &[String], limits: Limits) -> Res
     collect(uploads, Copies::new(crates), limits)
 }
 
-/// Reads the sources of the crate `name` from a `src` in a folder of any name, if the uploads have one such `src`.
+/// Reads the crate `name` from a `src` folder with any parent. Returns `None` unless one is selected and has `lib.rs`.
 pub(super) fn read_bare(uploads: &[Upload], name: &String) -> Option<Contents> {
     let contents = collect(uploads, Copies::of_bare_src(name), Limits::USUAL).ok()?;
     contents.files.contains_key(&Path::new(name).join("src/lib.rs")).then_some(contents)
@@ -96,7 +95,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Looks into a file on disk. A zip archive is read where it is.
+    /// Traverses a file on disk if it is an archive. A zip archive is read in place, without a temporary copy.
     fn archive_on_disk(&mut self, path: &[String], upload: &Upload) -> Result<(), Defect> {
         let opened =
             File::open(&upload.path).and_then(|mut file| Ok((format::sniff(&mut file)?, file.metadata()?.len(), file)));
@@ -133,7 +132,7 @@ impl Walk<'_> {
         walked.unwrap_or_else(|error| self.fail(path, &error))
     }
 
-    /// Counts an entry, and returns what is to be done with it. Links and special files end here.
+    /// Counts an entry against the limit, and returns its role. Links and special files are always `Skipped`.
     fn admit(&mut self, path: &[String], kind: Kind) -> Result<Role, Defect> {
         self.entry_count += 1;
         if self.entry_count > self.limits.entries {
@@ -150,7 +149,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Looks into a file outside of the sources, in case it is an archive.
+    /// Traverses a file outside the sources if it turns out to be an archive.
     fn archive(&mut self, path: &[String], file: &mut dyn Read) -> Result<(), Defect> {
         let (format, head) = match format::sniff(file) {
             Ok(sniffed) => sniffed,
@@ -171,7 +170,7 @@ impl Walk<'_> {
         }
     }
 
-    /// Goes into the archive at `path`. The outer result of `enter` says whether the archive could be read.
+    /// Traverses the archive at `path` by calling `enter`, whose outer error means that the archive is unreadable.
     fn nested(
         &mut self,
         path: &[String],
@@ -222,7 +221,7 @@ impl Walk<'_> {
             };
             let name = EntryPath::parse(&names::decoded(&entry.path_bytes()));
             let walked = joined(path, &name).and_then(|path| match self.admit(&path, kind)? {
-                // All of a tar archive has to be unpacked, so an entry that is too large need not be tried.
+                // A tar entry cannot be skipped without reading it, so fail immediately if it exceeds the limit.
                 _ if entry.size() > self.limits.bytes => Err(self.too_many_bytes()),
                 role if role != Role::Skipped && kind == Kind::File => self.file(&path, role, Ok(&mut entry)),
                 _ => Ok(()),
@@ -230,7 +229,7 @@ impl Walk<'_> {
             if walked.is_err() {
                 return Ok(walked);
             }
-            // The holes of a sparse file would be read as zeros that no meter sees, so the library skips such a file.
+            // Let the `tar` crate skip special files, because reading a sparse file's holes would bypass the meter.
             if kind != Kind::Special {
                 io::copy(&mut entry, &mut io::sink())?;
             }
@@ -240,7 +239,7 @@ impl Walk<'_> {
         if headers.has_ended.get() {
             return Err(io::Error::other("the end of the archive is missing"));
         }
-        // The checksum of gzip or zip comes after the archive.
+        // Read to the end, so that the enclosing gzip or zip stream verifies its checksum.
         io::copy(file, &mut io::sink())?;
         Ok(Ok(()))
     }
@@ -269,7 +268,7 @@ fn joined(path: &[String], entry: &EntryPath) -> Result<Vec<String>, Defect> {
     Ok([path, &entry.names].concat())
 }
 
-/// Copies a zip archive into a temporary file, since its directory is at its end. The outer error is one of reading.
+/// Copies a zip archive to a temporary file, because its directory is at the end. The outer error is a read error.
 fn spool(archive: &mut dyn Read) -> io::Result<Result<File, Defect>> {
     let mut file = tempfile::tempfile();
     let mut buffer = vec![0; 1 << 16];

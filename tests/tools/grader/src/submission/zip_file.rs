@@ -11,15 +11,15 @@ use super::entry_kind::Kind;
 use super::meter::Meter;
 use super::names::{self, EntryPath};
 
-/// The id of the extra field in which Info-ZIP, WinZip and 7-Zip repeat a name in UTF-8.
+/// The ID of the extra field in which Info-ZIP, WinZip and 7-Zip store a UTF-8 copy of the name.
 const UNICODE_PATH: u16 = 0x7075;
 
 pub(super) struct ZipFile(ZipArchive<ShiftedFile>);
 
-/// Consecutive records of an archive's directory. A bulk download usually has one run for each upload.
+/// A range of consecutive central directory records. A bulk download usually has one range for each upload.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Run {
-    /// The place of the first record in the file.
+    /// The file offset of the first record.
     pub(super) offset: u64,
     pub(super) count: u64,
 }
@@ -31,8 +31,8 @@ pub(super) struct ZipEntry<'a> {
     record: ZipFileHeaderRecord<'a>,
 }
 
-/// A file whose directory seems to begin `shift` bytes later. The library lists a directory only from its beginning, which
-/// would take quadratic time for a class.
+/// A file whose central directory appears to start `shift` bytes later. `rawzip` can list a directory only from the
+/// start, so without the shift, reading each student's entries would take quadratic time for a class.
 struct ShiftedFile {
     file: FileReader,
     directory: u64,
@@ -67,8 +67,8 @@ impl ZipFile {
                 return Ok(Err(error));
             }
         }
-        // In an archive that is cut off, the library may find the directory of an archive within it. Only a marker of four
-        // bytes may come before the first entry.
+        // In a truncated archive, `rawzip` may find the directory of a nested archive instead. Detect this from the
+        // offset of the first entry, which can be preceded only by a four-byte marker.
         if run.is_none() && first_offset > 4 { Err(cut_off()) } else { Ok(Ok(())) }
     }
 }
@@ -76,12 +76,12 @@ impl ZipFile {
 impl<'a> ZipEntry<'a> {
     fn new(archive: &'a ZipArchive<ShiftedFile>, record: ZipFileHeaderRecord<'a>) -> Self {
         let raw = record.file_path().as_bytes();
-        // The field has a version and the checksum of the name for which it was written.
+        // The field starts with a version byte and the checksum of the raw name that it replaces.
         let checksum = || rawzip::crc32(raw).to_le_bytes();
         let mut fields = record.extra_fields().filter(|(id, _)| id.as_u16() == UNICODE_PATH);
         let unicode = fields.find_map(|(_, field)| field.strip_prefix(&[1])?.strip_prefix(&checksum()));
         let name = names::decoded_from_zip(unicode.filter(|name| !name.is_empty()).unwrap_or(raw));
-        // The upper half of the attributes is the mode of Unix, and bit 4 is the folder of DOS.
+        // The upper 16 bits of the attributes hold the Unix mode, and bit 4 is the DOS directory flag.
         let attributes = record.external_attributes();
         let kind = match (attributes >> 16) & 0o170_000 {
             0o120_000 => Kind::Link,
@@ -93,17 +93,16 @@ impl<'a> ZipEntry<'a> {
         Self { path: EntryPath::parse(&name), kind, archive, record }
     }
 
-    /// Returns the place of the entry's record in the file, if the whole archive is being listed.
+    /// Returns the file offset of the entry's record. It is valid only while the whole archive is being listed.
     pub(super) fn offset(&self) -> u64 {
         self.record.central_directory_offset()
     }
 
-    /// Returns the size that the archive claims for the entry.
     pub(super) fn claimed_size(&self) -> u64 {
         self.record.uncompressed_size_hint()
     }
 
-    /// Returns the contents. The reader fails at its end if the size or the checksum is wrong.
+    /// Returns a reader for the contents, which fails at the end if the size or checksum is wrong.
     pub(super) fn open(&self, meter: &'a Meter) -> io::Result<Box<dyn Read + 'a>> {
         if self.record.flags().is_encrypted() {
             return Err(io::Error::other("it is encrypted with a password"));

@@ -100,7 +100,7 @@ fn the_sharded_store_needs_only_raft_and_no_other_lab_needs_it() {
         sources("kvraft/shards/src", "kvraft/shards"),
         sources("tests/suites/single/solutions/handout", "kvraft/single"),
     );
-    // The solution of the warm-up uses a crate that only the sharded store may use.
+    // The warm-up's reference solution uses a crate that students may use only in the sharded store.
     desk.submission("borrows", &with_raft([shards, sources("kvraft/single/src", "kvraft/single")]));
     desk.submission("broken", &with_raft([[("kvraft/shards/src/lib.rs".into(), b"fn".to_vec())].into(), single]));
     desk.run("grade class --parts 1a,2a,4b --seeds 1", 0);

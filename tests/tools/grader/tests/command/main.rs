@@ -45,12 +45,12 @@ fn sources(folder: &str, package: &str) -> Files {
     files.into_iter().map(|(path, bytes)| (Path::new(package).join("src").join(path), bytes)).collect()
 }
 
-/// Returns a correct Raft that is not the solution.
+/// Returns a correct Raft other than the reference solution.
 fn correct() -> Files {
     sources("tests/suites/raft/solutions/handout", "raft")
 }
 
-/// Replaces a text that occurs once among the files.
+/// Replaces the first occurrence of `old`, which must appear in exactly one of the files.
 fn edited(mut files: Files, old: &str, new: &str) -> Files {
     let mut texts = files.values_mut().filter(|bytes| String::from_utf8_lossy(bytes).contains(old));
     let (Some(bytes), None) = (texts.next(), texts.next()) else { panic!("not in exactly one file: {old}") };
@@ -88,7 +88,7 @@ impl Desk {
     fn command(&self, words: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_lab-grader"));
         command.args(words.split(' ')).current_dir(&self.0).env("TMPDIR", self.path("tmp"));
-        // This selects the build layout of Cargo 1.100 in earlier releases.
+        // Enable Cargo 1.100's build layout on earlier Cargo releases.
         command.env("RUSTC_BOOTSTRAP", "1").env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", "true");
         // Cargo 1.89 has no such layout, and rejects that variable unless this one is also set.
         command.env("CARGO_UNSTABLE_BUILD_DIR", "true");
@@ -98,7 +98,7 @@ impl Desk {
         command
     }
 
-    /// Runs a command that has to end with `code`, and returns its standard error.
+    /// Runs a command, asserts that it exits with `code`, and returns its standard error.
     fn run(&self, words: &str, code: i32) -> String {
         expect(self.command(words).output().unwrap(), code)
     }
@@ -109,7 +109,7 @@ impl Desk {
         all["grades"].as_array().unwrap().iter().find(|grade| grade["key"] == key).unwrap().clone()
     }
 
-    /// Checks a student's status and points, and that the student's report has each of `texts`.
+    /// Checks a student's status and points, and that the student's report contains each of `texts`.
     #[track_caller]
     fn check(&self, key: &str, status: &str, points: f64, texts: &[&str]) {
         let (grade, report) = (self.grade(key), self.read(&format!("grades/students/{key}/report.txt")));

@@ -7,7 +7,7 @@ use super::*;
 
 const CLASS: [&str; 5] = ["ada", "bob", "cy", "dee", "eve"];
 
-/// Returns the journal of a finished shard, in which each student has `tenths`.
+/// Returns the journal of a finished shard in which every student scored `tenths` tenths of a point.
 fn journal(number: usize, count: usize, tenths: u64) -> String {
     let mut text = format!(
         r#"{{"version":1}}
@@ -84,7 +84,7 @@ fn a_journal_that_is_cut_off_anywhere_is_never_taken_for_finished() {
     for end in (0..whole.len() - 1).step_by(37) {
         store(&desk, "cut", "1-of-1", &whole[..end]);
         desk.run("report cut", 2);
-        // A resumed grader begins a new line, and writes what is missing.
+        // Simulate a resumed grader, which starts a new line before appending to the journal.
         fs::write(desk.path("cut/shard-1-of-1.ndjson"), format!("{}\n{whole}", &whole[..end])).unwrap();
         desk.run("report cut", 0);
     }

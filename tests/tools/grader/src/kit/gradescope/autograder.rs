@@ -26,12 +26,12 @@ use crate::student_report;
 use crate::submission::{Account, Identity, Submission};
 use crate::workspace::Workspace;
 
-/// The first argument with which the scripts start this program. The step, Gradescope's folder and the cache follow.
+/// The first argument that the kit's scripts pass. It is followed by the step, Gradescope's root folder and the cache.
 const AUTOGRADER: &str = "--internal-autograder";
 /// The Gradescope paths that submissions must not read. The metadata contains the results of earlier submissions.
 const PRIVATE: [&str; 5] = ["source", "source/secret", "submission", "submission_metadata.json", "results"];
 
-/// A grader in Gradescope's folder.
+/// A grader that is set up for Gradescope's folder layout.
 struct Autograder {
     root: PathBuf,
     settings: Settings,
@@ -39,7 +39,7 @@ struct Autograder {
     first_secret_seed: u64,
 }
 
-/// Does a step of the autograder, if one of the kit's scripts has started this process.
+/// If one of the kit's scripts started this process, runs the setup or grading step and returns its exit code.
 pub(crate) fn run_as_autograder() -> Option<ExitCode> {
     let (start, words) = (Instant::now(), Vec::<OsString>::from_iter(std::env::args_os().skip(1)));
     let [_, step, root, cache] = <&[OsString; 4]>::try_from(&words[..]).ok().filter(|words| words[0] == AUTOGRADER)?;
@@ -52,7 +52,7 @@ pub(crate) fn run_as_autograder() -> Option<ExitCode> {
 }
 
 impl Autograder {
-    /// Checks the guards, and builds the framework unless the cache has it.
+    /// Checks the sandbox's guards, and builds the framework if it is not cached.
     fn new(root: &Path, cache: &Path) -> Result<Self, String> {
         let source = root.join("source");
         let (path, secret) = (source.join(SETTINGS), source.join(SECRET));
@@ -60,7 +60,7 @@ impl Autograder {
         let workspace =
             Workspace::choose(Some(&source.join(WORKSPACE)), &[], &|| Err("the kit is damaged".to_owned()))?;
         let parts = workspace.select(&settings.parts)?;
-        // A new secret would give each submission other seeds.
+        // Fail if the secret is missing, because creating a new one would give each submission different seeds.
         fs::metadata(&secret).map_err(at(&secret))?;
         let names = Vec::from_iter(parts.iter().map(|part| part.name.as_str()));
         let first_secret_seed = Secret::read_or_create(&secret)?.first_seed(&names);
@@ -72,12 +72,12 @@ impl Autograder {
         Ok(Self { root: root.to_owned(), settings, grader, first_secret_seed })
     }
 
-    /// Grades the submission. It writes the results after each step, so that a crash loses only the step that it hits.
+    /// Grades the submission. The results file is rewritten after each stage, so a crash loses only the current stage.
     fn grade(&self, start: Instant) -> Result<(), String> {
         let schedule = Schedule::new(self.settings.timeout_minutes);
         let log = |what: &str| eprintln!("after {} s: {what}", start.elapsed().as_secs());
         let contents = self.grader.read(&Submission::at(&self.root.join("submission")));
-        // After a compiler that does not end, the grader needs time to try whether the machine is at fault.
+        // If the compiler hangs, leave time to check whether the machine is at fault.
         let mut build = self.grader.build(contents, start + schedule.runs * 2 / 3)?;
         log("compilation finished");
         let public = self.public_outcome(&mut build, schedule.public_share(start.elapsed())).unwrap_or_else(|fault| {
@@ -106,7 +106,7 @@ impl Autograder {
         write(&secret)
     }
 
-    /// Runs as many of the public seeds as fit into `time`, and keeps a quarter of that time for the report.
+    /// Runs as many public seeds as fit in `time`, reserving a quarter of that time for the report.
     fn public_outcome(&self, build: &mut Build, time: Duration) -> Result<Outcome, String> {
         const TITLE: &str = "Score with the public seeds";
         let start = Instant::now();
@@ -121,8 +121,8 @@ impl Autograder {
         let most = seeds.tests.values().copied().fold(seeds.default.max(seeds.adversary), Ord::max);
         let [least, most] = [seeds.default.min(seeds.adversary), most]
             .map(|count| self.settings.seed_count.unwrap_or(count.get().into()));
-        // One seed shows how long a seed takes, unless a search for harm is timed with it. Other seeds may take longer, so
-        // only two thirds of the rest are planned.
+        // Time one seed to estimate how many will fit. If more seeds may follow, skip the harm search, which would skew
+        // the estimate. Other seeds may be slower, so plan to use only two thirds of the remaining time.
         let searches = if most > 1 { Searches::LeftOut } else { Searches::Made };
         let mut assignment = self.grader.assignment(0, Some(1));
         let mut grade = self.sweep(build, TITLE, &assignment, searches, deadline)?;
@@ -132,7 +132,7 @@ impl Autograder {
             let needed = self.settings.seed_count.unwrap_or_else(|| schedule::mean_seeds(seeds, &build.test_seconds));
             let more = if fitting >= needed { usual } else { self.grader.assignment(0, Some(fitting.min(least))) };
             let more_grade = self.sweep(build, TITLE, &more, Searches::Made, deadline)?;
-            // If the deadline has only cut a search short, all runs are there.
+            // Past the deadline, `Graded` means that all runs finished and only a harm search was cut short.
             if Instant::now() < deadline || more_grade.status == Status::Graded {
                 (assignment, grade) = (more, more_grade);
             } else {
@@ -144,7 +144,7 @@ impl Autograder {
         Ok(Outcome { assignment, grade: Some(grade), report })
     }
 
-    /// Runs the tests as `lab grade` does. `title` takes the place of the student's name.
+    /// Runs the tests as `lab grade` does. `title` is shown in place of the student's name.
     fn sweep(
         &self,
         build: &mut Build,
@@ -159,7 +159,7 @@ impl Autograder {
     }
 }
 
-/// Removes the supervisor's records, which a worker could read, so that no sweep knows of an earlier sweep.
+/// Deletes the supervisor's saved results, so that a worker cannot read anything about an earlier sweep.
 fn forget_runs(build: &Build) -> Result<(), String> {
     build.program.as_ref().map_or(Ok(()), |program| files::remove_folder(&program.results_file("lab")))
 }

@@ -29,11 +29,11 @@ use crate::framework::Toolchain;
 use crate::secret::Secret;
 use crate::workspace::Workspace;
 
-/// Gradescope's default.
+/// Gradescope's default autograder timeout.
 const TIMEOUT_MINUTES: u32 = 10;
-/// The longest time-out that Gradescope offers.
+/// The longest timeout that Gradescope offers.
 const TIMEOUT_MINUTES_MAX: u32 = 40;
-/// The version of the settings. It rises when an older program would misread them.
+/// The format version of the settings. Increment it when an older program would misread them.
 const VERSION: u32 = 1;
 
 const ZIP: &str = "autograder.zip";
@@ -44,7 +44,6 @@ const SECRET: &str = "secret";
 const WORKSPACE: &str = "workspace";
 const PROGRAM: &str = "lab";
 
-/// What the instructor has chosen for an autograder.
 #[derive(PartialEq, Eq, Debug, Serialize, Deserialize)]
 struct Settings {
     version: u32,
@@ -55,7 +54,7 @@ struct Settings {
     allow_missing_guards: bool,
 }
 
-/// Writes the zip, and returns the next steps. `sources` are those of this program.
+/// Writes the zip file, and returns instructions for the instructor. `sources` is this program's own source code.
 pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &Sources) -> Result<String, String> {
     let Request { workspace, machine, results, .. } = request;
     let foreign = [
@@ -111,7 +110,7 @@ pub(super) fn write(request: &Request, timeout_minutes: Option<u32>, sources: &S
     ))
 }
 
-/// Returns the name under which rustup installs the compiler with this line of `rustc --version`.
+/// Extracts the rustup toolchain name, such as `1.95.0`, from the output of `rustc --version`.
 fn release(version: &str) -> Result<String, String> {
     let number = version.split(' ').nth(1).filter(|word| word.split('.').all(|piece| piece.parse::<u32>().is_ok()));
     number.map(str::to_owned).ok_or_else(|| {
@@ -119,7 +118,7 @@ fn release(version: &str) -> Result<String, String> {
     })
 }
 
-/// Warns of each crate in which the workspace may have a solution.
+/// Returns a warning for each student crate that differs from its skeleton, since it may contain a solution.
 fn changed_skeletons(workspace: &Workspace, sources: &Sources) -> Vec<String> {
     let is_changed = |folder: &String| {
         workspace.skeleton(&[folder.clone()].into()).iter().any(|(path, bytes)| {
@@ -136,7 +135,6 @@ fn changed_skeletons(workspace: &Workspace, sources: &Sources) -> Vec<String> {
     workspace.student_crates().into_iter().filter(is_changed).map(warning).collect()
 }
 
-/// Returns the files of the zip.
 fn contents(
     settings: &Settings,
     release: &str,
@@ -145,7 +143,7 @@ fn contents(
     sources: &Sources,
 ) -> Result<Files, String> {
     let mut program = Package::for_grading(sources, &sources.part_names()?)?.files().clone();
-    // This `lab` makes no starter, so it carries nothing.
+    // The kit's `lab` never creates a starter, so its embedded course sources can be empty.
     program.insert(Package::SOURCES_FILE.into(), Sources::default().pack());
     let values = [
         ("RUST", quote([release])?),
@@ -161,7 +159,7 @@ fn contents(
     Ok(files)
 }
 
-/// Returns a zip with the names and the modes of Unix, on whatever system it is made.
+/// Returns a zip archive that uses Unix paths and permissions, regardless of the current operating system.
 fn pack(files: &Files) -> zip::result::ZipResult<Vec<u8>> {
     let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
     let options = SimpleFileOptions::default().system(System::Unix).compression_method(CompressionMethod::Deflated);

@@ -13,23 +13,22 @@ use crate::student_report;
 
 const FAULT: &str = "Autograder fault: your submission was not graded. This does not mean that your code is wrong. \
      Ask the instructor to run the autograder again.";
-/// The most bytes of a text. A student's program may have written most of it.
+/// The maximum size of an output field. Most of its text may come from a student's program.
 pub(super) const TEXT_BYTES_MAX: usize = 48 << 10;
 
-/// The result of the runs under one kind of seeds.
+/// The result of running either the public or the secret seeds.
 pub(super) struct Outcome {
     pub(super) assignment: Assignment,
-    /// `None` if the runs have not come to an end.
+    /// `None` if the runs have not finished.
     pub(super) grade: Option<Grade>,
     pub(super) report: String,
 }
 
-/// Returns the file for a grader that has no result at all.
+/// Returns the `results.json` to use if the grader produces no result at all.
 pub(super) fn of_fault() -> String {
     json!({ "score": 0, "output": FAULT, "output_format": "text", "stdout_visibility": "hidden" }).to_string()
 }
 
-/// Returns the file for these outcomes.
 pub(super) fn text(public: &Outcome, secret: &Outcome) -> String {
     let mut tests = public.tests("public seeds", "visible", false);
     tests.extend(secret.tests("graded", "after_published", true));
@@ -59,7 +58,7 @@ impl Outcome {
         self.grade.as_ref().is_none_or(|grade| grade.status == Status::MachineFault)
     }
 
-    /// Returns a test for each part, and a test with the report.
+    /// Returns a Gradescope test entry for each part, plus one that contains the report.
     fn tests(&self, label: &str, visibility: &str, has_points: bool) -> Vec<Value> {
         let test = |name: String, (tenths, of): (u64, u64), has_passed: bool, output: &str| {
             let (label, fault) = if self.is_faulty() { ("autograder fault", FAULT) } else { (label, "") };
@@ -79,7 +78,7 @@ impl Outcome {
         for (position, part) in self.assignment.parts.iter().enumerate() {
             let earned = self.grade.as_ref().map(|grade| (grade, &grade.parts[position]));
             let tenths = earned.map_or(0, |(_, earned)| earned.tenths);
-            // The tests of a bonus have no points to lose.
+            // Check the runs as well as the score, because a bonus part's tests are worth no points.
             let runs = earned.map_or(&[][..], |(_, earned)| &earned.tests);
             let has_passed = tenths == part.of * 10 && !runs.is_empty() && runs.iter().all(|test| test.failed == 0);
             let score = if has_points && part.is_in_total { (tenths, part.of) } else { (0, 0) };
@@ -91,7 +90,7 @@ impl Outcome {
         tests
     }
 
-    /// Says what a part has earned, and how to repeat each run that has failed.
+    /// Describes a part's score, and lists the command that reproduces each failing test.
     fn details(&self, grade: &Grade, part: &AssignedPart, earned: &PartGrade) -> String {
         let apart = if part.is_in_total { "" } else { ", not in the total" };
         let mut text = format!("{} of {} points{apart}\n", points(earned.tenths), part.of);
@@ -109,7 +108,7 @@ impl Outcome {
     }
 }
 
-/// Returns the beginning of a text, without control characters.
+/// Truncates `text` to about `TEXT_BYTES_MAX` bytes, and replaces control characters other than newlines with spaces.
 fn bounded(text: &str) -> String {
     let kept = text.char_indices().take_while(|(offset, _)| *offset < TEXT_BYTES_MAX).map(|(_, char)| char);
     let kept = String::from_iter(kept);

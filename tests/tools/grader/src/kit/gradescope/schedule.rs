@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use course_config::{Course, Part, Seeds};
 
-/// The number of seeds for which a lab states the CPU-seconds of its parts.
+/// The number of seeds per test that a part's `cpu_seconds` assumes.
 const COSTED_SEEDS: u64 = 20;
-/// The CPU-seconds of a part that states none.
+/// The assumed CPU-seconds of a part that does not set `cpu_seconds`.
 const OTHER_PART_COST: u64 = 20;
 /// The CPU time for compiling and linking a submission.
 const COMPILER_COST: Duration = Duration::from_secs(20);
@@ -15,18 +15,18 @@ const COMPILER_COST: Duration = Duration::from_secs(20);
 const SECONDS_PER_CPU_SECOND: u32 = 2;
 /// A correct submission that is slower than the solution by this factor must still receive full points.
 const SLOWNESS: f64 = 1.5;
-/// The most time that is kept free before the time-out, for Gradescope's own work.
+/// The maximum time reserved for Gradescope's own work before the timeout.
 const RESERVE_MAX: Duration = Duration::from_secs(5 * 60);
 const PUBLIC_TIME_MAX: Duration = Duration::from_secs(2 * 60);
 
 /// The deadlines of an autograder, counted from its start.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Schedule {
-    /// Graded runs that are not done by then count as failed.
+    /// Graded runs that have not finished by this time count as failures.
     pub(super) runs: Duration,
-    /// What the report lacks by then is left out.
+    /// Any sections of the report that are not ready by this time are omitted.
     pub(super) report: Duration,
-    /// `run_autograder` stops the grader.
+    /// The `run_autograder` script stops the grader at this time.
     pub(super) end: Duration,
 }
 
@@ -37,19 +37,19 @@ impl Schedule {
         Self { runs: end - Duration::from_secs(20).min(end / 5), report: end - Duration::from_secs(3), end }
     }
 
-    /// Returns the time that the public seeds may take if they begin at `now`. The rest is set aside for the secret seeds.
+    /// Returns the time budget for the public seeds if they start at `now`. The rest is reserved for the secret seeds.
     pub(super) fn public_share(self, now: Duration) -> Duration {
         PUBLIC_TIME_MAX.min(self.runs.saturating_sub(now) / 4)
     }
 
-    /// Returns true if runs that take `cpu` with the solution are likely to finish in time in a default container.
+    /// Returns true if runs that cost the solution `cpu` are likely to finish in time in a default container.
     fn has_room_for(self, cpu: Duration) -> bool {
         let compiled = COMPILER_COST * SECONDS_PER_CPU_SECOND;
         compiled + self.public_share(compiled) + cpu.mul_f64(SLOWNESS) * SECONDS_PER_CPU_SECOND <= self.runs
     }
 }
 
-/// Returns how many times a graded run is longer than one seed of each test, which has taken `test_seconds`.
+/// Returns the mean number of graded seeds per test, weighted by each test's running time in `test_seconds`.
 pub(super) fn mean_seeds(seeds: &Seeds, test_seconds: &BTreeMap<String, f64>) -> u64 {
     let graded: f64 = test_seconds.iter().map(|(test, seconds)| seeds.of(test) as f64 * seconds).sum();
     (graded / test_seconds.values().sum::<f64>()).ceil() as u64

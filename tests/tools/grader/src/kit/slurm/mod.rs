@@ -16,32 +16,32 @@ use crate::secret::Secret;
 use crate::workspace::Workspace;
 use crate::{journal, student_report, submission, timestamp};
 
-/// The folder of the kit, in the folder for the results.
+/// The kit's subfolder within the output folder.
 const FOLDER: &str = "slurm";
 const SCRIPTS: [(&str, &str); 3] = [
     ("grade.sbatch", include_str!("grade.sbatch")),
     ("report.sbatch", include_str!("report.sbatch")),
     ("submit", include_str!("submit")),
 ];
-/// The memory of a supervisor and of the grader, which run beside each compiler or worker.
+/// The memory reserved for the supervisor and the grader, which run alongside each compiler or worker.
 const OVERHEAD_MIB: u32 = 512;
 /// The time allowed for a task to start and read the submissions.
 const START_MINUTES: u64 = 10;
 
-/// What the scripts say. All paths are absolute.
+/// The values that are substituted into the script templates. All paths are absolute.
 struct Jobs {
     shards: u32,
     cpus: u16,
     memory_mib: u32,
     minutes: u64,
-    /// The folder of `rustc`.
+    /// The folder that contains `rustc`.
     compiler: PathBuf,
     lab: PathBuf,
     grade_arguments: Vec<OsString>,
     report_arguments: Vec<OsString>,
 }
 
-/// Writes the kit, and returns the next steps.
+/// Writes the kit, and returns instructions for the instructor.
 pub(super) fn write(request: &Request, shards: u32) -> Result<String, String> {
     let (out, machine) = (absolute(request.out)?, request.machine);
     let class_size = check(request, &out, shards)?;
@@ -138,7 +138,7 @@ fn check(request: &Request, out: &Path, shards: u32) -> Result<u64, String> {
     Ok(count)
 }
 
-/// Tries the guards on this machine, whose kernel the nodes usually share, so that no job waits in the queue only to fail.
+/// Checks the sandbox on this machine, which usually runs the compute nodes' kernel, to fail before jobs are queued.
 fn check_sandbox(request: &Request, private: &[PathBuf], cache: &Path) -> Result<(), String> {
     let sandbox = Sandbox::new()?;
     sandbox.check_guards(private, request.machine.allow_missing_guards).map_err(|error| {
@@ -162,13 +162,13 @@ fn absolute(path: &Path) -> Result<PathBuf, String> {
     std::path::absolute(path).map_err(at(path))
 }
 
-/// Returns a flag and its value as one word, since a value may begin with a dash.
+/// Returns `--name=value` as a single argument, because the value may begin with a dash.
 fn flag(name: &str, value: impl Into<OsString>) -> OsString {
     OsString::from_iter([format!("--{name}=").into(), value.into()])
 }
 
 impl Jobs {
-    /// Writes the scripts. No `#SBATCH` line gets a path, since Slurm has its own rules for quotes and per cent signs.
+    /// Writes the scripts. Paths are kept out of `#SBATCH` lines, where Slurm treats quotes and `%` specially.
     fn write(&self, folder: &Path) -> Result<(), String> {
         let values = [
             ("SHARDS", self.shards.to_string()),
@@ -193,7 +193,7 @@ mod tests {
     const HOSTILE: [&str; 5] =
         ["a b", "it's \"$(touch x)\" `touch x`", "@LAB@ @SHARDS@ %a", "line\n#SBATCH --mem=1\n", "*; \\ ~ {a,b} é !"];
 
-    /// Writes the scripts into a folder with a hostile name. There `lab` and `sbatch` only print their arguments.
+    /// Writes the scripts into a folder with a hostile name. The mock `lab` and `sbatch` only print their arguments.
     fn kit(parent: &Path) -> PathBuf {
         let folder = parent.join(HOSTILE.concat());
         fs::create_dir(&folder).unwrap();
@@ -205,7 +205,8 @@ mod tests {
         let jobs =
             Jobs { shards: 4, cpus: 2, memory_mib: 900, minutes: 7, compiler, lab, grade_arguments, report_arguments };
         jobs.write(&folder).unwrap();
-        // A file that this process has written cannot be started while a child of another test still has it open.
+        // Replace the files with copies made by a shell. Another test's child process may have inherited this process's
+        // write handles, and executing the originals would then fail with ETXTBSY.
         let script =
             "for file; do cp \"$file\" \"$file.new\" && chmod +x \"$file.new\" && mv \"$file.new\" \"$file\"; done";
         let programs = [jobs.lab, parent.join("sbatch")];

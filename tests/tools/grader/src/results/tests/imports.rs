@@ -161,7 +161,7 @@ fn a_moodle_group_gets_its_points_and_a_stranger_with_its_number_does_not() {
     let written = fill_in(&[grade("RotBlau", moodle("23"), [200, 0, 0])], WORKSHEET, None);
     assert_eq!(points_by_row(&written, "moodle.csv"), ["Teilnehmer/in21: 6", "Teilnehmer/in22: 6"]);
 
-    // In the worksheet of another assignment, the same student has another number.
+    // Participant numbers differ between assignments, so this submission must not match by name alone.
     let written = fill_in(&[grade("Ada Lovelace", moodle("922"), [200, 0, 0])], WORKSHEET, None);
     assert_eq!(points_by_row(&written, "moodle.csv"), [""; 0]);
     written.says(&format!("{NO_ROW} (1): adalovelace"));

@@ -64,7 +64,7 @@ fn assignment() -> Assignment {
     }
 }
 
-/// Returns a grade with the given tenths in each part. The one test of a part fails unless the part has full points.
+/// Returns a grade with the given scores, in tenths. Each part has one test, which fails unless the score is full.
 fn grade(name: &str, account: Account, tenths: [u64; 3]) -> Grade {
     let parts = assignment().parts.into_iter().zip(tenths).map(|(part, tenths)| {
         let (name, failed) = (format!("basic_{}", part.name), u64::from(tenths < 10 * part.of));
@@ -98,7 +98,7 @@ fn not_run(name: &str, account: Account, status: Status, note: &str) -> Grade {
     grade
 }
 
-/// Returns a grade that has `text` wherever a student can put text.
+/// Returns a grade that contains `text` in every field that a student can control.
 fn grade_with_text(text: &str) -> Grade {
     let mut grade =
         Grade { status: Status::Hangs, notes: vec![text.into()], has_page: true, ..grade(text, Account::None, [5; 3]) };
@@ -134,7 +134,7 @@ fn gradescope(members: &[(&str, Option<&str>, Option<&str>)]) -> Account {
     Account::Gradescope { submitters: members.collect() }
 }
 
-/// Writes the results into a new folder. `sheet` is the content of the file of `--sheet`.
+/// Writes the results into a new folder. `sheet` is the contents of the `--sheet` file.
 fn try_write(grades: &[Grade], sheet: Option<&[u8]>, column: Option<&str>) -> Result<Written, String> {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("sheet.csv");

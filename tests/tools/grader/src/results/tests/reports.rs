@@ -165,7 +165,7 @@ fn shards_that_write_concurrently_leave_only_whole_files() {
     });
     assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 5);
 
-    // A reader that has opened a file keeps the whole earlier file.
+    // A reader that opened the file before it was replaced still sees the complete old contents.
     let reader = fs::File::open(folder.path().join("class.html")).unwrap();
     ResultOptions::default().write(folder.path(), &assignment(), &[]).unwrap();
     assert!(std::io::read_to_string(reader).unwrap() == expected);

@@ -11,7 +11,6 @@ fn files(files: &[(&str, &[u8])]) -> Files {
     files.iter().map(|&(path, bytes)| (path.into(), bytes.to_vec())).collect()
 }
 
-/// Returns the paths of the files below `folder`.
 fn listing(folder: &Path) -> Vec<String> {
     let mut paths = Vec::new();
     for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {

@@ -5,7 +5,7 @@ use super::*;
 
 const SUBMITTED: &str = "Submitted for grading";
 
-/// Returns a worksheet with a student for each status and group. Their numbers begin at 1.
+/// Returns a worksheet with one student for each pair of status and group. Participant numbers start at 1.
 fn worksheet(rows: &[(&str, &str)]) -> String {
     let rows =
         (1..).zip(rows).map(|(id, (status, group))| format!("Participant {id},Ada {id},\"{status}\",{group},,50,-\n"));
@@ -13,7 +13,7 @@ fn worksheet(rows: &[(&str, &str)]) -> String {
         + &String::from_iter(rows)
 }
 
-/// Returns the numbers of the students who get the points of the submission `name`, which has the number 2.
+/// Returns the numbers of the participants who are credited with the submission `name`, whose own number is 2.
 fn authors(name: &str, rows: &[(&str, &str)]) -> (String, Written) {
     let written = fill_in(&[grade(name, moodle("2"), [200, 0, 0])], &worksheet(rows), None);
     (points_by_row(&written, "moodle.csv").concat().replace("Participant ", "").replace(": 20", ""), written)

@@ -27,21 +27,21 @@ use rustix::thread::{CapabilitySet, CapabilitySets};
 pub(super) use self::process::run;
 use super::{Mechanisms, Policy, Role};
 
-/// What every dynamically linked program reads. The stores are those of Nix and Guix.
+/// The paths that dynamically linked programs need to read. The last two are the Nix and Guix stores.
 const SYSTEM_LIBRARIES: [&str; 7] =
     ["/lib", "/lib64", "/usr/lib", "/usr/lib64", "/etc/ld.so.cache", "/nix/store", "/gnu/store"];
 /// The largest file that a confined program may write.
 const FILE_BYTES_MAX: u64 = 1 << 30;
-/// The exit code and the start of the message with which this process says that it could not be confined.
+/// The exit code and message prefix with which the launcher reports that it could not set up the sandbox.
 const NOT_CONFINED: (u8, &str) = (125, "the sandbox cannot start");
 
-/// Finds out which features the kernel has.
+/// Detects which sandboxing features the kernel supports.
 pub(super) fn mechanisms() -> Result<Mechanisms, String> {
-    // Both restrictions hold only for the thread that tries them.
+    // Try each feature on a throwaway thread, since Landlock and seccomp restrict only the calling thread.
     let works = |attempt: fn() -> bool| std::thread::spawn(attempt).join().unwrap_or(false);
     let landlock = works(|| restrict_files(&[], &[]).is_ok());
     let seccomp = works(|| syscalls::restrict(Role::Tool).is_ok());
-    // In a user namespace, root may be the only user.
+    // Check that `chown` works, because root may be the only user in a user namespace.
     let give_away = |file: fs::File| std::os::unix::fs::fchown(file, Some(super::OTHER_USERS.end), None);
     let other_user =
         !landlock && rustix::process::geteuid().is_root() && tempfile::tempfile().and_then(give_away).is_ok();
@@ -66,7 +66,7 @@ pub(super) fn set_mode(path: &Path, mode: u32) -> io::Result<()> {
     fs::set_permissions(path, fs::Permissions::from_mode(mode))
 }
 
-/// Makes `user` the owner of a folder and of all that is in it. Links are not followed.
+/// Makes `user` the owner of a folder and its contents. Links are not followed.
 pub(super) fn give(path: &Path, user: u32) -> io::Result<()> {
     std::os::unix::fs::lchown(path, Some(user), Some(user))?;
     if fs::symlink_metadata(path)?.is_dir() {
@@ -75,14 +75,14 @@ pub(super) fn give(path: &Path, user: u32) -> io::Result<()> {
     Ok(())
 }
 
-/// Confines this process, and replaces it by the program that `words` begins with. It returns only if that fails.
+/// Confines this process, and replaces it with the command in `words`. Returns only on failure.
 pub(super) fn become_confined(mechanisms: Mechanisms, policy: &Policy, words: &[OsString]) -> ExitCode {
     let Err(error) = confine(mechanisms, policy).and_then(|()| execute(words));
     eprintln!("{} {}: {error}", NOT_CONFINED.1, words[0].display());
     ExitCode::from(NOT_CONFINED.0)
 }
 
-/// Executes the program with `execveat`. A worker is denied `execve`, which is the only such call that std offers.
+/// Executes the program with `execveat`, because workers are denied `execve`, which std's `exec` would use.
 fn execute(words: &[OsString]) -> Result<Infallible, Box<dyn std::error::Error>> {
     let variables = std::env::vars_os().map(|(name, value)| [name, value].join(OsStr::new("=")));
     let in_c = |words: &[OsString]| {
@@ -99,13 +99,14 @@ fn confine(mechanisms: Mechanisms, policy: &Policy) -> Result<(), Box<dyn std::e
         rustix::process::setrlimit(resource, Rlimit { current: limit, maximum: limit })?;
     }
     match policy.role {
-        // A worker ends when its supervisor does. This signal would come when only the thread ends that started it.
+        // Workers need no death signal, as they exit with their supervisor. The signal would also kill them too early,
+        // when the thread that spawned them exits.
         Role::Tool => rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?,
         Role::Worker | Role::Watched(_) => close_pipes_to_readers()?,
     }
-    // If memory runs out all the same, the kernel is to end the largest confined program, and not the grader.
+    // If the machine still runs out of memory, the OOM killer should pick a confined program and not the grader.
     let _ = fs::write("/proc/self/oom_score_adj", "500");
-    // With this flag, not even root gets its capabilities back from the next program.
+    // This flag prevents even root from regaining its capabilities when it executes the program.
     rustix::thread::set_no_new_privs(true)?;
     let none = CapabilitySet::empty();
     rustix::thread::set_capabilities(None, CapabilitySets { effective: none, permitted: none, inheritable: none })?;
@@ -118,13 +119,13 @@ fn confine(mechanisms: Mechanisms, policy: &Policy) -> Result<(), Box<dyn std::e
     Ok(())
 }
 
-/// Keeps the standard streams from being opened again through `/proc`, which Landlock cannot forbid for a pipe. A
-/// student's code could otherwise read the worker's own answers, and learn the token that marks them.
+/// Prevents the standard streams from being reopened through `/proc`, which Landlock cannot forbid for pipes. A
+/// student's code could otherwise read the worker's replies and learn the token that authenticates them.
 fn close_pipes_to_readers() -> io::Result<()> {
     for stream in [io::stdin().as_fd(), io::stdout().as_fd(), io::stderr().as_fd()] {
         if FileType::from_raw_mode(rustix::fs::fstat(stream)?.st_mode) == FileType::Fifo {
             match rustix::fs::fchmod(stream, Mode::empty()) {
-                Ok(()) | Err(rustix::io::Errno::PERM) => {} // The pipe of another user is closed to this user already.
+                Ok(()) | Err(rustix::io::Errno::PERM) => {} // This user already cannot open another user's pipe.
                 Err(error) => return Err(error.into()),
             }
         }
@@ -136,7 +137,7 @@ fn restrict_files(readable: &[PathBuf], writable: &[PathBuf]) -> Result<(), Rule
     const KNOWN: ABI = ABI::V6;
     let readable = readable.iter().map(PathBuf::as_path).chain(SYSTEM_LIBRARIES.map(Path::new));
     let writable = writable.iter().map(PathBuf::as_path).chain([Path::new("/dev/null")]);
-    // Version 1 forbids moving a file to another folder, which the compiler does.
+    // Require ABI version 2, because version 1 forbids moving files between folders, which the compiler does.
     let ruleset = Ruleset::default()
         .set_compatibility(CompatLevel::HardRequirement)
         .handle_access(AccessFs::from_all(ABI::V2))?;

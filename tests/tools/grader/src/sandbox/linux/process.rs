@@ -12,14 +12,14 @@ use super::NOT_CONFINED;
 use crate::interrupt::interrupted;
 use crate::sandbox::{Finished, Limit};
 
-/// The most that a program may print to standard output, and how much of its standard error is kept.
+/// The limit on a program's standard output. Exceeding it is reported, whereas standard error is only truncated.
 const STDOUT_BYTES_MAX: u64 = 64 << 20;
 const STDERR_BYTES_KEPT: u64 = 32 << 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The unit of the CPU times in `/proc`, which is the same on all systems that seccompiler supports.
 const TICK: Duration = Duration::from_millis(10);
 
-/// Runs the command as `user`, in a process group of its own.
+/// Runs the command as `user`, in its own process group.
 pub(in crate::sandbox) fn run(
     mut command: Command,
     user: Option<u32>,
@@ -37,7 +37,7 @@ pub(in crate::sandbox) fn run(
         let stdout = scope.spawn(|| read_beginning(stdout, STDOUT_BYTES_MAX + 1));
         let stderr = scope.spawn(|| read_beginning(stderr, STDERR_BYTES_KEPT));
         let exceeded = watch(pid, memory_mib, deadline);
-        // The child is not reaped yet, so no other group can have its number.
+        // The child has not been reaped yet, so its process group ID cannot have been reused.
         let cpu = cpu_time(pid);
         let _ = rustix::process::kill_process_group(pid, Signal::KILL);
         (exceeded, cpu, stdout.join().unwrap_or_default(), stderr.join().unwrap_or_default())
@@ -68,14 +68,14 @@ fn watch(pid: Pid, memory_mib: u64, deadline: Instant) -> Option<Limit> {
     None
 }
 
-/// Adds up the fields 14 to 17 of proc_pid_stat(5). The name in field 2 may contain any character.
+/// Sums fields 14 to 17 of proc_pid_stat(5). Parsing starts after the last `)`, since the name can contain anything.
 fn cpu_time(pid: Pid) -> Duration {
     let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.as_raw_nonzero())).unwrap_or_default();
     let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace().skip(11).take(4);
     TICK * fields.filter_map(|ticks| ticks.parse::<u32>().ok()).sum::<u32>()
 }
 
-/// Reads a pipe to its end, and returns its first bytes.
+/// Drains a pipe, and returns at most its first `bytes_max` bytes.
 fn read_beginning(pipe: Option<impl Read>, bytes_max: u64) -> Vec<u8> {
     let mut bytes = Vec::new();
     if let Some(mut pipe) = pipe {

@@ -12,38 +12,38 @@ use seccompiler::{BackendError, BpfProgram, SeccompAction, SeccompCondition, Sec
 
 use crate::sandbox::{Call, Role};
 
-/// Maps the number of a call to alternative conditions on its arguments. An empty list matches each call.
+/// Maps a system call number to conditions on its arguments, any of which may match. An empty list always matches.
 type Rules = BTreeMap<i64, Vec<SeccompRule>>;
 
-/// The calls that open a network connection, reach into another process, or leave the group that the grader kills.
+/// The calls that could open a network connection, access another process, or escape the grader's process group kill.
 #[rustfmt::skip]
 const DENIED: &[libc::c_long] = &[
     libc::SYS_socket, libc::SYS_io_uring_setup, libc::SYS_ptrace, libc::SYS_process_vm_readv, libc::SYS_process_vm_writev,
     libc::SYS_setsid, libc::SYS_setpgid,
 ];
 
-/// The calls that a worker may make with any arguments. The other filter restricts `openat` and denies `socket`.
+/// The calls on a worker's allowlist. A separate denylist filter still restricts `openat` and denies `socket`.
 #[rustfmt::skip]
 const ALLOWED: &[libc::c_long] = &[
     // Memory.
     libc::SYS_brk, libc::SYS_mmap, libc::SYS_munmap, libc::SYS_mremap, libc::SYS_mprotect, libc::SYS_madvise,
-    // Threads, and the start and the end of the process.
+    // Threads, and process startup and exit.
     libc::SYS_futex, libc::SYS_sched_yield, libc::SYS_sched_getaffinity, libc::SYS_set_tid_address, libc::SYS_rseq,
     libc::SYS_set_robust_list, libc::SYS_prctl, libc::SYS_seccomp, libc::SYS_execveat, libc::SYS_exit, libc::SYS_exit_group,
     // Signals.
     libc::SYS_rt_sigaction, libc::SYS_rt_sigprocmask, libc::SYS_rt_sigreturn, libc::SYS_sigaltstack,
     libc::SYS_restart_syscall,
-    // Clocks and facts.
+    // Clocks, randomness, and information about the process and the system.
     libc::SYS_clock_gettime, libc::SYS_clock_getres, libc::SYS_clock_nanosleep, libc::SYS_nanosleep, libc::SYS_gettimeofday,
     libc::SYS_getrusage, libc::SYS_getrandom, libc::SYS_getpid, libc::SYS_gettid, libc::SYS_getppid, libc::SYS_getuid,
     libc::SYS_geteuid, libc::SYS_getgid, libc::SYS_getegid, libc::SYS_uname, libc::SYS_sysinfo, libc::SYS_getcwd,
-    // Open files, and reading other files.
+    // I/O on open file descriptors, and read-only access to files.
     libc::SYS_read, libc::SYS_readv, libc::SYS_write, libc::SYS_writev, libc::SYS_close, libc::SYS_fcntl, libc::SYS_dup,
     libc::SYS_dup3, libc::SYS_ppoll, libc::SYS_openat, libc::SYS_getdents64, libc::SYS_fstat, libc::SYS_newfstatat,
     libc::SYS_statx, libc::SYS_readlinkat, libc::SYS_faccessat, libc::SYS_socket,
 ];
 
-/// The older forms of the calls in [`ALLOWED`].
+/// Additional calls allowed on x86-64, most of which are older forms of the calls in [`ALLOWED`].
 #[cfg(target_arch = "x86_64")]
 #[rustfmt::skip]
 const ALLOWED_HERE: &[libc::c_long] = &[
@@ -53,19 +53,19 @@ const ALLOWED_HERE: &[libc::c_long] = &[
 #[cfg(not(target_arch = "x86_64"))]
 const ALLOWED_HERE: &[libc::c_long] = &[];
 
-/// The calls that open a file, each with the position of its flags.
+/// The calls that open a file, each with the index of its flags argument.
 #[cfg(target_arch = "x86_64")]
 const OPENING: &[(libc::c_long, u8)] = &[(libc::SYS_openat, 2), (libc::SYS_open, 1)];
 #[cfg(not(target_arch = "x86_64"))]
 const OPENING: &[(libc::c_long, u8)] = &[(libc::SYS_openat, 2)];
 
-/// The calls with which std changes files, besides opening them.
+/// The calls other than `open` that std uses to modify files.
 #[rustfmt::skip]
 const CHANGING_FILES: &[libc::c_long] = &[
     libc::SYS_mkdirat, libc::SYS_unlinkat, libc::SYS_renameat2, libc::SYS_linkat, libc::SYS_symlinkat, libc::SYS_fchmodat,
     libc::SYS_fchownat, libc::SYS_utimensat, libc::SYS_chdir, libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_flock,
 ];
-/// The older forms of those calls, and of the calls that start a process.
+/// The x86-64 legacy calls that modify files, and those that are used to start a process.
 #[cfg(target_arch = "x86_64")]
 #[rustfmt::skip]
 const OLDER_FORMS: (&[libc::c_long], &[libc::c_long]) = (
@@ -78,8 +78,8 @@ const OLDER_FORMS: (&[libc::c_long], &[libc::c_long]) = (
 #[cfg(not(target_arch = "x86_64"))]
 const OLDER_FORMS: (&[libc::c_long], &[libc::c_long]) = (&[], &[]);
 
-/// A worker cannot read a file at this offset or beyond. In `/proc/self/mem` the offset is an address, and the kernel
-/// maps nothing of a position-independent program below this address.
+/// A worker cannot read a file at or beyond this offset. This protects `/proc/self/mem`, where the offset is an
+/// address, because the kernel maps position-independent programs above it.
 const OFFSET_MAX: u64 = 1 << 32;
 
 /// Restricts the calling thread, and the threads and programs that it starts.
@@ -90,7 +90,7 @@ pub(super) fn restrict(role: Role) -> Result<(), seccompiler::Error> {
         denied.extend(opening_to_write()?);
     }
     if let Role::Watched(watched) = role {
-        // Of the answers of all filters, the kernel takes the most severe.
+        // When several filters match, the kernel applies the most severe action, so killing overrides an error code.
         for call in Call::ALL.into_iter().filter(|call| watched.is_none_or(|watched| watched == *call)) {
             apply(rules_of(call)?, SeccompAction::Allow, SeccompAction::KillProcess)?;
         }

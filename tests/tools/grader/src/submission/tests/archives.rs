@@ -70,7 +70,7 @@ fn what_is_no_readable_archive_is_named() {
     assert_defect(Folder::with(&[("a.zip", b"")]).read("a.zip"), Status::Damaged, "an empty file");
     assert_defect(read(&zip(&[])), Status::Empty, "no files in `raft/src` or `kvraft/src`");
     assert_defect(read(&zip(&[("src/lib.rs", b"")])), Status::Empty, "such as `upload/src/lib.rs`");
-    // The flags and the method follow the two versions in a record of the directory.
+    // In a central directory record, the flags are at offset 8 and the compression method is at offset 10.
     let plain = stored(&[(LIB, b"text")]);
     let record = plain.windows(4).position(|bytes| bytes == b"PK\x01\x02").unwrap();
     for (at, value, words) in [(8, 1, "password"), (10, 12, "instead of Deflate")] {

@@ -18,7 +18,7 @@ use crate::status::Status;
 
 const LIB: &str = "raft/src/lib.rs";
 
-/// Files by their paths. A path that ends in a slash is a folder.
+/// Pairs of a path and its contents. A path that ends in a slash is a folder.
 type Entries<'a> = &'a [(&'a str, &'a [u8])];
 
 struct Folder(TempDir);
@@ -105,12 +105,12 @@ fn stored(entries: Entries<'_>) -> Vec<u8> {
     zip_with(SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored), entries)
 }
 
-/// Returns a zip archive whose `LIB` has `text`.
+/// Returns a zip archive in which `LIB` contains `text`.
 fn zipped_raft(text: &str) -> Vec<u8> {
     zip(&[(LIB, text.as_bytes())])
 }
 
-/// Returns a tar archive with `entries`, and then one entry of each given type. Short names are written unchecked.
+/// Returns a tar archive of `entries` followed by the `special` entries. Short names bypass the library's validation.
 fn tar_with(entries: Entries<'_>, special: &[(&str, tar::EntryType)]) -> Vec<u8> {
     let mut tar = tar::Builder::new(Vec::new());
     let files = entries.iter().map(|(name, contents)| (*name, *contents, tar::EntryType::Regular));

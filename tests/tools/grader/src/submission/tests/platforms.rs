@@ -3,7 +3,7 @@
 use super::super::{Account, Attachment, Identity, Submitter, gradescope};
 use super::*;
 
-/// Checks a download as an archive and unpacked, each also within one more folder. Returns the identities.
+/// Checks a download both zipped and unpacked, with and without a wrapper folder. Returns the identities.
 #[track_caller]
 fn check(entries: Entries<'_>, rows: &[&str]) -> Vec<Identity> {
     let within = |folder: &str| Vec::from_iter(entries.iter().map(|(name, file)| (format!("{folder}/{name}"), *file)));
