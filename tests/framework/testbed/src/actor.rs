@@ -13,7 +13,7 @@ pub struct Actor<S> {
     jobs: Sender<Job<S>>,
 }
 
-/// The jobs that an [`Actor`] is given.
+/// The queue from which an [`Actor`] receives its jobs.
 pub struct Inbox<S>(Receiver<Job<S>>);
 
 impl<S> Actor<S> {
@@ -28,17 +28,17 @@ impl<S> Actor<S> {
         self.node
     }
 
-    /// Gives the actor a job, which it begins when its earlier jobs are done.
+    /// Queues a job, which the actor runs after its earlier jobs.
     pub fn start<T: Send + 'static>(&self, job: impl FnOnce(&mut S) -> T + Send + 'static) -> ClientHandle<T> {
         let (result_tx, result) = channel::bounded(1);
-        // Neither channel has a receiver left if the actor has crashed, or if the test does not wait for it.
+        // Ignore both send errors: the actor may have crashed, and the test may have dropped the result's handle.
         let _ = self.jobs.send(Box::new(move |own| _ = result_tx.send(job(own))));
         ClientHandle::new(self.node, result)
     }
 }
 
 impl<S> Inbox<S> {
-    /// Does each job with `object`, until the test drops the actor.
+    /// Runs each job on `object`, until the test drops the actor.
     pub fn serve(&self, object: &mut S) {
         self.0.iter().for_each(|job| job(object));
     }

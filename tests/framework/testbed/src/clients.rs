@@ -13,7 +13,7 @@ use crate::{
     ClientHandle, Code, CodeDefinition, History, Host, Model, Operation, Testbed, WrongFact, decision_ids, events,
 };
 
-/// The number of earlier calls that the story of an impossible reply shows.
+/// The number of preceding calls that a finding cites along with a non-linearizable reply.
 const EARLIER_CALLS_CITED: usize = 3;
 
 /// The clients of a test, which make calls of type `C` and get replies of type `R`. Clones share one history.
@@ -29,7 +29,7 @@ pub struct Client<C, R> {
 }
 
 impl<C, R> Clients<C, R> {
-    /// Creates a set of clients without members.
+    /// Creates an empty set of clients.
     pub fn new(testbed: &Testbed) -> Self {
         Self { testbed: testbed.clone(), history: Arc::default() }
     }
@@ -39,20 +39,20 @@ impl<C, R> Clients<C, R> {
         self.on(self.testbed.add_client())
     }
 
-    /// Returns the client on the node of an existing client. So one client can record two kinds of calls.
+    /// Returns a client that shares the node of an existing client, so that one node can record two types of calls.
     pub fn on(&self, host: Host) -> Client<C, R> {
         Client { clients: self.clone(), host }
     }
 
-    /// Returns the calls so far. Drop the guard before the thread waits.
+    /// Locks and returns the history of calls. Drop the guard before the thread blocks or sleeps.
     pub fn history(&self) -> MutexGuard<'_, History<C, R>> {
         self.history.lock()
     }
 }
 
 impl<C: Display, R: Display> Clients<C, R> {
-    /// Waits for the result of a client's task. If one call of that client stays open for the time `patience` meanwhile,
-    /// the run ends with the code `stuck`. So repair the faults first that may keep a correct program from answering.
+    /// Waits for the result of a client's task. Ends the run with the code `stuck` if one of the client's calls stays
+    /// pending for `patience` during the wait. First repair any faults that could stop a correct program from replying.
     pub fn finish<T>(&self, task: ClientHandle<T>, patience: Duration, stuck: impl Into<CodeDefinition>) -> T {
         let stuck = stuck.into();
         let begun = labsim::elapsed();
@@ -69,8 +69,8 @@ impl<C: Display, R: Display> Clients<C, R> {
         })
     }
 
-    /// Ends the run with the code `wrong`, unless the calls so far are linearizable: there has to be an order of the calls,
-    /// each at some moment between its start and its return, in which the model gives the same replies.
+    /// Ends the run with the code `wrong` unless the calls so far are linearizable. That is, the model must give the
+    /// same replies for some sequential order in which each call takes effect between its start and its return.
     pub fn judge(&self, initial: impl Model<Call = C, Reply = R>, wrong: impl Into<CodeDefinition>) {
         let history = self.history();
         let finding = match model::check(initial, &history) {
@@ -95,7 +95,7 @@ impl<C: Display, R: Display> Clients<C, R> {
     }
 }
 
-/// Returns the times of the last calls that have returned before `bad`, and the time of that call.
+/// Returns the return times of the last few calls that completed before `bad`, followed by the time of `bad`.
 fn moments_up_to<C, R>(history: &[Operation<C, R>], bad: &Operation<C, R>) -> Vec<Duration> {
     let returns = history.iter().filter_map(|operation| Some(operation.returned.as_ref()?.at));
     let mut moments = Vec::from_iter(returns.filter(|moment| *moment <= bad.moment()));
@@ -104,12 +104,12 @@ fn moments_up_to<C, R>(history: &[Operation<C, R>], bad: &Operation<C, R>) -> Ve
 }
 
 impl<C, R> Client<C, R> {
-    /// The client's node, from which it gets its ends to the servers.
+    /// The handle to the client's node, which provides the RPC endpoints for calling servers.
     pub fn host(&self) -> &Host {
         &self.host
     }
 
-    /// The number of the client, from 0 on.
+    /// The client's number, counted from 0.
     pub fn number(&self) -> u64 {
         self.host.number() as u64
     }
@@ -124,7 +124,7 @@ impl<C, R> Client<C, R> {
         self.host.clone().run(|_| client, |client| task(client))
     }
 
-    /// Runs `body`, which calls the program under test, and records it as `call` in the history and in the run's events.
+    /// Runs `body`, which calls the program under test, and records it as `call` in the history and the event log.
     pub fn call(&self, call: C, body: impl FnOnce() -> R) -> R
     where
         C: Display,
@@ -152,19 +152,19 @@ impl<C, R> Client<C, R> {
         takes_part(self.number())
     }
 
-    /// Returns false if shrinking has left out the client's call with this `number`, in which the client does `what`.
+    /// Returns false if shrinking has omitted this client's call with the given `number`. `what` describes the call.
     pub fn keeps_call(&self, number: u64, what: &str) -> bool {
         keeps_call(self.number(), number, || what.to_owned())
     }
 }
 
-/// Returns false if shrinking has left the client with this number out of a failing run.
+/// Returns false if shrinking has omitted the given client from a failing run.
 #[doc(hidden)]
 pub fn takes_part(client: u64) -> bool {
     decision::keeps(Name(Kind::Size, decision_ids::PARTICIPANTS, client), || format!("client C{client} takes part"))
 }
 
-/// Returns false if shrinking has left out the client's call with this `number`, in which the client does `what`.
+/// Returns false if shrinking has omitted the client's call with the given `number`. `what` describes the call.
 #[doc(hidden)]
 pub fn keeps_call(client: u64, number: u64, what: impl Fn() -> String) -> bool {
     decision::keeps(Name(Kind::Operation, decision_ids::CLIENTS + client, number), || format!("C{client} {}", what()))

@@ -8,15 +8,15 @@ use crate::Testbed;
 use crate::check::built_in::rules::{Group, ids};
 use crate::check::{Rule, RuleId};
 
-/// The ids of the algorithm's rules: those in the paper's Figures 2 and 13, and two that it assumes there (`Persistent`
-/// and `StaleReply`). The crate `raft` cites each at the line that obeys it.
+/// The ids of the rules in the paper's Figures 2 and 13, including two implicit ones (`Persistent` and `StaleReply`).
+/// The `raft` crate cites each id at the line that implements the rule.
 pub const RULES: [&str; 29] = ids(Some(Group::Algorithm));
 
 /// The ids of the five properties in the paper's Figure 3, and of the other properties that a run must have, such as
 /// `Linearizable`.
 pub const PROMISES: [&str; 21] = ids(Some(Group::Property));
 
-/// The ids of the rules for membership changes (§6). The crate `raft` cites each at the line that obeys it.
+/// The ids of the rules for membership changes (§6). The `raft` crate cites each id where it implements the rule.
 pub const MEMBERSHIP: [&str; 7] = ids(Some(Group::Membership));
 
 /// The ids of all rules.
@@ -40,7 +40,7 @@ pub fn often(rule: &str) -> Option<String> {
     Some(format!("common bugs: {}", Rule::from_id(rule)?.common_mistakes()?))
 }
 
-/// A description from which a crate above the testbed starts a kind of group.
+/// A group configuration that another crate defines, and that `Testbed::raft_group` can start.
 pub trait GroupSetup {
     /// The running group.
     type Group;
@@ -59,8 +59,8 @@ impl<S: GroupSetup> GroupSetup for &S {
 
 impl Testbed {
     /// Adds a Raft group with its own rule checks, and starts its servers, which are named `name/S0`, `name/S1` and so
-    /// on. `setup` is a `Setup` of the harness. The network's reliability and the level of checking stay as in the test's
-    /// own setup.
+    /// on. `setup` is a `Setup` from the `grading` crate. Its network reliability and level of checking are ignored,
+    /// because the test's own setup determines those.
     ///
     /// # Panics
     ///

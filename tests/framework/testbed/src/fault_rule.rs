@@ -17,13 +17,13 @@ use parking_lot::Mutex;
 
 use crate::{Testbed, decision_ids};
 
-/// What happens to a message that a rule hits. A time is drawn from its range.
+/// The fault that a rule applies to a message. Durations are drawn at random from the given range.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Fault {
     /// The message is lost.
     Lose,
-    /// The message takes this much longer.
+    /// The message is delayed by this much extra time.
     Delay(Range<Duration>),
     /// A copy of the request arrives this long after the original. A reply is never duplicated.
     Duplicate(Range<Duration>),
@@ -40,7 +40,7 @@ pub enum Leg {
 }
 
 impl Leg {
-    /// Returns which message leaves now, or `None` if a message arrives. Only a message that leaves can be hit.
+    /// Returns which message is being sent, or `None` for an arrival. Faults apply only when a message is sent.
     pub fn leaving(message: &ObservedMessage<'_>) -> Option<Self> {
         match message.moment {
             CallPhase::RequestLeaves => Some(Self::Request),
@@ -50,7 +50,7 @@ impl Leg {
     }
 }
 
-/// The name of a message for random draws and for shrinking. It must not depend on the messages of other owners.
+/// Identifies a message for random draws and for shrinking. An ID must not depend on the messages of other owners.
 #[derive(Clone, Copy, Debug)]
 pub struct MessageId {
     stream: &'static str,
@@ -59,13 +59,13 @@ pub struct MessageId {
 }
 
 impl MessageId {
-    /// Names the `nth` message of an `owner`, such as a client. `stream` is the name of the seed's random stream.
+    /// Identifies the `nth` message of an `owner`, such as a client. `stream` names the random stream to draw from.
     pub const fn new(stream: &'static str, owner: u64, nth: u64) -> Self {
         Self { stream, owner, nth }
     }
 }
 
-/// A fault for some of the messages that a selector of type `S` chooses.
+/// A rule that applies a fault to some of the messages that match a selector of type `S`. Each such message is a *hit*.
 #[derive(Clone, Debug)]
 pub struct FaultRule<S> {
     selector: S,
@@ -77,7 +77,7 @@ pub struct FaultRule<S> {
 }
 
 impl<S> FaultRule<S> {
-    /// Creates a rule that hits each selected message. Without [`then`](Self::then) a hit only is noted.
+    /// Creates a rule that hits every selected message. It injects no fault unless [`then`](Self::then) sets one.
     pub const fn on(selector: S) -> Self {
         Self { selector, skipped: 0, chance: None, duration: None, fault: None, first_hit: None }
     }
@@ -88,19 +88,19 @@ impl<S> FaultRule<S> {
         Self { skipped: count, ..self }
     }
 
-    /// Hits each message only with this probability. Shrinking may then leave out each single hit.
+    /// Hits each selected message only with this probability. Shrinking may then omit individual hits.
     #[must_use]
     pub fn chance(self, probability: f64) -> Self {
         Self { chance: Some(probability), ..self }
     }
 
-    /// Ends the rule at its first hit.
+    /// Deactivates the rule after its first hit.
     #[must_use]
     pub fn once(self) -> Self {
         self.lasting(Duration::ZERO)
     }
 
-    /// Ends the rule this long after its first hit.
+    /// Deactivates the rule once `duration` has passed since its first hit.
     #[must_use]
     pub fn lasting(self, duration: Duration) -> Self {
         Self { duration: Some(duration), ..self }
@@ -122,8 +122,8 @@ impl<S> FaultRule<S> {
         self.first_hit.is_some()
     }
 
-    /// Decides the fate of a selected message that leaves. Pass the result to `Network::divert`. `id` is called only if
-    /// something has to be drawn.
+    /// Returns the fault, if any, for a selected message that is being sent. Pass the result to `Network::divert`. `id`
+    /// is called only if a random draw is needed.
     pub fn apply(&mut self, message: &ObservedMessage<'_>, id: impl FnOnce() -> MessageId) -> Option<Diversion> {
         let now = labsim::elapsed();
         let is_over = self.first_hit.zip(self.duration).is_some_and(|(first, duration)| now >= first + duration);
@@ -143,7 +143,7 @@ impl<S> FaultRule<S> {
         diversion
     }
 
-    /// Returns `None` if chance or shrinking spares the message, and otherwise the fault, if the rule has one.
+    /// Returns `None` if the random draw or shrinking skips the message, and `Some(None)` if the rule has no fault.
     fn draw(&self, message: &ObservedMessage<'_>, id: MessageId) -> Option<Option<Diversion>> {
         let mut draws = Stream::new(labsim::seed().unwrap_or_default(), id.stream, id.owner, id.nth);
         if self.chance.is_some_and(|chance| !draws.chance(chance)) {
@@ -192,19 +192,19 @@ impl Messages {
         Self { leg: Leg::Reply, ..Self::requests() }
     }
 
-    /// Keeps only the calls of this method.
+    /// Restricts the selection to calls of this method.
     #[must_use]
     pub const fn method(self, method: &'static str) -> Self {
         Self { method: Some(method), ..self }
     }
 
-    /// Keeps only the calls that this node makes.
+    /// Restricts the selection to calls from this node.
     #[must_use]
     pub const fn caller(self, node: Node) -> Self {
         Self { caller: Some(node), ..self }
     }
 
-    /// Keeps only the calls that go to this node.
+    /// Restricts the selection to calls to this node.
     #[must_use]
     pub const fn server(self, node: Node) -> Self {
         Self { server: Some(node), ..self }
@@ -234,13 +234,13 @@ impl fmt::Display for Messages {
     }
 }
 
-/// A rule that [`Testbed::inject`] has put in force. It stays in force when this handle is dropped.
+/// A handle to a rule installed by [`Testbed::inject`]. Dropping the handle does not remove the rule.
 pub struct InjectedRule(Arc<Mutex<Injection>>);
 
 struct Injection {
     rule: FaultRule<Messages>,
     is_in_force: bool,
-    /// For each caller, the number of its messages that the rule has drawn for.
+    /// For each caller, the number of `MessageId`s assigned to its messages so far.
     counts: BTreeMap<NodeId, u64>,
 }
 
@@ -250,7 +250,7 @@ impl InjectedRule {
         self.0.lock().rule.has_hit()
     }
 
-    /// Ends the rule. Messages that it has delayed or duplicated still arrive.
+    /// Deactivates the rule. Messages that it has already delayed or duplicated still arrive.
     pub fn remove(&self) {
         self.0.lock().is_in_force = false;
     }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::check::{Class, Code, CodeDefinition, Finding, Harm, Kind, Violation};
 use crate::events;
 
-/// How many distinct warnings of one run are kept, besides the first of each code.
+/// The maximum number of distinct warnings kept per run. The first warning of each code is kept even beyond this limit.
 const WARNINGS_MAX: usize = 64;
 
 /// The policy that says which findings end a run.
@@ -28,7 +28,7 @@ pub enum Strictness {
     /// No warning ends the run, and a watcher's safety violation does so only if it is [`Harm`]. Any other violation is
     /// stored among the warnings. This mode is used to search for harm, which determines the penalty for a failing run.
     UntilHarm,
-    /// As [`Only`](Self::Only), for a code that a lab has registered.
+    /// Like [`Only`](Self::Only), but for a code that a lab has registered.
     OnlyRegistered(CodeDefinition),
 }
 
@@ -62,7 +62,7 @@ struct Entries {
     fatal: Option<Finding>,
     /// The time at which the test killed all servers, if it has.
     killed: Option<Duration>,
-    /// True once an adversary has ended its faults, and waits for the cluster to recover.
+    /// True while the adversary has stopped injecting faults and is waiting for the cluster to recover.
     is_in_recovery: bool,
     /// What the test has done in its current round. These lines become notes of the finding that ends the run.
     round: Vec<String>,
@@ -98,7 +98,7 @@ impl FindingLog {
         })
     }
 
-    /// Returns the first occurrence of each distinct warning, in the order of their reporting.
+    /// Returns the first occurrence of each distinct warning, in the order in which they were reported.
     pub fn warnings(&self) -> Vec<Finding> {
         // A thread that was abandoned may still hold the lock.
         self.entries.try_lock().map(|entries| entries.warnings.clone()).unwrap_or_default()
@@ -108,7 +108,7 @@ impl FindingLog {
     /// else one built from `failure` itself.
     pub fn cause_of(&self, failure: &Failure) -> Finding {
         let fatal = self.entries.try_lock().and_then(|entries| entries.fatal.clone());
-        // On OS threads a panic may have come first.
+        // On OS threads, `failure` may be an unrelated panic that happened before the fatal finding.
         let is_it = |fatal: &Finding| failure.payload.is_some() || fatal.at == failure.at;
         let mut finding = fatal.filter(is_it).unwrap_or_else(|| Finding::from_failure(failure));
         finding.notes.extend(self.entries.try_lock().iter().flat_map(|entries| entries.round.clone()));
@@ -143,7 +143,7 @@ impl FindingLog {
         self.entries.lock().is_in_recovery = false;
     }
 
-    /// Returns true if the run has come to the end of an adversary's faults, after which the cluster has to recover.
+    /// Returns true if the adversary has stopped injecting faults and is waiting for the cluster to recover.
     pub fn is_in_recovery(&self) -> bool {
         self.entries.try_lock().is_some_and(|entries| entries.is_in_recovery)
     }
@@ -166,7 +166,7 @@ impl FindingLog {
                 is_warning && self.strictness.fatal_code() != Some(code)
             }
             Strictness::Strict => false,
-            // Only a recorded run may start a server from a copy of its disk, so a failed start must not end the run.
+            // Some restarts from a disk copy are tried only in a recorded run, so a failed one must not end the run.
             Strictness::UntilHarm if finding.class() == Class::Failure => finding.kind == Kind::PromisedBeforePersisted,
             Strictness::UntilHarm => Harm::of(&finding).is_none(),
         };
@@ -187,7 +187,7 @@ impl FindingLog {
     }
 
     fn tolerates_hazard(&self, hazard: &Hazard) -> bool {
-        // The program may know that the channel is ready. If it does not, another seed blocks and reports the wait.
+        // The receive did not block, and the program may know that it cannot. If it can, another seed reports the wait.
         if hazard.is_ready {
             return true;
         }
@@ -198,7 +198,7 @@ impl FindingLog {
         if is_reported(&finding) && finding.place.is_none() && self.entries.lock().warnings.iter().any(is_reported) {
             return true;
         }
-        // After `kill` only one rule counts: the threads of the servers have to end.
+        // After `kill`, the only requirement is that the servers' threads exit.
         if let Some(killed) = self.entries.lock().killed {
             if finding.code == Code::WaitUnderLock {
                 return true;

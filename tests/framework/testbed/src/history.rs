@@ -20,25 +20,25 @@ pub struct History<C, R> {
 pub struct Operation<C, R> {
     /// The number of the client.
     pub client: u64,
-    /// What the client has asked for.
+    /// The request that the client made.
     pub call: C,
     /// The time at which the call began.
     pub called_at: Duration,
-    /// That time in nanoseconds, made unique. So a call that begins right after another call has returned comes later.
+    /// `called_at` in nanoseconds, incremented if necessary to give simultaneous starts and returns a strict order.
     pub tick: u64,
-    /// The end of the call, once the call has returned.
+    /// The reply and its time, or `None` while the call is pending.
     pub returned: Option<Return<R>>,
 }
 
-/// The end of a call.
+/// The reply to a call, and the time at which the call returned.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Return<R> {
-    /// What the call has returned.
+    /// The value that the call returned.
     pub reply: R,
     /// The time at which the call returned.
     pub at: Duration,
-    /// That time in nanoseconds, made unique like [`Operation::tick`].
+    /// `at` in nanoseconds, made unique in the same way as [`Operation::tick`].
     pub tick: u64,
 }
 
@@ -90,7 +90,7 @@ impl<C, R> Operation<C, R> {
         self.returned.as_ref().map(|returned| &returned.reply)
     }
 
-    /// Returns the time by which a finding [cites](crate::Finding::evidence) this call: its return, or else its start.
+    /// Returns the time to [cite](crate::Finding::evidence) for this call: its return, or its start if it is pending.
     pub fn moment(&self) -> Duration {
         self.returned.as_ref().map_or(self.called_at, |returned| returned.at)
     }

@@ -1,6 +1,6 @@
 //! Provides the building blocks for any lab's tests: server groups, clients, faults, watchers and findings.
 //!
-//! `tests/docs/write-a-lab.md` shows how to use them. Each module depends only on the modules above it in this table.
+//! Read `world/mod.rs` first, and `tests/docs/write-a-lab.md` for examples. Each module depends only on those above it:
 //!
 //! | module | contents |
 //! |---|---|

@@ -9,12 +9,12 @@ use std::collections::BTreeSet;
 
 use crate::Operation;
 
-/// The most states that the search may reach for one return.
+/// The maximum number of states that the search may explore for one return event.
 const STATES_MAX: usize = 200_000;
 
 /// The state of a service that handles one call at a time.
 pub trait Model: Clone + Ord {
-    /// A call of a client.
+    /// A client's request.
     type Call;
     /// What a call returns.
     type Reply;
@@ -24,17 +24,17 @@ pub trait Model: Clone + Ord {
     fn apply(&self, call: &Self::Call, reply: Option<&Self::Reply>) -> Option<Self>;
 }
 
-/// What the search has found. A call is given by its index in the history.
+/// The result of the search. Calls are identified by their index in the history.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Verdict {
     Linearizable,
-    /// No order explains the calls up to the return of this call.
+    /// The history is no longer linearizable once this call returns.
     Impossible(usize),
     /// Too many calls overlap with this call.
     Undecided(usize),
 }
 
-/// A state of the model, and the open calls that have taken effect in it.
+/// A state of the model, and the pending calls that have already taken effect in it.
 type Candidate<M> = (M, BTreeSet<usize>);
 
 pub(crate) fn check<M: Model>(initial: M, history: &[Operation<M::Call, M::Reply>]) -> Verdict {
@@ -69,7 +69,7 @@ fn check_within<M: Model>(states_max: usize, initial: M, history: &[Operation<M:
     Verdict::Linearizable
 }
 
-/// Lets open calls take effect in each order until the call `returning` has done so. Returns `None` at the limit.
+/// Applies pending calls in every order until `returning` has taken effect. Returns `None` if `states_max` is exceeded.
 fn after_return<M: Model>(
     mut seen: BTreeSet<Candidate<M>>,
     returning: usize,
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
     use crate::History;
 
-    /// A register whose only call writes a value, and returns the value before.
+    /// A register whose only operation writes a value and returns the previous value.
     #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
     struct Register(u8);
 
@@ -119,7 +119,7 @@ mod tests {
         }
     }
 
-    /// Each action names a client and a value. The client begins a call with the value, or else returns the value.
+    /// Builds a history from `(client, value)` pairs. Each client's pairs alternate between a call and its reply.
     fn history_of(actions: impl IntoIterator<Item = (u64, u8)>) -> History<u8, u8> {
         let mut history = History::default();
         let mut open = std::collections::BTreeMap::new();

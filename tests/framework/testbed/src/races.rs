@@ -11,13 +11,13 @@ use labsim::decision::Kind;
 use crate::Testbed;
 use crate::decision_ids::LANES;
 
-/// The probability that a thread stalls after the first visit of a source line that takes a lock.
+/// The probability that a thread stalls after the first execution of a given critical section.
 const FIRST_VISIT_CHANCE: f64 = 0.5;
 
 impl Testbed {
     /// Delays each request from now on until the next multiple of `interval`, so that several handlers start together.
     ///
-    /// A handler takes microseconds, so two handlers otherwise almost never overlap. Shrinking does not remove this delay.
+    /// Handlers take microseconds, so they otherwise almost never overlap. Shrinking does not remove this delay.
     pub fn gather_requests(&self, interval: Duration) {
         let interval_us = interval.as_micros().max(1) as u64;
         self.network().observe(move |message| {
@@ -31,7 +31,7 @@ impl Testbed {
 
     /// From now on, stalls random threads of the program for up to `longest` after they release their last lock.
     ///
-    /// The probability falls with the visits of each source line, so that a loop does not get most of the stalls.
+    /// The probability decreases each time a critical section runs, so that a loop does not receive most of the stalls.
     /// Shrinking may remove each stall. For a Raft group, use the stalls of a scenario file instead, because the
     /// timing checks allow for those.
     pub fn stall_after_unlocks(&self, longest: Duration) {

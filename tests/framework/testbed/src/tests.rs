@@ -51,7 +51,7 @@ fn passes(test: fn(&Group)) {
     assert_eq!(run(Strictness::Strict, test).0, None);
 }
 
-/// Tries `count` calls, each once, and returns the replies. A failed call has the reply 0.
+/// Makes `count` calls without retrying, and returns the replies. A failed call yields 0.
 fn replies(server: &Group, count: usize) -> Vec<u64> {
     server.join_client(
         server.spawn_client(move |host| {
@@ -60,7 +60,7 @@ fn replies(server: &Group, count: usize) -> Vec<u64> {
     )
 }
 
-/// Makes two recorded calls, each of which is repeated until it has a reply, and judges them.
+/// Makes two recorded calls, retrying each until it gets a reply, and checks them for linearizability.
 fn count_twice(server: &Group) {
     let clients = Clients::new(server);
     let task = clients.add().spawn(|client| {

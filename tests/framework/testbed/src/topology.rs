@@ -14,14 +14,14 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct GroupLayout {
-    /// The name of the group. The test's main group, which its `Setup` asks for, has none.
+    /// The name of the group, or `None` for the test's main group.
     pub name: Option<String>,
     /// The node number of the group's server 0.
     pub first: u32,
     /// The number of servers.
     pub servers: u32,
-    /// True if a harness runs the group, and watches the messages between its servers itself. Stored records have this
-    /// name for the field.
+    /// True if the Raft harness runs the group and watches the messages between its servers. The field's name appears
+    /// in stored records.
     pub is_raft: bool,
 }
 
@@ -31,7 +31,7 @@ impl GroupLayout {
         Self { name: None, first: 0, servers: u32::try_from(servers).unwrap_or(u32::MAX), is_raft: true }
     }
 
-    /// True for the group that a test's setup asks for, and false for a group that the test adds itself.
+    /// Returns true for the group described by the test's `Setup`, and false for a group that the test adds later.
     pub fn is_of_setup(&self) -> bool {
         self.name.is_none() && self.is_raft
     }
@@ -73,7 +73,7 @@ impl Topology {
         self.groups.iter().find_map(|group| Some((group, group.server(node)?)))
     }
 
-    /// True if both nodes are servers of one group, whose harness watches their messages.
+    /// Returns true if both nodes are servers of the same Raft group, whose messages the Raft harness watches.
     pub fn are_watched_peers(&self, one: NodeId, other: NodeId) -> bool {
         self.locate(one).is_some_and(|(group, _)| group.is_raft && group.server(other).is_some())
     }

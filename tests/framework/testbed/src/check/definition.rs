@@ -9,10 +9,10 @@ use super::rule_book::registered_codes;
 use super::{Class, Code, Finding, Kind, RuleId};
 use crate::events::value_formatting::intern;
 
-/// One way to break a rule: its name, its rule, its class, and the reason for that class.
+/// The definition of a finding code: its name, the rule that it breaks, its severity, and the reason for that severity.
 ///
-/// A lab declares each of its codes as a constant, and lists the constants in `register_lab!`. A built-in [`Code`] converts
-/// into a definition too.
+/// A lab declares each of its codes as a constant, and lists the constants in `register_lab!`. A built-in [`Code`]
+/// converts into a definition too.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize)]
 pub struct CodeDefinition {
     #[serde(skip)]
@@ -21,13 +21,13 @@ pub struct CodeDefinition {
     rule: Option<RuleId>,
     class: Class,
     kind: Kind,
-    /// It is empty for a built-in code, whose reason is on a page of rules.
+    /// Empty for a built-in code, whose reason is read from the rules page.
     reason: &'static str,
 }
 
 impl CodeDefinition {
-    /// Declares a code that ends the run, and limits the points of its part. `name` is a few words in lower case, joined
-    /// by `-`. `rule` is the id of a rule, and `reason` says in a sentence or two what the violation leads to.
+    /// Declares a safety violation, which ends the run and caps the part's score. `name` is a few lower-case words
+    /// joined by `-`. `rule` is the id of a rule, and `reason` briefly describes the violation's consequences.
     pub const fn safety(name: &'static str, rule: &'static str, reason: &'static str) -> Self {
         let rule = Some(RuleId(rule));
         Self { code: Code::Registered, name, rule, class: Class::Safety, kind: Kind::Safety, reason }
@@ -62,7 +62,7 @@ impl CodeDefinition {
         finding
     }
 
-    /// The variant of this code, or [`Code::Registered`] if the code is not built in.
+    /// The matching [`Code`] variant, or [`Code::Registered`] if the code is not built in.
     pub fn code(self) -> Code {
         self.code
     }
@@ -72,7 +72,7 @@ impl CodeDefinition {
         self.name
     }
 
-    /// The rule that a finding with this code violates. A finding may name a more exact rule.
+    /// The rule that findings with this code violate. An individual finding may name a more specific rule.
     pub fn rule(self) -> Option<RuleId> {
         self.rule
     }
@@ -100,8 +100,8 @@ impl From<Code> for CodeDefinition {
     }
 }
 
-/// Reads a whole definition, since a stored finding may come from a workspace with other labs. It also reads the bare name
-/// of a code that this program has, as `lab run --json` prints it.
+/// Accepts either a full definition, since a stored finding may come from a workspace with other labs, or just the name
+/// of a known code, which is what `lab run --json` prints.
 impl<'de> Deserialize<'de> for CodeDefinition {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]

@@ -20,23 +20,23 @@ use crate::topology::Topology;
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Finding {
-    /// The check that reported the finding. [`definition`](Self::definition) also knows the codes that labs register.
+    /// The check that reported the finding. Use [`definition`](Self::definition) to resolve a lab's registered code.
     pub code: Code,
     /// The lab's own code, if `code` is [`Code::Registered`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) registered_code: Option<CodeDefinition>,
-    /// The rule that is violated. [`rule_id`](Self::rule_id) also knows the rules that labs register.
+    /// The violated rule. Use [`rule_id`](Self::rule_id) to resolve a lab's registered rule.
     pub rule: Option<Rule>,
     /// The lab's own rule, if `rule` is [`Rule::Registered`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) registered_rule: Option<RuleId>,
     /// The kind of failure, which decides the exit code if the finding ends the run.
     pub kind: Kind,
-    /// The name of the group of servers that the finding is about, if that group has a name. The servers in all other
-    /// fields, and in the finding's text, are those of this group.
+    /// The name of the server group that the finding is about, unless the group is unnamed. Server numbers in the other
+    /// fields and in the message are relative to this group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// The number of the server at fault in its group; for a client, the number of its node.
+    /// The number of the server at fault within its group. If a client is at fault, this is its node number.
     pub node: Option<u32>,
     /// The number of the other server that the finding is about.
     pub peer: Option<u32>,
@@ -61,11 +61,11 @@ pub struct Finding {
     pub place: Option<String>,
     /// The times of the recorded events that are the evidence for the finding.
     pub moments: Vec<Duration>,
-    /// The time from which too many messages were sent, if the finding blames the traffic and no single message.
+    /// For a finding about excessive traffic, the time at which the test started counting messages.
     pub sent_since: Option<Duration>,
     /// The time at which the test began to wait for something that never happened.
     pub waited_since: Option<Duration>,
-    /// True if the finding is that something was not done in time. The thread that noticed it is then not blamed.
+    /// True if the problem is that something failed to happen. The thread that detected it is then not blamed.
     pub is_omission: bool,
     /// True if the evidence includes a view that a server has published, which may itself be wrong.
     #[serde(default)]
@@ -76,18 +76,18 @@ pub struct Finding {
     pub detail: String,
     /// Further facts for the reader, one per line.
     pub notes: Vec<String>,
-    /// What the student's code probably does wrong. Every other text of a finding states only what happened in the run.
+    /// A guess at the bug in the student's code. The finding's other text fields state only observed facts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guess: Option<String>,
-    /// One status line for each server, as the test saw it. A run whose events were recorded reports a fuller table.
+    /// One status line for each server, as the test saw it. The report of a recorded run shows a more detailed table.
     pub servers: Vec<String>,
     /// A message from another component, such as labsim, that is shown in place of the code's message template.
     pub quoted: Option<String>,
-    /// Where the failure began, if the check knows more about that than `place` says.
+    /// The origin of the failure, if the check can locate it better than `place` does.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blame: Option<Box<Blame>>,
-    /// The fact that the check has named with [`wrong`](Self::wrong).
+    /// The fact that the check found to be wrong, as set by [`wrong`](Self::wrong).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wrong_fact: Option<Box<WrongFact>>,
 }
@@ -208,12 +208,12 @@ impl Finding {
         self.registered_code.map_or(self.code.class(), CodeDefinition::class)
     }
 
-    /// Returns the finding's code, whether that is built in or registered by a lab.
+    /// Returns the definition of the finding's code, for both built-in and registered codes.
     pub fn definition(&self) -> CodeDefinition {
         self.registered_code.unwrap_or_else(|| self.code.into())
     }
 
-    /// Returns the rule that is violated, whether that is built in or registered by a lab.
+    /// Returns the id of the violated rule, for both built-in and registered rules.
     pub fn rule_id(&self) -> Option<RuleId> {
         self.rule.and_then(|rule| if rule == Rule::Registered { self.registered_rule } else { Some(rule.into()) })
     }
@@ -224,39 +224,39 @@ impl Finding {
         self.registered_rule = rule.filter(|rule| rule.rule() == Rule::Registered);
     }
 
-    /// Cites the events at these times, which then make up the finding's story. A call of a client is cited by its
-    /// [`moment`](crate::Operation::moment), and any other fact by the time that [`narrate`](crate::narrate) returns.
+    /// Cites the events at these times as evidence, so that the report's story shows them. For a client call, pass its
+    /// [`moment`](crate::Operation::moment). For other events, pass the time that [`narrate`](crate::narrate) returned.
     #[must_use]
     pub fn evidence(self, moments: impl IntoIterator<Item = Duration>) -> Self {
         Self { moments: moments.into_iter().collect(), ..self }
     }
 
-    /// Names the fact that is wrong. The report follows it back through the recorded run, and marks the student's code
-    /// that produced it. A watcher that objects to a message as it is sent does not need to name that message.
+    /// Specifies which fact is wrong. The report traces it back through the recorded run and marks the student's code
+    /// that produced it. A watcher that reports a message as it is being sent does not need to call this.
     #[must_use]
     pub fn wrong(self, fact: WrongFact) -> Self {
         Self { wrong_fact: Some(Box::new(fact)), ..self }
     }
 
-    /// Makes the narrated event at the time `at` the main location of the report, as a place to start. That event needs
-    /// the field `place`, and `label` says what happened there. If `at` is `None`, the report marks no line, and shows
-    /// `label` as its guess, unless the finding has another.
+    /// Makes the report point to the event narrated at time `at`. The event must have a `place` field, and `label` says
+    /// what happened there. If `at` is `None`, the report marks no source line, and shows `label` as its guess unless
+    /// the finding already has a guess.
     #[must_use]
     pub fn origin(self, at: Option<Duration>, label: impl Into<String>) -> Self {
         Self { blame: Some(Box::new(Blame { at, place: None, label: label.into() })), ..self }
     }
 
-    /// Marks the finding as a stall: the test has waited without progress from the time `since` on.
+    /// Marks the finding as a lack of progress: the test has been waiting without success since the time `since`.
     ///
     /// The message only has to say what the test waited for. The report examines the events since that time, shows what
-    /// is blocked, what repeats and what has gone silent, and marks a line of the student's code. If several machines
-    /// are stuck, it prefers the one named with [`on_node`](Self::on_node), and those of the [`evidence`](Self::evidence).
+    /// is blocked, repeating or silent, and marks a line of the student's code. If several nodes are stuck, it prefers
+    /// the node set by [`on_node`](Self::on_node) and the nodes involved in the [`evidence`](Self::evidence).
     #[must_use]
     pub fn waited_since(self, since: Duration) -> Self {
         Self { waited_since: Some(since), ..self.by_omission() }
     }
 
-    /// Sets the further facts for the reader, one for each line.
+    /// Sets the notes that are printed below the message, one per line.
     #[must_use]
     pub fn notes(self, notes: Vec<String>) -> Self {
         Self { notes, ..self }
@@ -269,14 +269,14 @@ impl Finding {
         Self { guess: Some(guess.into()), ..self }
     }
 
-    /// Makes a [guess](Self::guess) only if the run `supports` it.
+    /// Sets the [guess](Self::guess) only if `supports` is true, meaning that the run provides evidence for it.
     #[must_use]
     pub fn guess_if(self, supports: bool, guess: impl Into<String>) -> Self {
         if supports { self.guess(guess) } else { self }
     }
 
-    /// Blames the calling thread, and the source line of its last critical section. A finding that has a place already,
-    /// or is about something not done in time, stays unchanged.
+    /// Blames the calling thread and the source line of its last critical section. Has no effect if the finding already
+    /// has a location or is about something that failed to happen.
     #[must_use]
     pub fn located(self) -> Self {
         if self.is_omission || self.place.is_some() {
@@ -352,7 +352,7 @@ impl Finding {
         Self { place: place.and_then(own_place), ..self }
     }
 
-    /// Sets the main location of the report to a line that no recorded event has.
+    /// Makes the report point to the source location `place`, which need not belong to a recorded event.
     pub fn origin_line(self, place: String, label: &str) -> Self {
         Self { blame: Some(Box::new(Blame { at: None, place: Some(place), label: label.to_owned() })), ..self }
     }
@@ -364,7 +364,7 @@ impl Finding {
 
 /// Formats a location for a report, unless it is inside the framework.
 fn own_place(place: &Location<'_>) -> Option<String> {
-    // The compiler writes backslashes on Windows, and reports have slashes on all systems.
+    // Paths contain backslashes on Windows, but reports use slashes on every platform.
     (!layout::is_given(place.file())).then(|| place.to_string().replace('\\', "/"))
 }
 

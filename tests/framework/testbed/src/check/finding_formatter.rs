@@ -29,7 +29,7 @@ impl Finding {
     }
 
     /// Prefixes a sentence with the name of the finding's server group, if any, because every group has its own S0.
-    /// A lab's own sentence may have the full name of the server already.
+    /// The prefix is omitted if a lab's own message already uses qualified names such as `shard/S0`.
     fn in_its_group(&self, sentence: String) -> String {
         match &self.group {
             Some(group) if self.code == Code::Registered && sentence.contains(&format!("{group}/S")) => sentence,

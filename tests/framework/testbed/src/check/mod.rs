@@ -34,8 +34,8 @@ pub use self::rule_book::{RuleId, sections};
 pub use self::violation::{Id, Violation};
 pub use self::wrong_fact::WrongFact;
 
-/// The category of a failure, which decides the exit code and has a name in JSON. A command that finds several
-/// categories exits with the lowest code.
+/// The category of a failure, which determines the exit code. If a command finds failures of several categories, it
+/// exits with the lowest of their codes.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {

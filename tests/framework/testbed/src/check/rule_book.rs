@@ -12,14 +12,14 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::{CodeDefinition, Rule};
 use crate::events::value_formatting::intern;
 
-/// The page with the rules that hold in every lab, such as `Deadlock`, and with the rules of the paper.
+/// The page that documents the Raft paper's rules and the rules that apply to every lab, such as `Deadlock`.
 const COMMON_PAGE: &str = include_str!("../../../../docs/rules.md");
 
 /// The rules and the codes of the labs that are linked into this program.
 #[linkme::distributed_slice]
 pub static RULE_BOOKS: [RuleBook];
 
-/// The page of rules and the codes of one lab.
+/// One lab's rules page and finding codes.
 #[derive(Clone, Copy, Debug)]
 pub struct RuleBook {
     lab: &'static str,
@@ -28,12 +28,12 @@ pub struct RuleBook {
 }
 
 impl RuleBook {
-    /// Creates the book of the lab with this name, from the text of its page and its codes.
+    /// Creates the rule book of the lab named `lab`. `page` is the text of its rules page.
     pub const fn new(lab: &'static str, page: &'static str, codes: &'static [CodeDefinition]) -> Self {
         Self { lab, page, codes }
     }
 
-    /// Checks that each registered code and rule has a name of its own, and that each code's rule is explained.
+    /// Checks that the names of registered codes and rules are unique, and that each code's rule is documented.
     ///
     /// # Errors
     ///
@@ -68,7 +68,7 @@ impl RuleBook {
     }
 }
 
-/// Returns the books by the names of their labs, since the linker's order is arbitrary.
+/// Returns the rule books sorted by lab name, since the linker's order is arbitrary.
 fn books() -> &'static [&'static RuleBook] {
     static BOOKS: LazyLock<Vec<&RuleBook>> = LazyLock::new(|| {
         let mut books = Vec::from_iter(RULE_BOOKS.iter());
@@ -86,7 +86,7 @@ pub(super) fn registered_codes() -> impl Iterator<Item = CodeDefinition> {
     books().iter().flat_map(|book| book.codes).copied()
 }
 
-/// Returns the id and the text of each rule of this workspace's labs.
+/// Returns the id and the documentation of each rule, from the common page and the pages of the linked labs.
 pub fn sections() -> impl Iterator<Item = (&'static str, &'static str)> {
     static SECTIONS: LazyLock<Vec<(String, String)>> = LazyLock::new(|| pages().flat_map(sections_of).collect());
     SECTIONS.iter().map(|(rule, text)| (rule.as_str(), text.as_str()))
@@ -97,12 +97,11 @@ fn sections_of(page: &str) -> Vec<(String, String)> {
         let (rule, text) = section.split_once('\n').unwrap_or((section, ""));
         (rule.trim().to_owned(), text.trim().to_owned())
     };
-    // The compiler keeps the line ends of an included file, and an editor on Windows may have changed them.
+    // `include_str!` preserves line endings and a byte order mark, which an editor on Windows may have introduced.
     let page = format!("\n{}", page.trim_start_matches('\u{feff}').replace("\r\n", "\n"));
     page.split("\n## ").skip(1).map(section).collect()
 }
 
-/// Returns the list in `paragraph`, if the paragraph starts with one of the two labels for common bugs.
 fn listed_bugs(paragraph: &str) -> Option<&str> {
     let list = paragraph.strip_prefix("Common bugs: ").or_else(|| paragraph.strip_prefix("Common mistakes: "))?;
     Some(list.trim_end_matches('.'))
@@ -128,12 +127,12 @@ impl RuleId {
         self.0
     }
 
-    /// Returns the variant of this rule, or [`Rule::Registered`] if the rule is not built in.
+    /// Returns the matching [`Rule`] variant, or [`Rule::Registered`] if the rule is not built in.
     pub fn rule(self) -> Rule {
         Rule::from_id(self.0).unwrap_or(Rule::Registered)
     }
 
-    /// Returns the rule's section of its page. It is empty in a workspace without the rule's lab.
+    /// Returns the text of the rule's section on its rules page. It is empty if the workspace lacks the rule's lab.
     pub fn text(self) -> &'static str {
         sections().find(|(id, _)| *id == self.0).map_or("", |(_, text)| text)
     }
@@ -145,7 +144,7 @@ impl RuleId {
         letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect()
     }
 
-    /// Returns the [summary](Self::summary), unless the messages of the rule's findings already say the same.
+    /// Returns the [summary](Self::summary), or `None` if it is empty or would only repeat the finding's message.
     pub fn statement(self) -> Option<String> {
         use Rule::{BusyLoop, Deadlock, Leaders2, LockHeld, OutsideWorld, Stuck};
         let is_known = matches!(self.rule(), Leaders2 | LockHeld | Deadlock | Stuck | BusyLoop | OutsideWorld);
@@ -168,7 +167,7 @@ impl From<Rule> for RuleId {
     }
 }
 
-/// Reads any id, since a stored finding may come from a workspace with other labs.
+/// Accepts unknown ids too, since a stored finding may come from a workspace with other labs.
 impl<'de> Deserialize<'de> for RuleId {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         String::deserialize(from).map(|id| Self(intern(id)))

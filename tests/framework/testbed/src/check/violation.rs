@@ -10,7 +10,7 @@ use super::{Finding, Kind, RuleId};
 /// The id of a rule, such as `Figure3.ElectionSafety`.
 pub type Id = &'static str;
 
-/// A failure that ends a run, as a message with the id of the broken rule. It is the plain form of a [`Finding`].
+/// A failure that ends a run, with a message and the id of the broken rule. It is a less detailed form of [`Finding`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Violation {
     /// The category of the failure, which decides the exit code.
@@ -22,11 +22,11 @@ pub struct Violation {
     pub message: String,
     /// The times, to the nanosecond, of the recorded events that are the evidence for the violation. May be empty.
     pub moments: Vec<Duration>,
-    /// The time from which too many messages were sent, if the violation blames the traffic and no single message.
+    /// For a violation about excessive traffic, the time at which the test started counting messages.
     pub sent_since: Option<Duration>,
     /// The time at which the test began to wait for something that never happened.
     pub waited_since: Option<Duration>,
-    /// True if the violation is that something was not done in time. The thread that noticed it is then not blamed.
+    /// True if the problem is that something failed to happen. The thread that detected it is then not blamed.
     pub is_omission: bool,
 }
 
@@ -66,7 +66,7 @@ impl Violation {
         Self { moments: moments.into_iter().collect(), ..self }
     }
 
-    /// Marks the violation as something that was not done in time.
+    /// Marks the violation as something that failed to happen, so that the thread that detected it is not blamed.
     #[must_use]
     pub fn by_omission(self) -> Self {
         Self { is_omission: true, ..self }

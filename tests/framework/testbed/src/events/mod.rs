@@ -35,12 +35,12 @@ use self::value_formatting::from_json;
 use crate::check::{Finding, RuleId, Violation};
 use crate::topology::GroupLayout;
 
-/// The most characters that an event keeps of a message or a value.
+/// The maximum number of characters of a message or value that an event stores.
 const SAYS_CHARS_MAX: usize = 160;
 
-/// Emits an event for a change of a server's state. It names the server, as a client's thread may be running its code.
+/// Records a change of a server's state. The event names the server, because the current thread may be another node's.
 pub fn shows(class: Class, kind: &'static str, node: NodeId, mut fields: Vec<Field>) {
-    // The place where the critical section began that is ending now.
+    // The source location at which the current critical section began.
     let place = labsim::sync::locks_held().last().map(|place| record::place(place)).into();
     fields.splice(..0, [("server", node.0.into()), ("place", place)]);
     record::emit_as(class, kind, || fields);
@@ -53,7 +53,7 @@ pub fn describe_message(observed: &ObservedMessage<'_>) {
     }
 }
 
-/// Omits the middle of a long text. Its start has the IDs, and values that grow by appending differ at their ends.
+/// Omits the middle of a long text. The start contains the IDs, and values built by appending differ at the end.
 fn clipped(mut text: String) -> String {
     let head = text.char_indices().nth(SAYS_CHARS_MAX / 2);
     let tail = text.char_indices().nth_back(SAYS_CHARS_MAX / 2 - 1);
@@ -65,7 +65,7 @@ fn clipped(mut text: String) -> String {
     text
 }
 
-/// Records that the test adds a group of servers. The size of the group of its setup is in the record's header.
+/// Records that the test has added a group. Skips the test's main group, whose size is already in the record's header.
 pub(crate) fn group(layout: &GroupLayout) {
     if layout.is_of_setup() {
         return;
@@ -85,7 +85,7 @@ pub(crate) fn published(node: NodeId, all: &serde_json::Map<String, serde_json::
 
 /// Records that a client calls the service, and returns the event's number.
 pub fn invokes(client: u64, call: impl FnOnce() -> String) -> u64 {
-    // Without its first calls, a history cannot explain the last.
+    // Milestones survive a full event log. The early calls of a history are needed to explain the later ones.
     record::emit_as(Class::Milestone, "invoke", || vec![("client", client.into()), ("what", call().into())])
 }
 
@@ -137,15 +137,15 @@ pub fn micros(moment: Duration) -> Value {
     Value::Fraction(moment.as_nanos() as f64 / 1000.0)
 }
 
-/// Records a sentence about what has just happened, such as `S0 hands out ticket 3`. Returns the time by which a finding
-/// [cites](Finding::evidence) that sentence in its story. `text` is called only in a recorded run.
+/// Records a sentence about what has just happened, such as `S0 hands out ticket 3`. Returns the current time, which a
+/// finding can [cite](Finding::evidence) to include the sentence in its story. `text` is called only in a recorded run.
 pub fn narrate(text: impl FnOnce() -> String) -> Duration {
     narrate_as("remark", text, Vec::new)
 }
 
-/// Records an event of a lab's own kind, with a sentence and further fields. Returns the time of the event. A story
-/// shows the field `place` as a source line, and the story of a passing run includes the events with the field
-/// `is_highlight`. If an event has the field `is_exit`, no story mentions a crash that follows that event directly.
+/// Records a lab-specific event with a sentence and extra fields, and returns its time. Three fields are special:
+/// `place` is shown as a source line, `is_highlight` includes the event in the story of a passing run, and `is_exit`
+/// hides a crash that directly follows the event.
 pub fn narrate_as(kind: &'static str, text: impl FnOnce() -> String, fields: impl FnOnce() -> Vec<Field>) -> Duration {
     record::emit_as(Class::Milestone, kind, || {
         let waker = record::sections().into_iter().filter(|(name, _)| *name == "waker");

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use labsim::record::Value;
 use serde_json::Value as Json;
 
-/// The largest count, time or index in an event. Sums of such numbers cannot overflow, and a web page reads them
-/// exactly.
+/// The largest number that an event stores as an integer. Sums of such numbers do not overflow, and JavaScript
+/// represents them exactly.
 const NUMBER_MAX: u64 = 1 << 53;
 
 /// Converts JSON to the value of an event's field.
@@ -30,7 +30,7 @@ pub fn from_json(value: Json) -> Value {
     }
 }
 
-/// Interns a name, such as that of an event kind or a field, by leaking it once. There are only a few hundred such names.
+/// Interns a name, such as an event kind or a field name, by leaking it once. There are only a few hundred such names.
 pub fn intern(name: String) -> &'static str {
     // A contended parking_lot lock reads the clock, which would add a simulator operation nondeterministically.
     static ALL: std::sync::Mutex<BTreeSet<&'static str>> = std::sync::Mutex::new(BTreeSet::new());

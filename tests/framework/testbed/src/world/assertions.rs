@@ -23,8 +23,7 @@ impl Testbed {
         }
     }
 
-    /// Sets the finding's server group to the one that this handle belongs to, unless the finding names a group
-    /// already.
+    /// Attributes the finding to this handle's server group, unless the finding already names a group.
     fn in_scope(&self, mut finding: Finding) -> Finding {
         finding.group = finding.group.or_else(|| self.scope.clone());
         finding
@@ -69,9 +68,8 @@ impl Testbed {
         self.report(violation);
     }
 
-    /// Fails the run if the measured use of a resource, `most`, exceeds the limit `allowed`. `what` is its label, such
-    /// as `bytes in a snapshot`, which the message prints after the number. The report card shows the most that any run
-    /// used.
+    /// Fails the run if `most`, the measured use of a resource, exceeds `allowed`. `what` is the label that follows the
+    /// number in the message, such as `bytes in a snapshot`. The report card shows the peak over all runs.
     pub fn economy(&self, most: u64, allowed: u64, what: &str) {
         self.limit(Code::LimitExceeded, None, most, allowed, what);
     }
@@ -83,9 +81,8 @@ impl Testbed {
         self.limit(Code::LimitExceeded, Some(begun), most, allowed, what);
     }
 
-    /// Warns if the measured use of a resource, `most`, exceeds `allowed`. It is for limits that the Go course's test
-    /// does not have. `what` labels the number in the warning, and `begun` is the start of the measurement if that
-    /// counts messages.
+    /// Warns if `most`, the measured use of a resource, exceeds `allowed`. Use it for limits that MIT's tests do
+    /// not enforce. `what` labels the number in the warning. For a message count, `begun` is when counting started.
     #[doc(hidden)]
     pub fn soft_limit(&self, begun: Option<Duration>, most: u64, allowed: u64, what: &str) {
         self.limit(Code::SoftLimitExceeded, begun, most, allowed, what);
@@ -122,7 +119,7 @@ impl Testbed {
     }
 }
 
-/// Returns the finding for a failed assertion. It marks the assertion's line, unless the course provides that test.
+/// Returns the finding for a failed assertion. It points to the assertion's line, unless the course provides the test.
 #[track_caller]
 fn unmet_expectation(message: String) -> Finding {
     Finding::quoting(Code::ExpectationMissed, message).place(Some(Location::caller()))

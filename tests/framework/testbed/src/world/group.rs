@@ -15,10 +15,10 @@ use crate::check::{Code, Finding};
 use crate::events;
 use crate::topology::GroupLayout;
 
-/// The possible limits, in microseconds, on how late a new thread starts. One is drawn for each group of a run.
+/// The choices for the maximum start delay of a new thread, in microseconds. Each group of a run draws one.
 ///
-/// On a busy machine threads start late. If all start immediately, a vote is won before the next server's timer fires,
-/// and a program whose timeouts are all the same looks fine.
+/// Threads start late on a busy machine. Without a delay, a candidate wins its election before the next server's timer
+/// expires, which hides the bug of giving all servers the same timeout.
 pub const THREAD_START_US: [u64; 5] = [0, 0, 200, 1000, 5000];
 
 /// A group of servers that run one program, each on its own node, numbered from 0. It has the methods of its
@@ -46,7 +46,7 @@ pub(super) struct Server {
 
 /// The callbacks with which a `Group` starts and stops the program on each of its servers.
 pub trait Program: Send + Sync {
-    /// Starts a server whose node is up. Returns false if the node has crashed meanwhile.
+    /// Starts the program on a server whose node is up. Returns false if the node crashes during startup.
     fn start(self: Arc<Self>, group: &Group, server: usize) -> bool;
 
     /// Stops a server: the implementation drops its state for that server, and calls `crash`, which crashes the
@@ -59,7 +59,6 @@ pub trait Program: Send + Sync {
     fn sum_up(self: Arc<Self>, _group: &Group) {}
 }
 
-/// A `Program` that consists only of a function that builds a server's RPC service.
 struct Constructor(Box<dyn Fn(&Host) -> Service + Send + Sync>);
 
 impl Program for Constructor {
@@ -73,7 +72,7 @@ impl Program for Constructor {
 
 impl Testbed {
     /// Adds a group of servers named `name/S0`, `name/S1` and so on, and starts them. `constructor` runs on a server's
-    /// node at each of its starts, and returns its RPC service.
+    /// node whenever the server starts or restarts, and returns the server's RPC service.
     ///
     /// # Panics
     ///
@@ -92,8 +91,8 @@ impl Testbed {
         group
     }
 
-    /// Starts the only servers of a test. They need no name for their group, so they are `S0`, `S1` and so on, and
-    /// [`Host::ends`] finds them by the empty name. Their threads start immediately.
+    /// Adds and starts the only group of a test. The group is unnamed, so its servers are `S0`, `S1` and so on, and
+    /// [`Host::ends`] finds them by the empty name. Their threads start without a random delay.
     ///
     /// # Panics
     ///
@@ -106,7 +105,7 @@ impl Testbed {
         group
     }
 
-    /// The number that the next group gets.
+    /// Returns the index that the next group will get, which is the number of groups so far.
     #[doc(hidden)]
     pub fn next_group(&self) -> u64 {
         self.state.groups.lock().len() as u64
@@ -240,7 +239,7 @@ impl Group {
         self.state.servers.lock()[server].node
     }
 
-    /// The number of requests that the group's servers have begun to handle, each server's counted from its last start.
+    /// Returns the total number of requests that the group's servers have started to handle since each last restarted.
     pub fn requests(&self) -> u64 {
         (0..self.count()).map(|server| self.network().requests_to(self.node(server))).sum()
     }
@@ -276,7 +275,7 @@ impl Group {
     /// this returns.
     pub fn restart(&self, server: usize) {
         if self.is_up(server) && self.lacks_a_fault() {
-            return; // Its crash was left out.
+            return; // Shrinking omitted the crash.
         }
         if self.testbed.state.has_other_restarts.load(Ordering::Relaxed) && self.node(server).is_up() {
             return;

@@ -48,7 +48,7 @@ pub const TIME_LIMIT: Duration = Duration::from_secs(120);
 /// saved, or with a disk check for each acknowledgement.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub enum Watching {
-    /// Nothing is checked. This serves to measure the cost of the checks.
+    /// Nothing is checked. This level is the baseline for measuring the cost of the checks.
     Nothing,
     /// The default level: the watchers check every event of the servers. What a server has saved is only spot-checked,
     /// by starting a server from a copy of its disk now and then.
@@ -74,7 +74,6 @@ struct TestbedState {
     network: Network,
     groups: Mutex<Vec<Arc<GroupState>>>,
     topology: Arc<Mutex<Topology>>,
-    /// The nodes of the clients, in the order of their creation.
     clients: Mutex<Vec<Node>>,
     watching: Watching,
     /// True if the test's checks stay valid whichever faults are removed to shrink a failing run.
@@ -83,15 +82,11 @@ struct TestbedState {
     recorded_values: Arc<Mutex<watchers::RecordedValues>>,
     findings: FindingLog,
     draws: Mutex<Stream>,
-    /// The number of random streams that `stream` has handed out.
     streams: AtomicU64,
-    /// The number of fault rules that the test has injected.
     fault_rules: AtomicU64,
-    /// True if the network starts out reliable.
     is_reliable: bool,
-    /// True once a server has crashed, or a link was changed.
     is_disturbed: AtomicBool,
-    /// True once a scenario file has added a step to the test, and may restart a server that the test has crashed.
+    /// True once a step from a scenario file has triggered. Such a step may restart a server that the test has crashed.
     has_other_restarts: AtomicBool,
     time_limit: Mutex<Duration>,
     log: RunLog,
@@ -107,7 +102,7 @@ impl Testbed {
         if watching != Watching::Nothing {
             let topology = Arc::clone(&topology);
             network.observe(move |message| {
-                // The harness of a group does this for the messages within that group.
+                // The Raft harness describes and checks the messages within its own groups.
                 if !topology.lock().are_watched_peers(message.caller.id(), message.server.id()) {
                     events::describe_message(message);
                     check_calling_thread(message);
@@ -168,7 +163,7 @@ impl Testbed {
         labsim::thread::sleep(duration);
     }
 
-    /// Records a remark, which is printed and costs nothing. For a warning with a code, see [`report`](Self::report).
+    /// Records a remark that is printed but has no penalty. For a warning with a code, see [`report`](Self::report).
     pub fn warn(&self, message: impl Into<String>) {
         self.log().warnings.lock().push(message.into());
     }
@@ -205,7 +200,7 @@ impl Testbed {
         self.state.is_disturbed.load(Ordering::Relaxed)
     }
 
-    /// Lets a restart do nothing if another thread has restarted the server already.
+    /// Makes `restart` do nothing if another thread has already restarted the server.
     #[doc(hidden)]
     pub fn allow_other_restarts(&self) {
         self.state.has_other_restarts.store(true, Ordering::Relaxed);
@@ -217,7 +212,7 @@ impl Testbed {
         *self.state.time_limit.lock() = limit;
     }
 
-    /// Returns the number of a new fault rule, from 1 on.
+    /// Allocates the number of a new fault rule, starting from 1.
     pub(crate) fn next_fault_rule(&self) -> u64 {
         self.state.fault_rules.fetch_add(1, Ordering::Relaxed) + 1
     }

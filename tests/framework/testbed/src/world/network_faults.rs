@@ -62,7 +62,7 @@ impl Group {
     /// Partitions the group into `side` and the remaining servers. Clients can still reach the servers that they know.
     pub fn split(&self, side: &[usize]) {
         let names = |is_in| self.listed((0..self.count()).filter(|server| side.contains(server) == is_in));
-        // A split that is left out still ends the one before it.
+        // If shrinking omits this partition, the links are still reset, which ends any previous partition.
         let side = if self.keeps_fault(|| format!("a partition separates {} from {}", names(true), names(false))) {
             side
         } else {
@@ -179,7 +179,7 @@ impl Group {
                 }
             }
             if !self.is_up(server) {
-                self.stop(server); // Its node may be up, if it crashed as it started.
+                self.stop(server); // The node may still be up if an earlier start was interrupted.
                 self.restart(server);
             }
         }

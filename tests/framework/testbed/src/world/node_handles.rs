@@ -10,10 +10,10 @@ use super::{Group, Testbed, WeakTestbed};
 use crate::check::{Code, Finding};
 use crate::topology::Topology;
 
-/// The interval at which a test polls a client that it waits for.
+/// The interval at which a test checks for progress while it waits for a client.
 pub const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// The node on which a server or a client runs. A service may keep a clone, to reach groups that are added later.
+/// A handle to the node on which a server or client runs. A service may keep a clone to reach groups added later.
 #[derive(Clone)]
 pub struct Host {
     testbed: WeakTestbed,
@@ -37,7 +37,7 @@ impl<T> ClientHandle<T> {
         self.node
     }
 
-    /// True if the task has its result.
+    /// Returns true if the task has finished.
     pub fn is_done(&self) -> bool {
         !self.done.is_empty()
     }
@@ -85,7 +85,7 @@ impl Host {
         let node = self.node;
         self.node.spawn("client", move || {
             let mut client = make(&self);
-            let _ = done_tx.send(task(&mut client)); // The test may not wait for it.
+            let _ = done_tx.send(task(&mut client)); // The test may have dropped the handle.
         });
         ClientHandle { node, done }
     }
@@ -117,8 +117,8 @@ impl Testbed {
         })
     }
 
-    /// Waits for the result of a task, and calls `check` once a second meanwhile. `check` ends the run if the task makes
-    /// no progress.
+    /// Waits for the result of a task, and calls `check` once a second meanwhile. `check` ends the run if the task
+    /// makes no progress.
     pub fn wait_for<T>(&self, task: ClientHandle<T>, mut check: impl FnMut()) -> T {
         loop {
             if let Some(result) = self.poll_client(&task) {
@@ -136,7 +136,7 @@ impl Testbed {
         Host { testbed: self.weak(), node: clients[number], number }
     }
 
-    /// The result of a client's task, if it comes within [`CHECK_INTERVAL`].
+    /// Waits up to [`CHECK_INTERVAL`] for the result of a client's task.
     #[doc(hidden)]
     pub fn poll_client<T>(&self, client: &ClientHandle<T>) -> Option<T> {
         match client.done.recv_timeout(CHECK_INTERVAL) {

@@ -10,13 +10,13 @@ use parking_lot::Mutex;
 
 use crate::check::ResourceUsage;
 
-/// The results that a testbed leaves to its creator, even if the run fails. Clones refer to the same results.
+/// The data that a testbed collects during a run. Clones share the data, so it stays readable even if the run fails.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct RunLog {
-    /// The messages that the network has carried.
+    /// The counters of calls and bytes sent over the network.
     pub traffic: Arc<Mutex<Traffic>>,
-    /// The remarks of the run, which do not fail it.
+    /// Remarks that are printed but do not fail the run.
     pub warnings: Arc<Mutex<Vec<String>>>,
     /// A line of description for each fault that was injected.
     pub faults: Arc<Mutex<Vec<String>>>,
@@ -24,8 +24,8 @@ pub struct RunLog {
     pub spent: Arc<Mutex<BTreeMap<String, ResourceUsage>>>,
     /// True if shrinking has left out a fault that the test's assertions may rely on.
     pub is_off_script: Arc<AtomicBool>,
-    /// True if the run's failure does not count, because the failed check relies on such a fault.
+    /// True if the run's failure does not count, because the assertion may rely on a fault that shrinking omitted.
     pub is_excused: Arc<AtomicBool>,
-    /// Further results, which a harness above the testbed collects for its groups.
+    /// Extra data from a harness that is built on the testbed. The `grading` crate stores its `RunArtifacts` here.
     pub of_harness: Option<Arc<dyn Any + Send + Sync>>,
 }

@@ -17,13 +17,10 @@ use crate::decision_ids::LANES;
 /// The counters that give each fault, command and pause of a run a stable id, by which the shrinker can remove it.
 #[derive(Default)]
 pub(super) struct DecisionCounts {
-    /// The current iteration (round) of the test's main loop, counted from 1. It is part of the id by which the
-    /// shrinker knows each fault, command and pause.
+    /// The current iteration (round) of the test's main loop, counted from 1.
     round: u64,
-    /// How many faults, commands and pauses the test has reached so far, counted separately for each kind, and for each
-    /// thread in each iteration of the test's main loop. The count is part of each one's id for the shrinker.
+    /// The number of decisions made so far, by kind and owner ID. Each lane of each round has its own owner ID.
     counts: BTreeMap<(Kind, u64), u64>,
-    /// True once a fault of the test was left out to shrink a failing run.
     lacks_a_fault: bool,
 }
 
@@ -42,7 +39,7 @@ impl Testbed {
         decision::keeps(name, text)
     }
 
-    /// Returns true once a fault of the test was left out to shrink a failing run.
+    /// Returns true once shrinking has omitted one of the test's faults from this run.
     pub(super) fn lacks_a_fault(&self) -> bool {
         self.state.decisions.lock().lacks_a_fault
     }

@@ -22,8 +22,8 @@ impl Testbed {
     /// when the publishing critical section ends. An error ends the run as a violation of the property named
     /// `property`. Called on a named group, it checks only that group's values.
     ///
-    /// `watcher` gets the name of the server's group, the number of the server, and the value. It must not wait, and must
-    /// own no testbed. The fields of `V` are the server's state in reports and on the page.
+    /// `watcher` receives the server's group name, its number, and the value. It must not block or own a testbed.
+    /// Reports and the run page show the fields of `V` as the server's state.
     pub fn watch<V: Serialize + 'static>(
         &self,
         property: &'static str,
@@ -39,8 +39,8 @@ impl Testbed {
         );
     }
 
-    /// Registers a watcher as [`watch`](Self::watch) does, but lets the watcher return a finding with any code. A warning
-    /// is stored, and any other finding ends the run. The finding gets the server, the thread and the critical section.
+    /// Like [`watch`](Self::watch), but the watcher may return a finding with any code. A warning is stored, and any
+    /// other finding ends the run. The finding's server, thread and source location are filled in automatically.
     pub fn watch_values<V: Serialize + 'static>(
         &self,
         watcher: impl FnMut(&str, usize, &V) -> Option<Finding> + Send + 'static,
@@ -48,9 +48,9 @@ impl Testbed {
         self.subscribe(watcher, finding_log::report);
     }
 
-    /// Registers a watcher that sees each request and each reply from now on, when it leaves and when it arrives. If
-    /// the watcher returns a warning, the run continues, and any other finding ends the run. The finding gets the node
-    /// that sends or receives the message. `watcher` must not wait, and must own no testbed.
+    /// Registers a watcher that sees every later request and reply, both when it is sent and when it arrives. A
+    /// returned warning is stored, and any other finding ends the run. By default, the finding blames the node that is
+    /// sending or receiving the message. `watcher` must not block or own a testbed.
     pub fn watch_messages(&self, watcher: impl FnMut(&ObservedMessage<'_>) -> Option<Finding> + Send + 'static) {
         if self.watching() == Watching::Nothing {
             return;
@@ -62,7 +62,7 @@ impl Testbed {
                 let is_at_caller = matches!(message.moment, CallPhase::RequestLeaves | CallPhase::ReplyArrives);
                 finding = finding.on_node(Some(if is_at_caller { message.caller.id() } else { message.server.id() }));
             }
-            // Only the thread that sends a message has decided what the message says.
+            // Blame the current thread only if it is the sender, because the receiver did not choose the contents.
             let leaves = matches!(message.moment, CallPhase::RequestLeaves | CallPhase::ReplyLeaves);
             finding_log::report(if leaves { finding.located() } else { finding });
         });
@@ -119,12 +119,11 @@ fn report_foreign_thread(node: Node) {
 }
 
 impl RecordedValues {
-    /// Forgets the state of a server that crashes.
     pub(super) fn forget(&mut self, node: NodeId) {
         self.0.remove(&node);
     }
 
-    /// Records the fields of `value` that have changed. A value without fields is recorded under the name `value`.
+    /// Records the changed fields of `value`. A value that is not a struct or map is recorded under the name `value`.
     fn record(&mut self, node: NodeId, value: &impl Serialize) {
         let fields = match serde_json::to_value(value).unwrap_or_else(|error| error.to_string().into()) {
             Value::Object(fields) => fields,

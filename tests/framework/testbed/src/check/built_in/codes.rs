@@ -52,8 +52,8 @@ macro_rules! codes {
         #[non_exhaustive]
         pub enum Code {
             $(#[doc = concat!("`", $name, "`.")] #[serde(rename = $name)] $variant,)*
-            /// Stands for every code that a lab has registered. [`Finding::definition`](crate::Finding::definition) has
-            /// that code. This variant is not in [`ALL`](Self::ALL).
+            /// A placeholder for any registered code, which is not in [`ALL`](Self::ALL).
+            /// [`Finding::definition`](crate::Finding::definition) returns the actual code.
             #[serde(rename = "registered")]
             Registered,
         }
@@ -84,7 +84,7 @@ impl Code {
         self.row().class
     }
 
-    /// The rule that a finding with this code violates. A finding may name a more exact rule.
+    /// The rule that findings with this code violate. An individual finding may name a more specific rule.
     pub fn rule(self) -> Option<Rule> {
         self.row().rule
     }
@@ -94,8 +94,8 @@ impl Code {
         self.row().kind
     }
 
-    /// Returns the text from a page of rules that explains why this code matters and why it has its severity. It is empty
-    /// in a workspace without the code's lab.
+    /// Returns the explanation, taken from the rules page, of why this code matters and why it has its severity. The
+    /// text is empty if the workspace does not include the code's lab.
     pub fn reason(self) -> &'static str {
         self.cells_on_page().last().unwrap_or_default()
     }
@@ -108,7 +108,7 @@ impl Code {
         &TABLE[self as usize]
     }
 
-    /// Returns the rule, the class and the reason that a page of rules has for this code.
+    /// Returns the cells of this code's table row on the rules page: its rule, class and reason.
     #[doc(hidden)]
     pub fn cells_on_page(self) -> impl Iterator<Item = &'static str> {
         let begin = format!("| `{}` |", self.name());
@@ -123,7 +123,7 @@ impl std::fmt::Display for Code {
     }
 }
 
-// Texts that several codes have.
+// Message templates that several codes share.
 const OTHER_COMMIT: &str = "{node} committed entry {index} of term {actual}[ at {at}]|, but |{peer} committed \
      entry {index} of term {expected}[ at {since}]";
 const NEW_ENTRY: &str = "{node} appended entry {index} of term {actual}[ at {at}] while in term {term}";

@@ -105,8 +105,8 @@ impl Code {
         })
     }
 
-    /// Returns true if the check holds only under the faults that its own test makes, such as a partition. Faults that are
-    /// added to the test can make such a finding untrue.
+    /// Returns true if the check assumes that the test's own faults, such as a partition, are the only ones. Adding
+    /// faults to the test can turn such a finding into a false positive.
     #[doc(hidden)]
     pub fn relies_on_own_faults(self) -> bool {
         matches!(self, Self::MinorityAnswers | Self::AppliedWithoutMajority | Self::LeaderWithoutQuorum)
@@ -119,7 +119,7 @@ impl Finding {
         self.code.demand_on_view().filter(|_| self.rests_on_view)
     }
 
-    /// Marks the finding as one that messages, disks or `status` show without a view, if `is_so` is true.
+    /// If `is_so` is true, marks the finding as not depending on a view, because messages, disks or `status` prove it.
     #[doc(hidden)]
     pub fn seen_from_outside(self, is_so: bool) -> Self {
         Self { rests_on_view: self.rests_on_view && !is_so, ..self }
@@ -131,7 +131,7 @@ mod tests {
     use super::*;
     use crate::check::Harm;
 
-    /// A new check that is missing from the table would not tell the student that it relies on a view.
+    /// Catches a new check that reads a view but is missing from `demand_on_view`.
     #[test]
     fn only_the_known_violations_of_raft_need_no_view() {
         let needs_no_view = |finding: &Finding| Harm::is_needed_for(finding) && !finding.rests_on_view;

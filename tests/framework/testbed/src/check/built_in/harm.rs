@@ -13,9 +13,9 @@ use crate::check::{Class, Code, Finding, Rule};
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Harm {
-    /// Two servers lead one term.
+    /// Two servers are leaders in the same term.
     TwoLeaders,
-    /// A service executes another command at an index than a service has executed there before.
+    /// A service executes a command at an index where a different command was already executed.
     ReplacedCommand,
     /// A service lacks a committed command, or executes it twice.
     LostCommand,
@@ -33,7 +33,7 @@ impl Harm {
             Code::TwoLeaders => Some(Self::TwoLeaders),
             Code::CommandsAppliedDiffer | Code::IndexReused => Some(Self::ReplacedCommand),
             Code::CommittedCommandLost | Code::SnapshotDiffers | Code::SnapshotBehindService => Some(Self::LostCommand),
-            // The finding has a detail if the skipped entry is a leader's own, such as a no-op, which no client misses.
+            // `detail` is set if the skipped entry was a leader's own, such as a no-op. No client misses such an entry.
             Code::ApplyOutOfOrder if finding.detail.is_empty() => Some(Self::LostCommand),
             Code::NotLinearizable | Code::ExecutedTwice | Code::MinorityAnswers => Some(Self::WrongAnswer),
             Code::WrongAnswer | Code::RefusedPutTookEffect | Code::TwoHolders => Some(Self::WrongAnswer),
@@ -43,9 +43,9 @@ impl Harm {
 
     /// Returns the harm found by a run that continued after `violation` and ended with `end`.
     ///
-    /// An assertion may notice the damage before a user does, and must not hide it. So a panic or a hang on any server is
-    /// harm if the violation has certainly damaged the cluster's state. An unsaved term or a second vote has not: the
-    /// damage needs a crash or a second leader. Exceeding a resource limit is never harm.
+    /// An assertion may stop a server before a user notices the damage, so a panic or a hang counts as harm if the
+    /// violation has certainly damaged the cluster's state. An unsaved term or a second vote does not qualify, because
+    /// it does damage only after a crash or a second election win. Exceeding a resource limit is never harm.
     pub fn after(violation: &Finding, end: &Finding) -> Option<Self> {
         use Code::*;
         let stops = matches!(end.code, Panic | PanicBelowSnapshot | Deadlock | ThreadStuck | BusyLoop | TimeLimit);
@@ -66,8 +66,8 @@ impl Harm {
         finding.class() == Class::Safety && is_of_raft && Self::of(finding).is_none()
     }
 
-    /// True if `finding` shows that only a few faults are missing for harm, such as the loss of the servers that have a
-    /// committed entry.
+    /// Returns true if a few more faults would turn `finding` into harm, for example the loss of the servers that store
+    /// a committed entry.
     pub fn is_near(finding: &Finding) -> bool {
         use Code::*;
         matches!(

@@ -7,17 +7,16 @@ use crate::check::RuleId;
 /// The part of the Raft paper, or the lab, that a rule comes from.
 #[derive(Clone, Copy)]
 pub(crate) enum Group {
-    /// The rules of the algorithm in the paper's Figures 2 and 13, and those that it assumes there, such as ignoring
-    /// stale replies.
+    /// The algorithm's rules in Figures 2 and 13, including implicit ones such as ignoring stale replies.
     Algorithm,
     /// The safety properties in the paper's Figure 3, and the other properties that a run must have, such as
     /// linearizability.
     Property,
     /// The rules for membership changes in section 6.
     Membership,
-    /// The rules of the single server and its lock, which the paper does not have.
+    /// The rules of the single-server lab and its lock, which are not in the paper.
     SingleServer,
-    /// The rules of the sharded store, which the paper does not have either.
+    /// The rules of the sharded store, which are not in the paper.
     Sharding,
     /// The rules for the clerks of a replicated service.
     Clerks,
@@ -30,8 +29,8 @@ macro_rules! rules {
         #[non_exhaustive]
         pub enum Rule {
             $(#[doc = concat!("`", $id, "`.")] #[serde(rename = $id)] $name,)*
-            /// Stands for every rule that a lab has registered. [`Finding::rule_id`](crate::Finding::rule_id) has that
-            /// rule. This variant is not in [`ALL`](Self::ALL).
+            /// A placeholder for any rule that a lab has registered. [`Finding::rule_id`](crate::Finding::rule_id)
+            /// returns the actual rule. This variant is not in [`ALL`](Self::ALL).
             Registered,
         }
 
@@ -44,7 +43,7 @@ macro_rules! rules {
     };
 }
 
-// The sections are those of the extended version of the paper.
+// Section numbers refer to the extended version of the paper.
 rules! {
     AppendEntries1 = "AppendEntries.1", Algorithm, "Figure 2, sec. 5.1";
     AppendEntries2 = "AppendEntries.2", Algorithm, "Figure 2, sec. 5.3";
