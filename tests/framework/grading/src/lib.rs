@@ -1,6 +1,6 @@
 //! Runs groups of Raft servers on a testbed, tests them against an adversary, and provides the registry of all labs.
 //!
-//! Each module depends only on the modules above it in this table.
+//! Read `harness/mod.rs` first. Each module depends only on the modules above it in this table.
 //!
 //! | module | contents |
 //! |---|---|

@@ -23,9 +23,9 @@ const RENEW_MS: u64 = 70;
 /// How often the servers are offered a command during the second partition, in milliseconds.
 const COMMAND_MS: u64 = 280;
 
-/// Returns steps to add to the run that has `violation`. `setup` and `part` are the setup and the lab part of that run, and
-/// `attempt` selects one of many random choices. `election_timeout` is the longest timeout that the program of that run
-/// declares. The grader calls this function in a process that has the skeleton in place of that program.
+/// Returns fault steps to add to the run in which `violation` occurred. `setup` and `part` describe that run, and
+/// `attempt` seeds the random choices. `election_timeout` is the longest timeout that the tested program declares. It
+/// is a parameter because the grader calls this function in a process that links the skeleton instead.
 ///
 /// Returns `None` if the violation is not about a server of the test's main group.
 pub fn aimed_faults(
@@ -44,19 +44,19 @@ pub fn aimed_faults(
     };
     let partition = |side: &[usize]| Action::Partition(side.iter().copied().map(Target::Server).collect());
 
-    // The first majority has the culprit, and mostly the other server that the violation is about.
+    // The first majority contains the culprit, and usually also the other server that the violation names.
     let mut servers = Vec::from_iter(0..setup.servers);
     rng.shuffle(&mut servers);
     let peer = server(violation.peer).filter(|_| rng.chance(0.7));
     shared_sort::by_key(&mut servers, |server| (*server != culprit, Some(*server) != peer));
-    // While the members change, any number of the servers may be a majority.
+    // During a membership change, a set of any size may be a majority of the current members.
     let (majority, is_any_size) = (setup.servers / 2 + 1, rng.chance(if part == Part::Membership { 0.8 } else { 0.1 }));
     let (first, others) = servers.split_at(if is_any_size { rng.count(1, majority) } else { majority });
     let at = Duration::from_micros(violation.at.as_micros() as u64);
     let before = at.saturating_sub(some_time(&mut rng, &[2, 10, 40, 150, 500, 1500]));
     match rng.count(0, 4) {
         0 | 1 => add(before, vec![partition(first)]),
-        // The culprit still gets the replies that it counts, and the other servers do not learn what it does.
+        // Cut only outgoing links: the culprit still receives replies, but the others do not learn what it does.
         2 => add(
             before,
             vec![Action::Cut(Link {
@@ -71,7 +71,7 @@ pub fn aimed_faults(
 
     let shared = if rng.chance(0.5) { culprit } else { rng.one_of(first) };
     let mut second = [others, &[shared]].concat();
-    // Of an even number of servers, two majorities share two servers.
+    // With an even number of servers, two majorities must share two servers, so add another one.
     let spare = first.iter().filter(|server| **server != shared);
     second.extend(spare.take(if is_any_size { 0 } else { majority.saturating_sub(second.len()) }));
     let second = partition(if is_any_size && rng.chance(0.5) { first } else { &second });
@@ -94,7 +94,7 @@ pub fn aimed_faults(
     Some(script)
 }
 
-/// Draws one of the limits in `limits_ms`, and then a time of at least a microsecond up to that limit.
+/// Picks a random limit from `limits_ms`, and returns a random nonzero duration up to that limit.
 fn some_time(rng: &mut Rng, limits_ms: &[u64]) -> Duration {
     let limit_ms = rng.one_of(limits_ms);
     Duration::from_micros(1 + rng.from(0, 1000 * limit_ms))

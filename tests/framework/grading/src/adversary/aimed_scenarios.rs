@@ -13,7 +13,7 @@ use super::rng::Rng;
 use crate::check::{Code, Finding, Rule};
 use crate::harness::for_election_timeout;
 
-/// Returns a scenario for the class of `violation`, which uses only the features of `part`. `attempt` selects one of many
+/// Returns a scenario that targets the class of `violation` and uses only the features of `part`. `attempt` seeds the
 /// random choices, and `election_timeout` is the longest timeout that the program declares.
 ///
 /// Returns `None` for a part that tests a service or membership changes.
@@ -51,7 +51,7 @@ impl Writer {
         self.text.extend([line, "\n"]);
     }
 
-    /// Draws a time for the usual election timeout, and scales it to the program's.
+    /// Draws a duration from the range, scales it to the program's election timeout, and formats it for a script.
     fn time(&mut self, least_ms: u64, most_ms: u64) -> String {
         format!("{}ms", for_election_timeout(self.election_timeout, self.rng.from(least_ms, most_ms)))
     }
@@ -61,15 +61,15 @@ impl Writer {
         self.line(&format!("wait {time}"));
     }
 
-    /// Lets S0 decide every election between S1 and S2, while requests and replies arrive late. Nobody learns that a term
-    /// has its leader, so a rival still asks after S0 has lost its term or its vote.
+    /// Makes S0's vote decide every election between S1 and S2, on a network with delays. All AppendEntries are
+    /// dropped, so the loser is still requesting votes if S0 forgets its term or its vote.
     fn rival_candidates(&mut self) {
         let late_percent = self.rng.one_of(&[30, 50, 70]);
         let delay = self.time(300, 1500);
         self.line(&format!("network late {late_percent}% by {delay}"));
         self.line("whenever a server sends AppendEntries: drop");
         self.line("cut between S1 and S2");
-        // A rival that does not hear of later terms keeps waiting for its vote.
+        // If S2 does not learn of later terms from S0's requests, it keeps waiting for a vote in its old term.
         if self.rng.chance(0.5) {
             self.line("whenever S0 sends RequestVote to S2: drop");
         }
@@ -81,7 +81,7 @@ impl Writer {
         self.line("wait 30s");
     }
 
-    /// Lets the leader A commit with only the follower B, whose progress it does not know. Then B and C replace A.
+    /// Makes leader A commit with only follower B, whose progress A has lost track of. B and C then elect a new leader.
     fn bare_majorities(&mut self) {
         if self.part.includes(Part::Snapshots) {
             let every = self.rng.one_of(&[1, 2, 3, 5]);
@@ -93,7 +93,7 @@ impl Writer {
         self.give("A");
         let fault = self.rng.one_of(&["cut from B to A", "cut from B to A", "hold from A to B", "isolate B"]);
         self.line(fault);
-        // A leader normally takes each snapshot first, and then never sends entries that a follower has compacted.
+        // Stall A's service so that B takes a snapshot first. Only then does A send entries that B has compacted.
         if self.part.includes(Part::Snapshots) && self.rng.chance(0.5) {
             self.line("stall A for 2s");
         }
@@ -111,7 +111,7 @@ impl Writer {
         self.give("the leader");
     }
 
-    /// Offers commands, and waits until a heartbeat has announced their commit.
+    /// Submits a few commands, and waits long enough for a heartbeat to announce that they are committed.
     fn give(&mut self, server: &str) {
         let count = self.rng.from(2, 6);
         self.line(&format!("give {server} {count} commands"));

@@ -22,8 +22,7 @@ use crate::harness::{Client, ClientHandle, ELECTION_TIME, Lab, Service};
 /// The number of keys that all clients share, so that they read each other's writes.
 const KEYS: u64 = 2;
 
-/// How long an extra client may keep writing to force a snapshot, in milliseconds. A call to a crashed server may take
-/// 7 seconds.
+/// How long an extra client may keep writing to force a snapshot, in milliseconds.
 const WRITING_LIMIT_MS: u64 = 10_000;
 
 /// The settings of a run's key-value clients: how many there are, and how often their requests are duplicated or late.
@@ -38,7 +37,6 @@ pub struct Calls {
 }
 
 impl Calls {
-    /// Chooses random client settings for one run.
     pub(super) fn draw(rng: &mut Rng) -> Self {
         Self {
             clients: rng.count(2, 4),
@@ -85,7 +83,7 @@ impl Callers {
     /// its reply, a bare majority serves a new client, and the history is linearizable.
     pub fn heal_test(self, director: &mut Director<'_>) {
         let lab = director.lab;
-        // From now on there are no new calls: those that wait must get their answers without them.
+        // Stop making new calls. The pending calls must complete without the help of later commands.
         self.is_over.store(true, Ordering::Relaxed);
         repair_all(director);
         lab.change_client_requests(|link| *link = Link::PERFECT);

@@ -36,25 +36,25 @@ pub(super) const NEXT_LIMIT_MS: u64 = 2000;
 /// leader is elected while the old one can still send, even if it cannot receive.
 pub(super) const DEAF_LIMIT_MS: u64 = 600;
 
-/// The longest sleep of a director that waits for its injector's news. It counts the RPCs at least this often.
+/// The longest time that the director sleeps between two checks of the RPC limit.
 const SLEEP_MAX: Duration = Duration::from_millis(20);
 
-/// The number of RPCs above which a run fails as a message storm. The reference solution sends some thousands.
+/// The number of RPCs above which a run fails as a message storm. The reference solution sends a few thousand.
 const CALLS_MAX: u64 = 80_000;
-/// The number of RPCs that each busy client may cause in a run of full length.
+/// The RPC allowance for each client that makes calls throughout a run.
 const CALLS_PER_CLIENT: u64 = 26_000;
-/// The number of RPCs that each command may cause, in a scenario with thousands of them.
+/// The RPC allowance for each command. It raises the limit only in scenarios with thousands of commands.
 const CALLS_PER_COMMAND: u64 = 30;
 /// The virtual time after which the adversary starts no further scenario. This leaves enough of the run's time limit
 /// for the final recovery check, even with long election timeouts.
 pub(super) const LAST_SCENARIO: Duration = Duration::from_secs(55);
 
-/// What can make the condition true that a director waits for.
+/// The kind of event that a director is waiting for, which determines how often it must check its condition.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Awaited {
-    /// Only the director's own actions, and what the injector announces.
+    /// Only the director's own actions and the injector's announcements can satisfy the condition.
     News,
-    /// Anything, so the director looks every millisecond.
+    /// Any event can satisfy the condition, so the director polls every millisecond.
     Anything,
 }
 
@@ -65,7 +65,6 @@ pub struct Director<'a> {
     pub(super) lab: &'a Lab,
     pub(super) injector: Arc<Injector>,
     commands: u64,
-    /// The number of RPCs above which the run fails as a message storm.
     calls_max: u64,
     client: Option<(Client, Rng, Duration)>,
     /// The current scenario's triggers (faults that fire when a server does something specific), and that scenario's
@@ -84,19 +83,19 @@ impl<'a> Director<'a> {
         Self::with(lab, injector)
     }
 
-    /// Creates a director for an injector that observes `lab` already.
+    /// Creates a director for an injector that is already observing `lab`.
     pub(super) fn with(lab: &'a Lab, injector: Arc<Injector>) -> Self {
         let (drawn, writers) = ((Vec::new(), 0), Vec::new());
         Self { lab, injector, commands: 0, calls_max: CALLS_MAX, client: None, drawn, writers }
     }
 
-    /// Creates a director that runs beside the body of any test. It allows any number of RPCs, and its commands differ
-    /// from the commands of the test's own director.
+    /// Creates a director that runs concurrently with an existing test. It has no RPC limit, and numbers its commands
+    /// from a million so that they differ from those of the test's own director.
     pub(super) fn beside_test(lab: &'a Lab, injector: Arc<Injector>) -> Self {
         Self { commands: 1_000_000, calls_max: u64::MAX, ..Self::with(lab, injector) }
     }
 
-    /// Raises the limit on RPCs, for a run with this many clients that call all the time.
+    /// Raises the RPC limit for a run in which this many clients make calls continuously.
     pub(super) fn allow_calls_for(&mut self, clients: usize) {
         self.calls_max = self.calls_max.max(CALLS_PER_CLIENT * clients as u64);
     }
@@ -110,8 +109,7 @@ impl<'a> Director<'a> {
         self.injector.state.lock().armed.arm(armed);
     }
 
-    /// Activates the current scenario's triggers, which are faults that fire when a server does something specific,
-    /// such as voting. Deactivates all earlier triggers.
+    /// Replaces the active triggers with those of the current scenario.
     pub(super) fn arm_drawn(&self) {
         let (triggers, fault) = &self.drawn;
         self.arm(triggers, *fault);
@@ -154,7 +152,7 @@ impl<'a> Director<'a> {
         self.wait_for(Awaited::Anything, limit_ms, check)
     }
 
-    /// Waits as [`wait`](Self::wait) does, and calls `check` only as often as `awaited` requires.
+    /// Like [`wait`](Self::wait), but calls `check` only as often as `awaited` requires.
     pub(super) fn wait_for<T>(
         &mut self,
         awaited: Awaited,
@@ -224,8 +222,8 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Waits up to `limit_ms` for a leader whose term is above `after`. It must have sent messages, and must not be
-    /// isolated.
+    /// Waits up to `limit_ms` for a leader whose term is above `after`. A leader counts only if it has sent a message
+    /// and is not isolated.
     pub fn leader_after(&mut self, after: Term, limit_ms: u64) -> Option<Leader> {
         self.leader_but(None, after, limit_ms)
     }
@@ -318,7 +316,6 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Offers `server` one command that is `bytes` bytes long.
     pub(super) fn give_large(&mut self, server: usize, bytes: usize) {
         if !self.lab.keeps(Operation, 0, || {
             format!("a client offers a command of {bytes} bytes to {server}", server = self.lab.name_of(server))
@@ -328,7 +325,6 @@ impl<'a> Director<'a> {
         self.offer(server, 1, Some(bytes));
     }
 
-    /// Asks `server` to change the cluster's membership to `members`.
     pub(super) fn give_members(&self, server: usize, members: &[usize]) {
         if self.lab.keeps(Operation, 0, || {
             format!(
@@ -341,7 +337,6 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Returns a new command, padded to `bytes` if given.
     pub(super) fn padded_command(&mut self, bytes: Option<usize>) -> Vec<u8> {
         let mut command = self.next_command().to_vec();
         command.resize(bytes.unwrap_or(0).max(command.len()), b'.');
@@ -379,7 +374,6 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Cuts the links between `server` and all servers except `other`.
     pub(super) fn leave_with(&self, server: usize, other: usize) {
         let peers = (0..self.lab.count()).filter(|peer| ![server, other].contains(peer));
         if self.lab.keeps_fault(|| {
@@ -393,7 +387,7 @@ impl<'a> Director<'a> {
         }
     }
 
-    /// Crashes or isolates `server`, depending on `how`. It stays so until `bring_back` is called.
+    /// Crashes or isolates `server`, depending on `how`. `bring_back` undoes either fault.
     pub(super) fn take_down(&self, server: usize, how: Down) {
         match how {
             Down::Crash => self.lab.crash(server),
@@ -407,7 +401,6 @@ impl<'a> Director<'a> {
         self.restart(server);
     }
 
-    /// Starts a server if it is down.
     pub(super) fn restart(&self, server: usize) {
         if !self.lab.is_up(server) {
             self.lab.restart(server);

@@ -12,18 +12,18 @@ use labsim::time::Duration;
 use super::rng::Rng;
 use crate::harness::Lab;
 
-/// The id of the sequence in which slow-link faults are numbered. Shrinking identifies each fault by its number, so a
-/// separate sequence keeps these from shifting the numbers of other faults.
+/// The lane in which slow-link faults are numbered for shrinking. Using a separate lane keeps them from shifting the
+/// numbers of other faults.
 const WEATHER_LANE: u64 = 2;
 
-/// The least time that a message takes.
+/// The minimum latency of a message between servers.
 pub(super) const DELAY_MIN: Duration = Duration::from_micros(200);
 
 /// The rates and delays of the background faults that affect messages, disk syncs and new threads during one fault
 /// scenario.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct FaultProfile {
-    /// The longest usual delay of a message, in milliseconds.
+    /// The maximum latency of a message without extra delays, in milliseconds.
     pub delay_ms_max: u64,
     /// The probability that a message is lost.
     pub loss: f64,
@@ -81,12 +81,12 @@ impl FaultProfile {
 
     /// Returns the longest delay that late thread starts and slow disks can cause together under this profile.
     pub(super) fn slack(&self) -> Duration {
-        // Several threads may wait for one disk, one after the other.
+        // A sync may have to wait for the syncs of several other threads.
         const IN_A_ROW: u32 = 4;
         Duration::from_micros(self.start_us_max) + IN_A_ROW * Duration::from_millis(self.disk_ms_max)
     }
 
-    /// Applies this profile to all links and threads, and to the disks of running servers. Cut and held links stay so.
+    /// Applies this profile to all links and threads, and to the disks of running servers. Cuts and holds remain.
     pub(super) fn apply_to(&self, lab: &Lab) {
         let micros = Duration::from_micros;
         let millis = Duration::from_millis;

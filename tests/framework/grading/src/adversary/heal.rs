@@ -34,8 +34,8 @@ const STAY_MS: u64 = 1000;
 const START_US_MAX: u64 = 200;
 /// How long the recovery check waits for a commit before it offers the same leader another command, in milliseconds.
 const ASK_AGAIN_MS: u64 = 300;
-/// The number under which the final recovery check is listed beside the numbered scenarios, so that shrinking can tell
-/// its decisions from theirs. It is larger than any scenario's number.
+/// The round number of the final recovery check. It is larger than any scenario's number, so that their decisions have
+/// distinct IDs during shrinking.
 const HEAL_ROUND: u64 = 0xfe;
 
 /// Records that fault injection is over and the final recovery check is starting.
@@ -103,7 +103,7 @@ pub(super) fn catch_up_test(director: &mut Director<'_>) {
     let has_caught_up = |director: &Director<'_>| {
         let statuses = statuses_of(director, &all);
         has_leader.set(one_leads(&statuses));
-        // A service that is not given its snapshot after a restart is warned of that, and not of being behind.
+        // If a restarted Raft has not delivered its snapshot, warn about that instead of reporting a lagging server.
         if labsim::elapsed() > begun + limit / 2 {
             lab.restore_snapshots();
         }
@@ -164,14 +164,13 @@ fn stays(director: &mut Director<'_>, group: &[usize]) {
     lab.fail_waiting("NoLeader", begun, group, &message)
 }
 
-/// A server's own status: its term, and whether it claims to lead. None if it is down.
+/// A server's term and whether it claims to be the leader, or `None` if the server is down or paused.
 type Status = Option<(Term, bool)>;
 
 fn statuses_of(director: &Director<'_>, group: &[usize]) -> Vec<(usize, Status)> {
     group.iter().map(|server| (*server, director.lab.status(*server))).collect()
 }
 
-/// Returns the servers that claim to be leader, each with its term.
 fn leaders(statuses: &[(usize, Status)]) -> Vec<(usize, Term)> {
     let leads =
         |(server, status): &(usize, Status)| status.filter(|(_, leads)| *leads).map(|(term, _)| (*server, term));
@@ -207,8 +206,7 @@ fn seconds(duration: Duration) -> f64 {
     (duration.as_millis() / 100) as f64 / 10.0
 }
 
-/// A command that a leader accepted during the final recovery check, with that leader, its term, the index and the
-/// time.
+/// A command that a leader accepted during the final recovery check.
 struct Offer {
     server: usize,
     term: Term,

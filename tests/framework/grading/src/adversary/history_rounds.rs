@@ -1,4 +1,4 @@
-//! Acts out histories of terms with the clerks of the key-value service, after the adversary's other scenarios.
+//! Runs scripted leader changes (`TermHistory`) against the key-value service, after the adversary's other scenarios.
 //!
 //! Each call has a new clerk that has made exactly one write before. Calls that compete for a log index therefore have
 //! equal sequence numbers. Each clerk uses its own key, so another call's result is always a wrong result.
@@ -14,7 +14,7 @@ use super::recipes::Recipe;
 use super::wake_up::TICK;
 use crate::harness::{Client, ClientHandle, Cue, Lab, TermHistory};
 
-/// The names of these rounds among a test's scenarios. Their numbers follow those of the recipe.
+/// The scenario names of these rounds, which are numbered after the scenarios of the recipe.
 pub(crate) const HISTORY_ROUNDS: [&str; 3] = ["history of terms"; 3];
 
 /// Plays the rounds on a cluster that has recovered from the scenarios of `recipe`.
@@ -52,7 +52,7 @@ fn play(lab: &Lab, history: &TermHistory) {
     lab.judge_history();
 }
 
-/// A client that makes one call for each cue.
+/// A client that makes one call each time it receives a `Cue`.
 struct Caller {
     cues: Sender<()>,
     is_idle: Arc<AtomicBool>,
@@ -65,7 +65,7 @@ impl Caller {
         let (cues, cues_rx) = channel::unbounded();
         let is_idle = Arc::new(AtomicBool::new(false));
         let key = format!("h{position}");
-        // A get takes part in a history only if it goes through the log.
+        // Each call must add a log entry, so use a get only if the service does not serve reads by ReadIndex.
         let is_reader = lab.chance(0.2) && !lab.reads_by_index();
         let task = lab.client(&Vec::from_iter(0..lab.count()), {
             let is_idle = Arc::clone(&is_idle);

@@ -14,12 +14,11 @@ use super::wake_up::WakeUp;
 use crate::harness::{Lab, ServerEvent, WeakLab};
 use crate::watch::RaftMessage;
 
-/// The id of the sequence in which faults fired by server events, and the background client's commands, are numbered.
-/// Shrinking identifies each decision by its number, so a separate sequence keeps these from shifting the numbers of
-/// the others.
+/// The lane in which triggered faults and the background client's commands are numbered for shrinking. Using a separate
+/// lane keeps them from shifting the numbers of other decisions.
 pub(super) const SIDE_LANE: u64 = 1;
 
-/// A server that leads, and its term.
+/// A leader and its term.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[doc(hidden)]
 pub struct Leader {
@@ -60,7 +59,7 @@ pub(super) struct State {
     pub(super) apart: Vec<bool>,
     pub(super) later: BTreeMap<(Duration, u64), (usize, Later)>,
     listed: u64,
-    /// The steps that wait for their moments, if the injector serves a script.
+    /// The progress of the script that this injector is running, if any.
     pub(super) script: Option<ScriptState>,
 }
 
@@ -72,12 +71,12 @@ impl Injector {
         Arc::new_cyclic(|own| Self { lab: lab.downgrade(), own: Weak::clone(own), state, wake_up: WakeUp::default() })
     }
 
-    /// Returns a handle to this injector that another thread can own.
+    /// Returns an owning handle to this injector, which can be moved to another thread.
     pub(super) fn shared(&self) -> Arc<Self> {
         self.own.upgrade().expect("the caller has a handle")
     }
 
-    /// Makes the director take `action` on `server` after this time.
+    /// Schedules `action` on `server`. The director performs it once the delay `after` has passed.
     pub(super) fn schedule(&self, after: Duration, server: usize, action: Later) {
         let state = &mut *self.state.lock();
         state.listed += 1;
@@ -85,7 +84,7 @@ impl Injector {
         self.wake_up.announce();
     }
 
-    /// Replaces the director's scheduled `action` on `server` with the same action after `after`, or with none.
+    /// Cancels any scheduled `action` on `server`, and schedules it again if `after` gives a new delay.
     pub(super) fn reschedule(&self, after: Option<Duration>, server: usize, action: Later) {
         self.state.lock().later.retain(|_, scheduled| *scheduled != (server, action));
         after.into_iter().for_each(|after| self.schedule(after, server, action));

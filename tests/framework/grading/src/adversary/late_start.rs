@@ -1,7 +1,7 @@
-//! Holds a call of `start` at one of its unlocks until its server has been deposed, after the adversary's other scenarios.
+//! Stalls a call to `start` after an unlock until its leader has been deposed. This round follows all other scenarios.
 //!
-//! A `start` that checks the role in one critical section and appends in another then appends as a follower. Random
-//! faults hardly ever depose a leader between two such sections. This round uses only `status`, so it needs no view.
+//! If `start` checks the role in one critical section and appends in another, it then appends as a follower. Random
+//! faults almost never depose a leader between the two sections. The round works without a view.
 
 use std::sync::Arc;
 
@@ -14,14 +14,14 @@ use super::heal::end_recovery;
 use crate::check::{Code, Finding};
 use crate::harness::{START_THREAD, for_declared_timeouts, server_id};
 
-/// The name of this round among a test's scenarios. Its number follows those of the recipe.
+/// The scenario name of this round, which is numbered after the scenarios of the recipe.
 pub(crate) const LATE_START: &str = "late start";
-/// The round ends the stall itself, long before this limit.
+/// An upper bound on the stall. The round normally ends the stall much earlier.
 const STALL_MAX: Duration = Duration::from_secs(30);
-/// The time that a server gets to receive entries, or to finish a call.
+/// How long the round waits for `start` to return, or for entries to be replicated, in milliseconds.
 const SETTLE_MS: u64 = 120;
 
-/// Plays the round, which has this `number`, on a cluster that has recovered.
+/// Runs the round as scenario `number`. The cluster must have passed the recovery check.
 pub(super) fn play_late_start(director: &mut Director<'_>, number: u64) {
     let lab = director.lab;
     if lab.only().is_none_or(|only| only == number)
@@ -33,7 +33,7 @@ pub(super) fn play_late_start(director: &mut Director<'_>, number: u64) {
             "{:.3}s a call of `start` stalls while its leader is deposed",
             labsim::elapsed().as_secs_f64()
         ));
-        // A wait that times out only ends the round.
+        // A timeout ends the round but does not fail the test.
         let _ = play(director);
         director.repair();
     }
@@ -45,7 +45,7 @@ fn play(director: &mut Director<'_>) -> Option<()> {
     let (last_index, term) = lab.start(old.server, director.next_command())?;
     director.isolate(old.server);
 
-    // The first unlock may be of a lock that guards only the flag `killed`.
+    // Sometimes skip the first unlock, which may belong to a lock that guards only the `killed` flag.
     lab.stall_thread(old.server, START_THREAD, u64::from(lab.chance(0.3)), STALL_MAX);
     let result = Arc::new(Mutex::new(None));
     let (caller, command, returned) = (lab.clone(), director.next_command(), Arc::clone(&result));
@@ -62,7 +62,7 @@ fn play(director: &mut Director<'_>) -> Option<()> {
     director.wait(for_declared_timeouts(NEXT_LIMIT_MS), has_caught_up)?;
     lab.end_thread_stalls(old.server);
 
-    // Without a view, only the result shows where the entry has gone.
+    // Without a view, only the return value of `start` shows whether and where it appended an entry.
     let (index, entry_term) = director.wait(SETTLE_MS, |_| *result.lock())?;
     let is_after_successor = entry_term == term && index > last_index + 1;
     if is_after_successor || entry_term == new.term {
@@ -70,7 +70,7 @@ fn play(director: &mut Director<'_>) -> Option<()> {
         let finding = finding.index(index).actual(entry_term).term(new.term);
         lab.report(finding.detail(", although it was no longer the leader; `start` returned that entry"));
     }
-    // Another command shows whether the servers now disagree.
+    // Submit one more command, so that the watchers notice if the logs have diverged.
     director.offer(new.server, 1, None);
     director.sleep(2 * SETTLE_MS);
     Some(())

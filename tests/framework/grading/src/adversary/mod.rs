@@ -10,12 +10,12 @@
 //! 2. Run each of the lab part's scenarios at least once, in random order. Each scenario has its own network
 //!    conditions, which may be clean or unreliable, and all faults are repaired when it ends.
 //! 3. Run the final recovery check. An isolated bare majority, and then the full cluster, must elect a leader and
-//!    commit within a time limit. No time limit applies before this phase.
+//!    commit within a time limit.
 //!
-//! The watchers check the servers throughout the run. The adversary itself checks nothing until the last phase: if an
-//! earlier wait times out, the current scenario ends but the run continues.
+//! The watchers check the servers throughout the run. Before the last phase, a wait that times out ends the current
+//! scenario but does not fail the run. The exception is the `idle` scenario, which has its own recovery check.
 //!
-//! The key-value service's tests then continue with the rounds in `history_rounds.rs`.
+//! Part 2B then continues with the round in `late_start.rs`, and parts 3A and 3B with those in `history_rounds.rs`.
 //!
 //! Read `recipes.rs` first, and then a scenario such as `figure_8` in `scenarios/logs.rs`, which reproduces Figure 8 of
 //! the paper. `plan.rs` describes a run as data, and `play.rs` executes it.

@@ -60,13 +60,12 @@ impl Plan {
         Self::draw_for(recipe, seed, usize::MAX)
     }
 
-    /// Generates the random plan of faults for `recipe` and `seed`, with at most `servers_max` servers.
     pub(super) fn draw_for(recipe: &Recipe, seed: u64, servers_max: usize) -> Self {
         let mut rng = Rng::of_run(seed);
         let servers = rng.one_of(recipe.servers).min(servers_max);
         let drawn_batch = rng.one_of(&[2, 10, 1000]);
-        // A leader that goes back a little too far reaches the conflict with any larger batch, which hides a follower
-        // that commits beyond the request. Every graded run has its share of these seeds.
+        // A leader that backs up too far still reaches the conflict if batches are larger than one entry. That hides a
+        // follower that commits past the end of a request, so every eighth seed uses single-entry batches.
         let batch_entries = if seed % 8 == 7 { 1 } else { drawn_batch };
         let every = rng.one_of(&[3, 10]);
         let snapshot_every = usize::try_from(every).expect("a small number");

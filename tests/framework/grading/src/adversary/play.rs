@@ -10,8 +10,7 @@ use super::recipes::Recipe;
 use super::rng::Rng;
 use crate::harness::{Lab, Service};
 
-/// The index that selects the random number generator for the pauses between the background client's commands. It is
-/// large so that it cannot collide with the indices of a scenario's event-triggered faults, which count from 0.
+/// The index of the background client's random stream. It is large to avoid the triggers' indices, which count from 0.
 const CLIENT_STREAM: u64 = 1 << 32;
 
 /// Plays the random fault scenarios of `recipe` on the cluster `lab`, and then checks that the cluster recovers. `lab`
@@ -25,7 +24,7 @@ pub(crate) fn run_with_late_start(lab: &Lab, recipe: &Recipe) {
     run_and_then(lab, recipe, |director| play_late_start(director, recipe.scenarios().count() as u64));
 }
 
-/// In a test without a service, `last_round` is played just before all servers are killed.
+/// Like [`run`], but calls `last_round` after the recovery check, unless the test uses the key-value service.
 fn run_and_then(lab: &Lab, recipe: &Recipe, last_round: impl FnOnce(&mut Director<'_>)) {
     let seed = labsim::seed().expect("a lab is in a world");
     let mut plan = Plan::draw_for(recipe, seed, lab.count());
@@ -48,7 +47,7 @@ fn run_and_then(lab: &Lab, recipe: &Recipe, last_round: impl FnOnce(&mut Directo
             break;
         }
         lab.note_fault(format!("{:.3}s {episode}", labsim::elapsed().as_secs_f64()));
-        // None if the scenario ended too soon.
+        // `None` means that a wait timed out, which ends the scenario but does not fail the test.
         let _ = play_episode(&mut director, episode, seed);
         director.repair();
     }

@@ -17,19 +17,16 @@ impl Rng {
         Self(Stream::new(seed, "plan", 0, 0))
     }
 
-    /// Creates the generator for the settings of a run's key-value clients.
     pub(super) fn of_clients(seed: u64) -> Self {
         Self(Stream::new(seed, "callers", 0, 0))
     }
 
-    /// Creates the generator from which a swarm test draws its script. `part` is a number for the test.
+    /// Creates the generator for a swarm test's script. `part` must be different for each swarm test.
     pub(super) fn of_swarm(seed: u64, part: u64) -> Self {
         Self(Stream::new(seed, "swarm", part, 0))
     }
 
-    /// Creates the random number generator for one trigger, a fault that may fire when a server does something
-    /// specific. `fault` is the number of the trigger's scenario, and `index` its position among that scenario's
-    /// triggers.
+    /// Creates the generator for the trigger at position `index` in the scenario with number `fault`.
     pub(super) fn of_trigger(seed: u64, fault: u64, index: u64) -> Self {
         Self(Stream::new(seed, "trigger", fault, index))
     }
@@ -39,22 +36,18 @@ impl Rng {
         low + self.0.below(high - low + 1)
     }
 
-    /// Returns a random `usize` from `low` to `high`, both included.
     pub(super) fn count(&mut self, low: usize, high: usize) -> usize {
         usize::try_from(self.from(low as u64, high as u64)).expect("a small number")
     }
 
-    /// Returns a random element of `choices`, each with equal probability.
     pub(super) fn one_of<T: Copy>(&mut self, choices: &[T]) -> T {
         choices[self.count(0, choices.len() - 1)]
     }
 
-    /// Returns true with probability `p`.
     pub(super) fn chance(&mut self, p: f64) -> bool {
         self.0.chance(p)
     }
 
-    /// Shuffles `things`, so that each order is equally likely.
     pub(super) fn shuffle<T>(&mut self, things: &mut [T]) {
         for last in (1..things.len()).rev() {
             things.swap(last, self.count(0, last));

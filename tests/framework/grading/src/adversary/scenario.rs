@@ -13,8 +13,8 @@ use super::triggers::Trigger;
 
 /// A short script of faults and commands that exposes one family of bugs, with its randomly drawn parameters.
 ///
-/// Numbers of commands are counts; all other numbers are milliseconds. A server is chosen by its
-/// role, or by a number of any size that is reduced to one of the available servers.
+/// In the scenario builders, durations are in milliseconds. A server is selected either by its role or by a random
+/// number (usually called `which`) modulo the number of eligible servers.
 #[derive(Clone)]
 pub(super) struct Scenario {
     /// A one-line description of the scenario's actions and parameters, for reports.
@@ -31,7 +31,6 @@ pub(super) struct Scenario {
 type Play = dyn Fn(&mut Director<'_>, Leader) -> Option<()> + Send + Sync;
 
 impl Scenario {
-    /// Creates a fault scenario from its description and the function that plays it. It has no event-driven faults.
     pub(super) fn new(
         text: String,
         play: impl Fn(&mut Director<'_>, Leader) -> Option<()> + Send + Sync + 'static,
@@ -68,7 +67,6 @@ impl ScenarioContext {
         if self.allowed.crashes && rng.chance(0.6) { Down::Crash } else { Down::Isolate }
     }
 
-    /// Returns `Down::Crash` if crashes are allowed, and `Down::Isolate` otherwise.
     pub(super) fn crash(&self) -> Down {
         if self.allowed.crashes { Down::Crash } else { Down::Isolate }
     }

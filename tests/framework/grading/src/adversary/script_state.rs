@@ -16,35 +16,34 @@ pub(super) struct Position {
     pub(super) is_added: bool,
 }
 
-/// A server or a client, by its number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Party {
     Server(usize),
     Client(usize),
 }
 
-/// The circumstances of the event that has triggered a step. The default is for a step that waits for no moment.
+/// Details of the event that triggered a step. Steps that do not wait for an event use the default value.
 #[derive(Clone, Copy, Default, Debug)]
 pub(super) struct Context {
     /// The server or client that caused the event.
     pub(super) it: Option<Party>,
-    /// The other end of the event's message.
+    /// If the event is a message, the other party to the call.
     pub(super) peer: Option<Party>,
-    /// The number of the message's call, and the point that the call has reached.
+    /// If the event is a message, the number of its call and the call's current phase.
     pub(super) message: Option<(u64, CallPhase)>,
-    /// True if the event is the end of a critical section, where no thread may wait or die.
+    /// True if the event is the end of a critical section, where a thread must not block or be killed.
     pub(super) is_in_lock: bool,
 }
 
-/// What is remembered of a call's request, so that a moment about its reply can refer to it.
+/// Details of a call's request, which are kept so that a step can also match the reply by them.
 #[derive(Clone, Copy, Default, Debug)]
 pub(super) struct Call {
-    /// The position of the call among the calls of its method between its two ends, counted from 1.
+    /// The call's position among the calls with the same caller, server and method, counted from 1.
     pub(super) number: u64,
     pub(super) has_entries: bool,
 }
 
-/// What one voter has answered one candidate.
+/// A summary of one voter's RequestVote replies to one candidate.
 #[derive(Clone, Copy, Default, Debug)]
 pub(super) struct Ballots {
     pub(super) has_granted: bool,
@@ -67,15 +66,14 @@ impl Ballots {
     }
 }
 
-/// The progress of a script that is being played: the steps that wait for their moments, and the names of servers.
+/// The state of a running script, such as its waiting steps and the names that it has given to servers.
 #[derive(Default)]
 pub(super) struct ScriptState {
     pub(super) script: Arc<Script>,
-    /// True if the script lets a clock drift.
     pub(super) has_drift: bool,
-    /// The positions of the steps that wait for their moments.
+    /// The positions of the steps that are waiting for their events.
     pub(super) armed: Vec<usize>,
-    /// The positions of the steps that were armed, and whose moments have never come.
+    /// The positions of the steps that were armed but have never triggered.
     pub(super) missed: BTreeSet<usize>,
     /// For each armed step, how often each party has caused the step's event.
     pub(super) occurrences: BTreeMap<(usize, Option<Party>), u64>,
@@ -86,15 +84,15 @@ pub(super) struct ScriptState {
     pub(super) paused_until: BTreeMap<usize, Duration>,
     /// The triggered actions that take time, which the player's thread has not taken yet.
     pub(super) pending: VecDeque<(Position, Context)>,
-    /// True if the steps are added to a test, and none has been triggered. No thread plays the script until then.
+    /// True if the script was added to a test and no step has triggered yet. The first trigger starts the player.
     pub(super) lacks_player: bool,
-    /// The clients of which a server has received a request.
+    /// The clients whose requests have reached a server.
     pub(super) heard_clients: BTreeSet<usize>,
     /// The clients that can contact only one server until the next `heal`.
     pub(super) pinned_clients: BTreeSet<usize>,
-    /// True while the requests of calls that have long been pending are slowed down.
+    /// True if the retries of long-pending client calls are slowed down.
     pub(super) slows_retries: bool,
-    /// Each call so far, at the index of its number in the network.
+    /// All calls so far, indexed by the network's call number.
     pub(super) calls: Vec<Call>,
     /// The number of calls so far, by their caller, their server and their method.
     pub(super) counts: BTreeMap<(Party, Party, &'static str), u64>,

@@ -7,7 +7,7 @@
 //! A trigger fires with a given probability each time its event occurs, but only a few times in total. It has its own
 //! random stream, so it does not affect the run's other random choices.
 //!
-//! `director.rs` injects the faults.
+//! `injector.rs` injects the faults.
 
 use std::fmt;
 
@@ -23,7 +23,7 @@ use crate::watch::{MessageEvent, RaftMessage};
 pub enum Moment {
     /// The server is about to send a reply that grants its vote.
     VoteLeaves,
-    /// The moment at which a reply that grants this server's vote has reached the candidate.
+    /// A reply that grants the server's vote has reached the candidate.
     VoteLeft,
     /// The candidate has sent its vote request to the last of the other servers.
     AsksForVotes,
@@ -33,7 +33,7 @@ pub enum Moment {
     Takes,
     /// The server is about to confirm that it has stored entries.
     AckLeaves,
-    /// The moment at which this server's successful reply to a non-empty AppendEntries has reached the leader.
+    /// The server's successful reply to a non-empty AppendEntries has reached the leader.
     AckLeft,
     /// The server has written to its disk, or synced it.
     Writes,
@@ -237,7 +237,6 @@ impl Armed {
         Self { servers, asked: vec![(0, 0); servers], led: vec![0; servers], ..Self::default() }
     }
 
-    /// Replaces the active triggers with `triggers`.
     pub(super) fn arm(&mut self, triggers: Vec<(Trigger, Rng)>) {
         self.triggers = triggers;
         self.with_entries.clear();
@@ -328,7 +327,6 @@ mod tests {
         MessageEvent { at: Duration::ZERO, call: 7, from: ServerId(from), to: ServerId(to), leaves, payload, own: &() }
     }
 
-    /// Feeds a message to `armed`, and returns the trigger moments that it recognises, each with its server.
     fn moments(armed: &mut Armed, event: &MessageEvent<'_>) -> Vec<(Moment, usize)> {
         armed.read(&ServerEvent::Message(event)).into_iter().flatten().collect()
     }

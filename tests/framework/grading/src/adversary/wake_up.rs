@@ -7,22 +7,21 @@ use labsim::stall::{self, Stall};
 use labsim::time::Duration;
 use parking_lot::Mutex;
 
-/// The time between two looks of a director that polls. This is short compared with a message's delay.
+/// The director's polling interval, and the granularity of its wake-ups.
 pub(super) const TICK: Duration = Duration::from_millis(1);
 
-/// The news of an injector, and the directors that sleep until there is more.
+/// Counts the injector's announcements, and wakes the directors that are sleeping until the next one.
 #[derive(Default)]
 pub(super) struct WakeUp(Mutex<State>);
 
 #[derive(Default)]
 struct State {
     news_count: u64,
-    /// Each sleep that is under way, and when it began.
+    /// The sleeps in progress, each with its start time.
     sleeps: Vec<(Stall, Duration)>,
 }
 
 impl WakeUp {
-    /// Returns how often [`announce`](Self::announce) was called.
     pub(super) fn news_count(&self) -> u64 {
         self.0.lock().news_count
     }
@@ -37,7 +36,7 @@ impl WakeUp {
         }
     }
 
-    /// Sleeps for at most `limit`. If there has been news since `seen_count` was read, it sleeps for one tick at most.
+    /// Sleeps until the next announcement, for at most `limit`. If `seen_count` is stale, sleeps for at most one tick.
     pub(super) fn sleep(&self, limit: Duration, seen_count: u64) {
         if self.news_count() != seen_count || !labsim::is_simulated() {
             return labsim::thread::sleep(limit.min(TICK));

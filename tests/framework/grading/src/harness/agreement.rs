@@ -14,7 +14,7 @@ const ONE_BUDGET: Duration = Duration::from_secs(10);
 const COMMIT_BUDGET: Duration = Duration::from_secs(2);
 /// How often a test checks whether the command is committed.
 const COMMIT_POLL: Duration = Duration::from_millis(20);
-/// How long [`RaftGroup::one`] waits before it offers the command again.
+/// How long [`RaftGroup::one`] waits before trying again when no server has accepted the command.
 const NO_LEADER_WAIT: Duration = Duration::from_millis(50);
 /// The number of times that [`RaftGroup::wait`] polls before it gives up.
 const WAIT_POLLS: u32 = 30;
@@ -84,20 +84,20 @@ impl RaftGroup {
     /// Offers `command` until a server accepts it, waits until `expected` servers have applied it, and returns its
     /// index.
     ///
-    /// Fails after 10 seconds, or without retry if the command was not applied 2 seconds after it
-    /// was accepted. Both times grow while followers catch up in full batches.
+    /// Fails after 10 seconds. With `Retry::No`, it also fails if the command is not applied within 2 seconds of being
+    /// accepted. Both limits are extended while followers are catching up in full batches.
     pub fn one(&self, command: impl Into<Bytes>, expected: usize, retry: Retry) -> Index {
         self.one_within(ONE_BUDGET, command, expected, retry)
     }
 
-    /// Gets `command` applied by `expected` servers as [`one`](Self::one) does, and fails after `budget`.
+    /// Like [`one`](Self::one), but with `budget` as the overall time limit.
     pub fn one_within(&self, budget: Duration, command: impl Into<Bytes>, expected: usize, retry: Retry) -> Index {
         let command = command.into();
         let (begun, since) = (Instant::now(), labsim::elapsed());
         let (mut first, mut promised) = (0, Vec::new());
         let batches = BatchAllowance::begin(self);
         while begun.elapsed() < budget + batches.gained(self) {
-            // Every server is asked in turn: the last one may lead by now.
+            // Try every server in turn, including the one that was tried last, which may be the leader by now.
             let mut taken = None;
             for _ in 0..self.count() {
                 first = (first + 1) % self.count();
@@ -129,7 +129,7 @@ impl RaftGroup {
         let have = who_has(&have, expected);
         let mut message =
             format!("{expected} servers should have applied {} in {waited:.1} s, but {have}", show(&command));
-        // After a retry, the command may rightly be at the index of any attempt.
+        // After a retry, the command may legitimately be at the index that any of the attempts returned.
         let unpromised = applied.iter().rfind(|index| !promised.contains(index));
         if let Some((index, promised)) = unpromised.zip(promised.last()) {
             message += &format!("; `start` returned index {promised}, but the command was applied at index {index}");

@@ -15,7 +15,7 @@ use parking_lot::Mutex;
 
 /// The time between the starts of two bursts.
 const INTERVAL: Duration = Duration::from_millis(500);
-/// How long before a fault a client stops resting. It varies so that faults interrupt every stage of a call.
+/// How long before a fault a client resumes calling. It varies so that faults interrupt every stage of a call.
 const LEAD_TIME: Range<Duration> = Duration::from_millis(5)..Duration::from_millis(25);
 
 /// The schedule that a test shares with its clients.

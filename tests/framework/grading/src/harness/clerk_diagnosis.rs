@@ -16,14 +16,14 @@ use crate::check::at;
 use crate::check::{Code, Finding, Rule};
 use crate::harness::server_id;
 
-/// How long a request is remembered. That is as long as a test waits for an answer.
+/// How long a request is remembered. This equals the time that a test waits for a reply.
 const MEMORY: Duration = Duration::from_secs(20);
-/// How long a clerk may leave the leader out, or send nothing. A call over a cut link fails within 7 s.
+/// How long a clerk may go without sending a request, or without trying the leader. A lost call fails within 7 s.
 const LAPSE: Duration = Duration::from_secs(10);
-/// How often a clerk must have asked one server while it left the leader out. A clerk that asks in turn never does that.
+/// A clerk is blamed only if it tried one server this often without trying the leader. A round-robin clerk never does.
 const REPEATS: usize = 3;
 
-/// The recent requests to the servers of a group, by the nodes of their senders.
+/// The recent requests to a group's servers, keyed by the sender's node.
 #[derive(Default)]
 pub(super) struct Tries(BTreeMap<NodeId, VecDeque<Try>>);
 
@@ -37,7 +37,6 @@ struct Try {
 }
 
 impl Tries {
-    /// Notes a message of a call from a clerk to `server`.
     pub(super) fn note(&mut self, message: &ObservedMessage<'_>, server: usize) {
         let tries = self.0.entry(message.caller.id()).or_default();
         if message.moment == CallPhase::RequestLeaves {
@@ -53,8 +52,8 @@ impl Tries {
 }
 
 impl RaftGroup {
-    /// Returns a finding about the clerk on the node `clerk`, if its own requests explain why the call that began at
-    /// `called_at` has had no answer since the time `since`. `message` says what the test has waited for.
+    /// Returns a finding if the clerk on node `clerk` is to blame for an unanswered call. The call began at
+    /// `called_at`, and the test has been waiting for it since `since`. `message` says what the test waited for.
     #[doc(hidden)]
     pub fn clerk_at_fault(&self, clerk: Node, called_at: Duration, since: Duration, message: &str) -> Option<Finding> {
         let mut tries = Vec::from(self.shared.clients.tries.lock().0.get(&clerk.id()).cloned().unwrap_or_default());
@@ -118,7 +117,7 @@ impl RaftGroup {
     }
 }
 
-/// Completes the finding about a clerk that has sent nothing for long, unless it waits for a server's handler.
+/// Completes the finding about a clerk that has stopped sending. Returns `None` if a server is handling its request.
 fn silent_clerk(mut finding: Finding, clerk: Node, tries: &[Try], last_sent_at: Duration) -> Option<Finding> {
     if tries.iter().any(|one| one.is_handled) {
         return None;

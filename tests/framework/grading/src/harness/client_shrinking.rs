@@ -60,13 +60,13 @@ impl Timetable {
     pub fn keeps_call(&mut self, client: &Client, method: &str, key: &str) -> Option<bool> {
         let (least, now) = (self.count * Self::CALL, labsim::elapsed() - self.begun);
         self.count += 1;
-        // Only the late starts of threads slow a client down. Without them it would fill the memory with its log.
+        // Normally, thread start delays limit a client's rate. Without them, an unpaced client would exhaust memory.
         let pace_ms = if decision::keeps_all(Kind::LateStart) { 0 } else { Self::PACE_MS };
         self.due_ms = (now.as_millis() as u64).max(self.due_ms + pace_ms);
         let due_ms = self.due_ms;
         let name @ Name(_, _, index) = decision::recall(Name(Kind::Operation, self.owner, least + due_ms), least)?;
         if index - least >= Self::CALL {
-            // No client makes more calls than that; a file may name any.
+            // The next kept call is a later one, so skip this call. The bound guards against huge IDs in a `.run` file.
             return (self.count < Self::CALL).then_some(false);
         }
         let wait = Duration::from_millis(index - least).saturating_sub(now);

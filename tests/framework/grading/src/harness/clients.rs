@@ -30,17 +30,16 @@ use testbed::{CHECK_INTERVAL, ClientHandle, History, Host, TIME_LIMIT, WrongFact
 /// need.
 const JUDGE_STEPS: u64 = 20_000_000;
 
-/// How long a client may wait for one reply while a majority of servers is healthy. It allows for several elections,
-/// and as many calls that get no reply.
+/// How long a client may wait for one reply while a majority of servers is healthy. It allows for several elections and
+/// several unanswered requests.
 const ANSWER_TIME: Duration = Duration::from_secs(20);
 
 /// The number of recent calls whose mean duration is reported when a client does not finish in time.
 const CALLS_TIMED: usize = 20;
 
-/// The history of the calls that clients have made to one group of servers.
 #[derive(Default)]
 pub(super) struct Clients {
-    /// The clients' calls, each with its outcome or with the error for which its clerk has given it up.
+    /// The clients' calls, each with its outcome or with the error that its clerk returned.
     history: Mutex<History<Call, Result<Outcome, String>>>,
     /// The names of the RPC methods that clients have called.
     methods: Arc<Mutex<BTreeSet<&'static str>>>,
@@ -49,7 +48,7 @@ pub(super) struct Clients {
 }
 
 impl Clients {
-    /// Returns about how many bytes the keys and the values have, after the writes so far.
+    /// Estimates the total size of the stored keys and values in bytes, from the writes so far.
     pub(super) fn stored_bytes(&self) -> usize {
         let (history, mut lengths) = (self.history.lock(), BTreeMap::new());
         for operation in history.iter() {
@@ -72,7 +71,7 @@ impl Clients {
         (clients.len() > 1).then(|| sum / count.max(1))
     }
 
-    /// Returns the history as the checker takes it. A call without an answer has the outcome `Unknown`.
+    /// Converts the history to the linearizability checker's format. An unanswered call gets the outcome `Unknown`.
     fn operations(&self) -> Vec<Operation> {
         let operation = |recorded: &RecordedCall| {
             let answer = recorded.returned.as_ref().and_then(|end| Some((end.reply.clone().ok()?, nanos(end.at))));
@@ -86,7 +85,7 @@ impl Clients {
 
 type RecordedCall = testbed::Operation<Call, Result<Outcome, String>>;
 
-/// Returns how long a call has taken, if it has an answer.
+/// Returns the duration of a call, or `None` if it is pending or returned an error.
 fn duration_of(call: &RecordedCall) -> Option<Duration> {
     call.returned.as_ref().filter(|end| end.reply.is_ok()).map(|end| end.at.saturating_sub(call.called_at))
 }
@@ -123,7 +122,7 @@ impl RaftGroup {
         let host = self.add_client();
         self.restrict_client(host.node(), servers);
         let (lab, draws) = (self.clone(), self.stream());
-        // The clerk is made on the client's node, so that its threads belong to that node.
+        // Create the clerk on the client's node, so that any threads that it spawns belong to that node.
         host.run(move |host| Client { lab, number: host.number() as u64, clerk: clerk(host), draws }, body)
     }
 
@@ -163,7 +162,7 @@ impl RaftGroup {
         self.end(self.timeout_finding(false, since, &self.connected(), &message, Some(called_at)))
     }
 
-    /// Ends the run if the clerk of a client is the reason why its open call has had no answer since the time `begun`.
+    /// Ends the run if the client's clerk is to blame for its pending call, which the test has awaited since `begun`.
     fn blame_clerk(&self, client: u64, begun: Duration, message: &str) {
         let Some((called_at, _)) = self.open_call(client) else { return };
         let node = Node::named(&Topology::client_name(client)).expect("each client has a node");
@@ -172,7 +171,6 @@ impl RaftGroup {
         }
     }
 
-    /// Returns the start time and the description of a client's pending call, if it has one.
     fn open_call(&self, client: u64) -> Option<(Duration, String)> {
         let history = self.shared.clients.history.lock();
         history.open_call(client).map(|open| (open.called_at, open.call.to_string()))
@@ -184,12 +182,12 @@ impl RaftGroup {
         Some(labsim::elapsed().saturating_sub(called_at))
     }
 
-    /// Returns true if a client has called the RPC method with this name.
+    /// Returns true if a client has called the RPC method `name`. Handler threads are named after their methods.
     pub(super) fn is_served_method(&self, name: &str) -> bool {
         self.shared.clients.methods.lock().contains(name)
     }
 
-    /// Starts to record the requests of clients, and their RPC methods. A thread that serves such a call is named after the method.
+    /// Starts recording the clients' requests and the names of the methods that they call.
     pub(super) fn note_methods(&self) {
         let (methods, group) = (Arc::clone(&self.shared.clients.methods), self.layout().clone());
         let tries = Arc::clone(&self.shared.clients.tries);
@@ -234,8 +232,8 @@ impl RaftGroup {
         }
     }
 
-    /// Returns the finding if the clients' calls so far are not linearizable, and the calls that it cites. The call with
-    /// the impossible answer comes first.
+    /// If the calls so far are not linearizable, returns the finding and the calls that it cites. The call with the
+    /// impossible result comes first.
     #[doc(hidden)]
     pub fn history_violation(&self) -> Option<(Finding, Vec<Operation>)> {
         let history = self.shared.clients.operations();
@@ -262,12 +260,12 @@ impl RaftGroup {
         }
     }
 
-    /// Adds the write behind a wrong answer to its finding. The finding then cites the get whose answer has that write,
-    /// the get whose answer lacks it, if there is one, and the write, in this order.
+    /// Adds the write that explains a wrong result to `finding`. The evidence then consists of the get that saw the
+    /// write, the get that missed it (if any), and the write itself, in that order.
     fn with_disputed_write(&self, mut finding: Finding, history: &[Operation], breach: &Breach) -> Finding {
         let Some(disputed) = linear::disputed_write(history, breach) else { return finding };
         let error = self.shared.clients.history.lock()[disputed.write].reply().and_then(|reply| reply.clone().err());
-        // A get that is only behind is better explained by its server alone.
+        // For a get that is merely stale, the server that answered it explains more than the write does.
         if error.is_none() && breach.kind == BreachKind::Stale {
             return finding;
         }
@@ -289,7 +287,7 @@ impl RaftGroup {
 }
 
 impl Client {
-    /// The number of the client, from 0 on.
+    /// The client's number, counted from 0.
     pub fn number(&self) -> u64 {
         self.number
     }
@@ -337,7 +335,7 @@ impl Client {
     /// Makes a call through the clerk, and records it. An error ends the run, because a clerk without a time limit must
     /// retry until it has a reply.
     ///
-    /// With few sessions, a service may evict this clerk. The call then stays without a result, and returns a default.
+    /// If a script limits sessions, the clerk may be evicted. An error then only leaves the call's outcome unknown.
     fn call<T: Default>(
         &mut self,
         call: Call,
@@ -348,7 +346,7 @@ impl Client {
         let index = self.lab.shared.clients.history.lock().begin(self.number, call);
         record::amend(event, || {
             let mut fields = vec![("call", (index as u64).into())];
-            // The description of a call shows only the ends of a long text.
+            // The call's description omits the middle of a long value, so record the full text as well.
             if let Some(text) = self.lab.shared.clients.history.lock()[index].call.long_text() {
                 fields.push(("text", text.to_owned().into()));
             }

@@ -22,7 +22,6 @@ const SLACK: usize = 8;
 pub(super) type Receivers = Arc<Mutex<BTreeSet<usize>>>;
 
 impl RaftGroup {
-    /// Starts to record which servers receive a snapshot from a leader.
     pub(super) fn note_snapshots(&self) {
         let (receivers, group) = (Arc::clone(&self.shared.snapshot_receivers), self.layout().clone());
         let coverage = Arc::clone(&self.artifacts().sights);

@@ -18,7 +18,7 @@ impl RaftGroup {
     /// service, and returns them through [`server_on_raft!`](crate::server_on_raft). `setup` gives the number of
     /// servers, and [`Setup::key_value`] gives the limit for [`check_sizes`](Self::check_sizes).
     ///
-    /// The servers are named `name/S0`, `name/S1` and so on. If `name` is empty, they are `S0` and `S1`.
+    /// The servers are named `name/S0`, `name/S1` and so on. If `name` is empty, they are `S0`, `S1` and so on.
     ///
     /// # Panics
     ///

@@ -11,8 +11,8 @@ use crate::student::student;
 
 /// The longest election timeout for which the time limits of the fault-injecting tests need no extension.
 const USUAL_TIMEOUT: Duration = Duration::from_millis(500);
-/// The cap on the student's election timeout when a test's time limits are scaled up by that timeout. At this value the
-/// Go course's tests can still find a leader.
+/// The cap on the election timeout that is used to scale time limits. MIT's original tests can still find a leader with
+/// this timeout.
 const TIMEOUT_MAX: Duration = Duration::from_millis(2500);
 /// The least extra time that a waiting test grants for each full-size AppendEntries batch that a lagging follower
 /// accepts. It grants one heartbeat interval if that is longer.
@@ -37,8 +37,7 @@ pub(crate) struct BatchAllowance {
 }
 
 impl BatchAllowance {
-    /// Starts to count the full batches of entries that followers accept, each of which extends the wait that begins
-    /// now.
+    /// Starts counting full batches for a wait that begins now.
     pub(crate) fn begin(lab: &Lab) -> Self {
         Self { before: lab.shared.watchers.lock().full_batches().to_vec() }
     }

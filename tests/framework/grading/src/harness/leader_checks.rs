@@ -23,7 +23,7 @@ impl RaftGroup {
     }
 
     /// Waits for a leader among the connected servers, and returns the leader of the highest term.
-    /// Fails if a term has two, or if there is none within about five seconds.
+    /// Fails if a term has two leaders, or if no leader appears within about five seconds.
     pub fn check_one_leader(&self) -> usize {
         let begun = labsim::elapsed();
         for _ in 0..LEADER_POLLS {
@@ -71,7 +71,7 @@ impl RaftGroup {
             let Some((latest, other)) = terms.max().filter(|(latest, _)| *latest > term) else {
                 return self.report_violation(about(Code::LeaderWithoutQuorum, server).term(term));
             };
-            // An old leader, and the others have moved on.
+            // Another server has a higher term, so this is an old leader that has failed to step down.
             let finding = about(Code::OldLeaderRemains, server).peer(server_id(other)).term(term).expected(latest);
             let finding = finding.detail(format!("; S{other} is in term {latest}"));
             let why = self.shared.watchers.lock().why_silent(server);

@@ -11,11 +11,11 @@ use crate::watch::servers_of;
 
 /// The time that [`RaftGroup::change_members`] waits for its change to be committed.
 const CHANGE_BUDGET: Duration = Duration::from_secs(15);
-/// How often a test looks at the configuration, and asks for the change again.
+/// The interval at which a test checks the configuration and repeats its request.
 const CHANGE_POLL: Duration = Duration::from_millis(200);
 
 impl RaftGroup {
-    /// Returns true if all servers have been the members of the cluster throughout the run.
+    /// Returns true if every server has been a member of the cluster throughout the run.
     pub(crate) fn has_fixed_members(&self) -> bool {
         self.shared.first_members == self.count() && !self.shared.watchers.lock().has_changes()
     }
@@ -53,11 +53,11 @@ impl RaftGroup {
                 if *self.configuration_of(*leader).old_and_new().1 != new {
                     self.offer_members(*leader, members);
                 }
-                // A new leader commits nothing without a command.
+                // Submit a command, because a new leader cannot commit older entries without one from its own term.
                 known = known.max(self.start(*leader, self.any_command()).map_or(0, |(index, _)| index - 1));
             }
             self.run_for(CHANGE_POLL);
-            // Only a new commit shows that no other change is left in some log.
+            // Require a newly applied entry too. Otherwise a different, uncommitted change could still be in some log.
             let highest = self.shared.applies.lock().highest();
             if self.configuration() == wanted && highest > known {
                 return events::checks(|| format!("{wanted} is committed"));
@@ -90,7 +90,7 @@ impl RaftGroup {
         self.shared.first_members < self.count() || self.shared.watchers.lock().has_changes()
     }
 
-    /// Returns the term that a server has published, if its configuration has no other member.
+    /// Returns the term in a server's view if the server is the only member of its configuration.
     #[doc(hidden)]
     pub fn term_if_alone(&self, server: usize) -> Option<Term> {
         self.shared.watchers.lock().term_if_alone(server_id(server))

@@ -78,14 +78,14 @@ pub const ELECTION_TIME: Duration = Duration::from_millis(1000);
 /// allows.
 const KV_THREAD_START_US: [u64; 3] = [3000, 6000, 10000];
 
-/// The file in which servers keep their snapshot; all other files have Raft's state.
+/// The file in which a server stores its snapshot. All other files count as Raft state.
 const SNAPSHOT_FILE: &str = "snapshot";
 
 /// The Raft group that a test's [`Setup`] asks for. Its servers are `S0`, `S1` and so on.
 pub type Lab = RaftGroup;
 
-/// A [`Group`] of Raft servers under test, with the checks of their rules. Clones refer to the same group, so that
-/// several threads of a test can use it.
+/// A [`Group`] of Raft servers under test, together with the watchers that check them. Clones refer to the same group,
+/// so that several threads of a test can use it.
 #[derive(Clone)]
 pub struct RaftGroup {
     group: Group,
@@ -103,23 +103,22 @@ struct Shared {
     first_members: usize,
     settings: Settings,
     service: Service,
-    /// A custom server constructor, which is used in place of that of the key-value service.
+    /// A custom server constructor, which replaces the key-value service's constructor.
     constructor: Option<Constructor>,
     only: Option<u64>,
     /// True if the key-value service may answer a read without adding a log entry for it, by the ReadIndex protocol. A
     /// service that does not support that ignores it.
     reads_by_index: bool,
-    /// The most sessions that the key-value service keeps, if a script limits them. A clerk may then give calls up.
+    /// The key-value service's session limit, if a script sets one. An evicted clerk may then return errors.
     sessions_max: Option<usize>,
-    /// True if the limits of the run allow a service to keep its log short with few snapshots, as the handout asks.
+    /// True if log size and snapshot count are checked. Unusual limits in a script turn these checks off.
     limits_log_size: bool,
     staggers_snapshots: bool,
-    /// For each server, whether it is paused.
     paused: Vec<AtomicBool>,
-    /// For each server, the time until which the test's own service takes no message.
+    /// For each server, the time until which the test's recording service stops processing apply messages.
     stalled_until: Vec<Mutex<Duration>>,
     thread_stalls: Arc<Mutex<thread_stalls::ThreadStalls>>,
-    /// True once a leader has stepped down while a history of terms kept it cut off.
+    /// True once a leader has stepped down while a `TermHistory` kept it cut off, as a Raft with check-quorum does.
     steps_down_when_cut_off: AtomicBool,
     clients: Clients,
     snapshot_receivers: compaction_checks::Receivers,
@@ -159,7 +158,6 @@ impl RaftGroup {
         Self::unstarted(first_members, setup, artifacts).started()
     }
 
-    /// Creates a testbed with the servers of `setup`, and starts none of them.
     pub(crate) fn unstarted(first_members: usize, setup: &Setup, artifacts: RunArtifacts) -> Self {
         let testbed = Testbed::new(setup.reliable, setup.fewest_servers.is_some(), setup.watching, artifacts.log());
         Self::build(&testbed, None, first_members, setup, None)
@@ -192,7 +190,7 @@ impl RaftGroup {
         let ProgramSettings { batch_entries, reads_by_index, sessions_max, limits_log_size, staggers_snapshots } =
             labsim::environment::get().unwrap_or(drawn);
         let settings = Settings { batch_entries };
-        // Coverage is counted by terms and servers, which each group has for itself.
+        // Coverage is tracked by term and server number, which are relative to a group, so groups cannot share it.
         let coverage = if name.is_none() { Arc::clone(&RunArtifacts::of(testbed).sights) } else { Arc::default() };
         let (group, shared) = testbed.add_group(name, setup.servers, true, start_delay, |layout: &GroupLayout| {
             let slack = labsim::is_simulated().then_some(start_delay);
@@ -281,7 +279,7 @@ impl RaftGroup {
     /// Returns a server's term and whether it claims to lead, or `None` if it is down.
     pub fn status(&self, server: usize) -> Option<(Term, bool)> {
         let status = self.ask(server, |raft| raft.status())?;
-        // A server that has told its term counts as started.
+        // Once a server has reported its term, its startup is over, so check any views that were held back.
         let judged = self.shared.watchers.lock().end_startup(server_id(server));
         judged.unwrap_or_else(watch::end_run);
         Some(status)
@@ -325,7 +323,6 @@ impl RaftGroup {
         self.shared.service
     }
 
-    /// Returns true if the key-value service may answer a get without a log entry.
     pub(crate) fn reads_by_index(&self) -> bool {
         self.shared.reads_by_index
     }

@@ -53,7 +53,7 @@ pub trait Reports<E: Events> {}
 
 type Callback = Box<dyn Fn(&ServerEvent<'_>) + Send + Sync>;
 
-/// The slot for the callback that a test sets to observe server events.
+/// The callbacks with which a test and its scripts observe server events.
 #[derive(Default)]
 pub(super) struct Observer {
     of_test: OnceLock<Callback>,
@@ -73,7 +73,6 @@ impl Observer {
         }
     }
 
-    /// Passes a server's disk write or sync to the test's event callback, if one is set.
     pub(super) fn show_written(&self, server: ServerId, change: &Change<'_>) {
         let is_cut = matches!(change, Change::File { before, after, .. } if after < before);
         self.show(&ServerEvent::Writes { server: server.0 as usize, is_cut });
@@ -125,7 +124,7 @@ impl Lab {
         let _ = free.expect("a run has at most two scripts").set(Box::new(callback));
     }
 
-    /// Calls `callback` when a server publishes another role, commit index or configuration. It must not wait or lock.
+    /// Calls `callback` when a server publishes a new role, commit index or configuration. It must not block or lock.
     pub(crate) fn on_state_change(&self, callback: impl Fn(usize, scenario_file::Change) + Send + Sync + 'static) {
         self.shared.watchers.lock().on_change(callback);
     }

@@ -13,12 +13,12 @@ use testbed::{RunLog, Testbed};
 use crate::check::ResourceUsage;
 use crate::watch::{Coverage, Watchers};
 
-/// The results that a run leaves to its caller, even if it failed.
+/// The data collected during a run. Clones share the data, so the caller can read it even if the run fails.
 #[derive(Clone, Debug, Default)]
 pub struct RunArtifacts {
     /// The situations of interest, such as a split vote, that the run has reached.
     pub sights: Arc<Mutex<Coverage>>,
-    /// The messages that the network has carried.
+    /// The counters of calls and bytes sent over the network.
     pub traffic: Arc<Mutex<Traffic>>,
     /// The warnings of the run, which do not fail it.
     pub warnings: Arc<Mutex<Vec<String>>>,
@@ -41,7 +41,7 @@ pub struct RunArtifacts {
 }
 
 impl RunArtifacts {
-    /// Returns the log through which a testbed fills these artifacts.
+    /// Returns a `RunLog` that shares its data with these artifacts, for a testbed to write to.
     pub(super) fn log(&self) -> RunLog {
         let mut log = RunLog::default();
         log.traffic = Arc::clone(&self.traffic);
@@ -54,7 +54,6 @@ impl RunArtifacts {
         log
     }
 
-    /// Returns the artifacts of the run that `testbed` belongs to.
     pub(super) fn of(testbed: &Testbed) -> &Self {
         let own = testbed.log().of_harness.as_ref().and_then(|own| own.downcast_ref());
         own.expect("the harness has created this testbed")

@@ -16,7 +16,7 @@ use crate::student::{Server, Start, Unstarted, student};
 use crate::watch::{self, Goal, threads};
 use testbed::{Group, Program};
 
-/// The time that the RPCs of a killed server are given to end.
+/// How long the test waits after `kill` for pending RPCs to return, before it looks for leftover threads.
 const LAST_CALL: Duration = Duration::from_secs(8);
 
 impl Program for Shared {
@@ -26,7 +26,7 @@ impl Program for Shared {
 
     fn stop(&self, server: usize, crash: &dyn Fn()) {
         let raft = self.servers.lock()[server].take();
-        // This comes first: a thread of that node that crashes it never returns.
+        // Do the bookkeeping first, because `crash` never returns if it is called on one of this server's threads.
         self.watchers.lock().crashes(server_id(server));
         self.end_pause(server);
         if self.thread_stalls.lock().forget(server) {
@@ -48,8 +48,8 @@ impl RaftGroup {
         self.kill_all_and_check(true);
     }
 
-    /// Like [`kill_all`](Self::kill_all). Unless the handout requires the threads to end (`is_required`), a thread that
-    /// remains gets only a note.
+    /// Like [`kill_all`](Self::kill_all). If `is_required` is false, because the handout does not require threads to
+    /// exit, a leftover thread produces only a remark with no penalty.
     #[doc(hidden)]
     pub fn kill_all_and_check(&self, is_required: bool) {
         let begun = labsim::elapsed();
@@ -99,7 +99,7 @@ impl RaftGroup {
                 (student().key_value(start, max_raft_state, self.shared.reads_by_index, self.shared.sessions_max), None)
             }
             (None, Service::Recorder { .. }) => {
-                // Without a buffer, as in the course: the thread that sends to the service waits for it.
+                // The apply channel is unbuffered, as in MIT's tests, so the sender blocks until the service receives.
                 let (unstarted, applied) = student().raft(start, false);
                 (unstarted, Some(applied))
             }
@@ -124,7 +124,7 @@ impl RaftGroup {
         is_up
     }
 
-    /// Wraps a server's constructor, so that the watchers wait with its views until it has restored its state.
+    /// Wraps a server's constructor, so that the watchers defer checking its views until it has restored its state.
     fn with_startup_views(&self, me: ServerId, unstarted: Unstarted) -> Unstarted {
         let watchers = Arc::clone(&self.shared.watchers);
         let has_past = watch::has_past(&labsim::disk::image_of(self.node(me.0 as usize).id()));
@@ -154,7 +154,7 @@ impl RaftGroup {
     /// sent it on the apply channel. `before` is the index that precedes the command that `me` is now applying, if any.
     fn restore_snapshot(&self, me: ServerId, before: Option<Index>) {
         if self.snapshot_every().is_none() || self.shared.applies.lock().last(me) > 0 {
-            return; // Nearly always.
+            return; // The common case: there is nothing to restore.
         }
         let shown = self.shared.watchers.lock().first_base_and_applied(me);
         let index = match (shown, before) {
@@ -196,7 +196,7 @@ impl RaftGroup {
                 (applies.install(at, me, *index, data), ServerEvent::SnapshotTold { server })
             }
         };
-        // After `kill` only the end of a server's threads is judged.
+        // After `kill`, the only requirement is that the server's threads exit.
         let is_killed = self.artifacts().killed.lock().is_some();
         if let Err(finding) = judged
             && !is_killed

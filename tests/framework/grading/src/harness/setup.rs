@@ -30,14 +30,14 @@ pub struct Setup {
 }
 
 impl Setup {
-    /// The setup of a test that adds its own servers to a reliable network, and whose checks hold without any of its faults.
+    /// The setup for a test that adds its own servers to a reliable network. Shrinking may omit any of its faults.
     pub const TESTBED: Self = Self::empty().flexible(0);
 
     /// The setup [`TESTBED`](Self::TESTBED) on the course's unreliable network, which loses and delays some messages.
     pub const UNRELIABLE_TESTBED: Self = Self::unreliable(0).flexible(0);
 
-    /// The setup [`TESTBED`](Self::TESTBED) for a test that draws its faults from the seed. Grading gives such a test as
-    /// many seeds as an adversary.
+    /// Like [`TESTBED`](Self::TESTBED), for a test that chooses its faults based on the seed. Grading runs such a test
+    /// with as many seeds as an adversary test.
     pub const ADVERSARY_TESTBED: Self = Self { drawn: Some(|_| Self::TESTBED), ..Self::TESTBED };
 
     /// A setup with this number of servers and a network that loses nothing.
@@ -130,8 +130,8 @@ pub enum Service {
     },
 }
 
-/// The settings that the harness passes to the programs under test. A script puts its own into the run's environment,
-/// and otherwise they are drawn from the seed.
+/// The settings that the harness passes to the programs under test. They are drawn from the seed, unless a script has
+/// stored its own in the simulation's environment.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ProgramSettings {
     /// The most entries in one AppendEntries.
@@ -142,6 +142,6 @@ pub(crate) struct ProgramSettings {
     pub(crate) sessions_max: Option<usize>,
     /// True if the size of the log and the number of snapshots are checked. Unusual limits turn these checks off.
     pub(crate) limits_log_size: bool,
-    /// True if the test's own service takes its snapshots at other indexes on each server.
+    /// True if the test's recording service takes its snapshots at different indexes on each server.
     pub(crate) staggers_snapshots: bool,
 }

@@ -35,7 +35,7 @@ const CALL_MS: u64 = 30;
 const SNAPSHOTS: u64 = 10;
 /// The soft limit on the bytes that a server writes to its disk per command, when it takes snapshots.
 const DISK_BYTES: u64 = 2000;
-/// The bytes that a snapshot may need for its table of clerks, and for its framing, without being called large.
+/// The allowance in a snapshot for the session table and encoding overhead, in bytes.
 const SESSION_BYTES: usize = 2000;
 
 /// The label under which reports count the entries by which an AppendEntries exceeded the batch limit.
@@ -79,7 +79,7 @@ impl RaftGroup {
     fn check_soft_limit_with(&self, most: u64, usual: u64, what: &str, advice: impl FnOnce() -> Option<String>) {
         let spent = ResourceUsage { most, allowed: usual, is_usual: true };
         self.artifacts().spent.lock().entry(what.to_owned()).or_insert(spent).merge(spent);
-        // The watchers have warned of a long batch, with its line.
+        // The watchers have already reported an oversized batch, including its source line.
         if most > usual && what != EXCESS {
             let mut finding = Finding::new(Code::Thrift).figure(what).actual(most).expected(usual).by_omission();
             finding.guess = advice();
@@ -112,7 +112,7 @@ impl RaftGroup {
             self.check_soft_limit(millis, CALL_MS, measurement_labels::CALL_MS);
         }
         let (commands, snapshots) = self.shared.watchers.lock().commands_and_snapshots();
-        // The usual figures are those of the key-value service. Another service has commands of other sizes.
+        // These soft limits are calibrated for the key-value service. A custom service has different command sizes.
         let is_usual = self.shared.limits_log_size && self.shared.constructor.is_none();
         if max_raft_state.is_some() && commands > 0 && is_usual {
             let written = (0..self.count()).map(|server| self.counted_disk_bytes(server)).max().unwrap_or(0);
@@ -152,8 +152,8 @@ fn leader_advice(warnings: &[Finding], timeout: Range<Duration>, silence: Durati
     ))
 }
 
-/// Returns the advice for a server that writes too much to its disk, by what the run shows: it makes `per_hundred`
-/// snapshots per hundred commands, and the last has `snapshot_bytes` where the keys and values have `stored_bytes`.
+/// Returns the advice for a server that writes too much to disk. `per_hundred` is the number of snapshots per hundred
+/// commands, `snapshot_bytes` is the largest snapshot's size, and `stored_bytes` is the size of all keys and values.
 fn disk_advice(per_hundred: u64, snapshot_bytes: usize, stored_bytes: usize) -> Option<String> {
     let is_large = snapshot_bytes > stored_bytes + stored_bytes / 2 + SESSION_BYTES;
     let large = format!(
@@ -224,7 +224,7 @@ mod tests {
         assert_eq!(says(&[Code::ApplyLate], 150), [true, false]);
         assert_eq!(says(&[Code::ApplyLate, Code::ElectionTooEarly], 150), [false, true]);
         assert_eq!(says(&[], 1000), [false, false]);
-        // The report card has no run to go by.
+        // The report card uses this generic advice, which has no evidence for blaming the timeout.
         assert!(!advice(measurement_labels::LEADERS).unwrap().contains("ELECTION_TIMEOUT"));
     }
 

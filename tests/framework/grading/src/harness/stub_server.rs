@@ -19,7 +19,7 @@ pub(crate) struct StubServer {
 impl StubServer {
     pub(crate) const IDLE: Self = Self { status: |_| (0, false), start: |_| None };
 
-    /// Runs `test` on a cluster of this server, as S0, and two idle servers. Returns the message of its failure.
+    /// Runs `test` on a cluster with this stub as S0 and two idle servers, and returns the failure message.
     pub(crate) fn failure_of(self, test: fn(&Lab)) -> String {
         let outcome = simulate(Config::seed(1), move || {
             let lab = Lab::new(&Setup::reliable(3), RunArtifacts::default());

@@ -23,27 +23,26 @@ use crate::student::student;
 /// The name of the threads on which a script calls `start`. No other thread of a test ever stalls inside a server.
 pub(crate) const START_THREAD: &str = "start";
 
-/// The probability that a drawn order stalls a thread when it first sees the thread's critical section. It falls with the
-/// square of the visits, so that a rare section stalls about as often as the section of a loop.
+/// The probability that a `Threads::Drawn` order stalls a thread the first time a critical section runs. It is divided
+/// by the square of the run count, so that a rare section stalls about as often as one inside a loop.
 const FIRST_VISIT_CHANCE: f64 = 0.3;
-/// The probability that an order for drawn sections selects a critical section, however often or rarely that runs.
+/// The probability that a `Threads::AtDrawnSections` order selects a given critical section.
 const SECTION_CHANCE: f64 = 0.3;
-/// How long a thread stalls at each visit of such a section.
+/// How long a thread stalls each time it leaves a section that `Threads::AtDrawnSections` has selected.
 const SECTION_STALL: Duration = Duration::from_millis(60);
-/// How long a thread may stay after the awaited change, in microseconds. The threads of the change then race with it or not.
+/// The choices for how long a stall continues after the awaited change, in microseconds. Zero provokes a race.
 const LAGS_US: [u64; 4] = [0, 0, 1_000, 30_000];
-/// The limits for a thread that a drawn order stalls without an awaited change, in milliseconds.
+/// The choices for the maximum length of a `Threads::Drawn` stall that awaits no state change, in milliseconds.
 const DRAWN_MS_MAX: [u64; 3] = [40, 250, 3_000];
 
-/// The orders and the stalled threads of a group.
 #[derive(Default)]
 pub(super) struct ThreadStalls {
     is_installed: bool,
     orders: Vec<Order>,
     stalled: Vec<StalledThread>,
-    /// The thread names that orders have selected, and whether such a thread has stalled.
+    /// The thread names that orders have asked for, each with whether a thread of that name has stalled.
     wanted_names: BTreeMap<String, bool>,
-    /// The names of the threads that were seen during those orders.
+    /// The thread names seen during those orders. They are listed in the warning about a name that never matched.
     seen_names: BTreeSet<String>,
 }
 
@@ -54,16 +53,16 @@ struct Order {
     threads: Threads,
     until: Option<StateField>,
     end: Duration,
-    /// The owner of the order's random numbers and decisions.
+    /// The owner ID for the order's random streams and shrinking decisions.
     owner: u64,
     sections: Vec<Section>,
-    /// The number of unlocks that an order for a single thread still ignores.
+    /// For a `Threads::Named` order, the number of unlocks still to skip before the stall.
     skipped_unlocks: u64,
-    /// True once an order for a single thread has stalled it.
+    /// True once a `Threads::Named` order has stalled its one thread.
     is_done: bool,
 }
 
-/// A critical section, as the threads of one name pass it.
+/// A critical section, and how often threads with a given name have run it.
 struct Section {
     thread: String,
     place: &'static Location<'static>,
@@ -74,7 +73,7 @@ struct StalledThread {
     server: usize,
     stall: Stall,
     end: Duration,
-    /// The field whose change ends the stall, with its value at the unlock. `None` also if the server shows no state.
+    /// The field whose change ends the stall, and its value at the unlock. Always `None` if the server has no view.
     awaited: Option<(StateField, FieldValue)>,
     lag: Duration,
 }
@@ -95,8 +94,8 @@ impl RaftGroup {
         self.add_order(self.new_order(server, threads, duration, self.any_number()));
     }
 
-    /// Stalls one thread of `server` until `duration` has passed from now. The threads called `name` may release their
-    /// locks `skipped_unlocks` times, and the next one that does so stalls. The timing checks allow for the stall.
+    /// Stalls one thread of `server` until `duration` from now. The first `skipped_unlocks` unlocks by threads called
+    /// `name` are ignored, and the thread that performs the next unlock stalls. The timing checks allow for the stall.
     pub fn stall_thread(&self, server: usize, name: &str, skipped_unlocks: u64, duration: Duration) {
         if self.keeps_fault(|| format!("a thread `{name}` of {} stalls after an unlock", self.name_of(server))) {
             let order = self.new_order(server, Threads::Named(name.to_owned()), duration, 0);
@@ -154,7 +153,7 @@ impl RaftGroup {
     fn end_stalls_at_views(&self) {
         let group = self.downgrade();
         let stalls = Arc::clone(&self.shared.thread_stalls);
-        // The watchers have subscribed earlier, so their model has each view before this listener runs.
+        // The watchers subscribed first, so they have already processed each view when this listener runs.
         student().subscribe(Box::new(move |_, _, _| {
             let is_awaited = stalls.lock().stalled.iter().any(|thread| thread.awaited.is_some());
             if is_awaited && let Some(group) = group.get() {
@@ -181,7 +180,7 @@ impl RaftGroup {
         }
     }
 
-    /// Returns for how long the thread of `unlock` stalls, if it does. `server` must have an active order.
+    /// Returns how long to stall the thread that performed `unlock`, if at all. `server` must have an active order.
     fn stall_after(&self, server: usize, unlock: &Unlock<'_>) -> Option<Duration> {
         if unlock.is_visit && unlock.thread != START_THREAD {
             return None;
@@ -231,7 +230,7 @@ impl RaftGroup {
         servers.into_iter().for_each(|server| self.shared.excuse_timing(server));
     }
 
-    /// Tells the author of a scenario file about each thread name for which nothing has stalled.
+    /// Warns about each thread name that an order asked for, if no thread of that name was ever stalled.
     pub(crate) fn report_missed_stalls(&self) {
         let stalls = self.shared.thread_stalls.lock();
         let seen = Vec::from_iter(stalls.seen_names.iter().map(String::as_str)).join(", ");
@@ -273,7 +272,7 @@ impl ThreadStalls {
 }
 
 impl Order {
-    /// Decides whether the thread of `unlock` stalls. If it does, returns the random numbers for that stall.
+    /// Decides whether to stall the thread that performed `unlock`. If so, returns the random stream for the stall.
     fn choose(&mut self, unlock: &Unlock<'_>) -> Option<Stream> {
         let is_other = matches!(&self.threads, Threads::Named(name) if name != first_word(unlock.thread));
         if is_other {
@@ -291,7 +290,7 @@ impl Order {
         let text = || format!("S{}'s thread `{}` stalls after {}", self.server, unlock.thread, unlock.section);
         let is_drawn = match self.threads {
             Threads::Drawn => draws.chance(FIRST_VISIT_CHANCE / (visits * visits) as f64),
-            // The draw ignores the server, so that a correct copy of the state rarely hides the damage.
+            // Select the same sections on every server, so that an unaffected replica rarely hides the damage.
             Threads::AtDrawnSections => {
                 Stream::new(seed, first_word(unlock.thread), self.owner, position).chance(SECTION_CHANCE)
             }
@@ -303,8 +302,8 @@ impl Order {
         (is_drawn && decision::keeps(Name(Kind::Fault, self.owner, number), text)).then_some(draws)
     }
 
-    /// Returns the position of the unlock's section among the sections of its thread, and the number of its visits so far.
-    /// Returns `None` for a section of the framework.
+    /// Counts one run of the critical section that `unlock` ends. Returns the section's position among its thread's
+    /// sections, and its run count. Returns `None` for a section in course-provided code.
     fn count_visit(&mut self, unlock: &Unlock<'_>) -> Option<(u64, u64)> {
         let mut position = 0;
         for section in self.sections.iter_mut().filter(|section| section.thread == unlock.thread) {

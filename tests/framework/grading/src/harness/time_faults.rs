@@ -19,7 +19,6 @@ impl RaftGroup {
         self.node(server).pause();
     }
 
-    /// Resumes the threads of a paused server.
     pub(crate) fn resume(&self, server: usize) {
         self.shared.end_pause(server);
         self.node(server).resume();
@@ -33,13 +32,13 @@ impl RaftGroup {
         self.node(server).set_clock_rate(rate_ppm);
     }
 
-    /// Has the warning `code` reported even for a server that was paused, or whose clock drifts.
+    /// Keeps reporting the warning `code` even for servers that were paused or whose clocks drift.
     #[doc(hidden)]
     pub fn never_excuse(&self, code: Code) {
         self.shared.watchers.lock().never_excuse(code);
     }
 
-    /// Makes the test's own service on a server put off its next message until `duration` has passed.
+    /// Makes the test's recording service on `server` delay its next apply message until `duration` has passed.
     #[doc(hidden)]
     pub fn stall(&self, server: usize, duration: Duration) {
         *self.shared.stalled_until[server].lock() = labsim::elapsed() + duration;
@@ -63,7 +62,7 @@ impl RaftGroup {
         }
     }
 
-    /// Resumes a server, its stalled threads and its service, and gives its clock the true rate.
+    /// Resumes a server, its stalled threads and its service, and ends its clock drift.
     pub(crate) fn thaw(&self, server: usize) {
         let stalled_until = std::mem::take(&mut *self.shared.stalled_until[server].lock());
         if labsim::elapsed() < stalled_until {
@@ -91,7 +90,7 @@ impl super::Shared {
         self.thread_stalls.lock().end_of(server).max(*self.stalled_until[server].lock())
     }
 
-    /// Tells the watchers until when a server cannot be punctual.
+    /// Tells the watchers to skip a server's timing checks until its pauses and stalls end.
     pub(super) fn excuse_timing(&self, server: usize) {
         let until = self.held_up_until(server).max(labsim::elapsed());
         self.watchers.lock().skip_timing(server_id(server), until);

@@ -37,11 +37,11 @@ impl RaftGroup {
         called_at: Option<Duration>,
     ) -> Finding {
         let among: Vec<ServerId> = servers.iter().copied().map(server_id).collect();
-        // It is not known which commands a student's own service has received.
+        // Only the test's recording service reports which commands it has received.
         let is_known = matches!(self.shared.service, Service::Recorder { .. });
         let received: Vec<Index> = (0..self.count()).filter(|_| is_known).map(|server| self.applied(server)).collect();
         let diagnosis = self.shared.watchers.lock().diagnose(since, &among, &received);
-        // A test that waits for a leader needs nothing else.
+        // If the test was waiting for a leader, report `NoLeader` regardless of the diagnosis.
         let rule = if for_leader { Rule::NoLeader } else { diagnosis.rule.unwrap_or(Rule::NoProgress) };
         let code = if rule == Rule::NoLeader { Code::NoLeader } else { Code::NoProgress };
         let finding = Finding::quoting(code, message).rule(rule).since(since).waited_since(since);
@@ -56,7 +56,7 @@ impl RaftGroup {
 
         let blocked = self.blocked_threads(&among, &diagnosis, called_at.is_some());
         let mut lines: Vec<String> = blocked.iter().map(|(_, thread)| thread.to_string()).collect();
-        // A thread that was left behind may be blocked without harm. It is blamed only if the messages explain nothing.
+        // A leftover thread may be blocked harmlessly, so blame one only if the messages do not explain the timeout.
         let is_unexplained = diagnosis.is_idle || rule == Rule::Stuck || diagnosis.is_committing && !is_known;
         let is_there = |(server, _): &&(ServerId, WaitingThread)| diagnosis.server.is_none_or(|meant| meant == *server);
         if let Some((server, thread)) = blocked.first().filter(|_| is_unexplained).filter(is_there) {
@@ -65,7 +65,7 @@ impl RaftGroup {
             finding.notes.append(&mut lines);
         }
         finding.notes.extend(diagnosis.facts.into_iter().chain(lines));
-        // Once a server has sent a request, the report follows the thread that sent it. Until then, any may be at fault.
+        // If no request was ever sent, the report has no sender to trace, so list all of a server's waiting threads.
         let has_never_sent = diagnosis.is_idle && self.network().traffic().calls() == 0;
         if let Some(idle) = among.first().filter(|_| has_never_sent && blocked.is_empty()) {
             let mut threads = watch::threads::of_raft(self.node(idle.0 as usize).id()).peekable();
@@ -81,7 +81,7 @@ impl RaftGroup {
     /// each source line. If `client_waits` is true, it also returns handlers of client RPCs that have long been blocked
     /// on anything.
     ///
-    /// The threads of the diagnosed server come first, and of those a thread in a send: others may be waiting for it.
+    /// The diagnosed server's threads come first, and blocked senders precede the threads that may be waiting for them.
     fn blocked_threads(
         &self,
         among: &[ServerId],

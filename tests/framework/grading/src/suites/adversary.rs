@@ -11,7 +11,6 @@ use crate::watch::Goal;
 /// The size in bytes at which the key-value service takes a snapshot, in the tests that ask for snapshots.
 pub const MAX_RAFT_STATE: Option<usize> = Some(1000);
 
-/// The adversary tests, which inject random sequences of faults. Each lab part has one.
 pub(super) const TESTS: &[LabTest] = &[
     test(PART_2A, "adversary_2a", drawn(|seed| setup(&RECIPE_2A, seed)), |lab| run(lab, &RECIPE_2A))
         .shows("elections under targeted partitions and delays")
@@ -39,7 +38,7 @@ pub(super) const TESTS: &[LabTest] = &[
 /// The adversary's recipe (its choice of faults) for each test in [`TESTS`], in the same order.
 const RECIPES: [&Recipe; 7] = [&RECIPE_2A, &RECIPE_2B, &RECIPE_2C, &RECIPE_2D, &RECIPE_2E, &RECIPE_3A, &RECIPE_3B];
 
-/// Returns the names of the scenarios of the adversary test with this name. Any other test has none.
+/// Returns the scenario names of the adversary test called `name`, or an empty list for any other test.
 pub(super) fn scenarios(name: &str) -> Vec<&'static str> {
     let Some((test, recipe)) = TESTS.iter().zip(RECIPES).find(|(test, _)| test.name == name) else { return Vec::new() };
     let mut names = Vec::from_iter(recipe.scenarios().map(|kind| kind.name()));
@@ -55,12 +54,10 @@ fn run_service(lab: &Lab, recipe: &Recipe) {
     play_history_rounds(lab, recipe);
 }
 
-/// Returns a cluster setup that varies from run to run: `draw` computes it from each run's seed.
 const fn drawn(draw: fn(u64) -> Setup) -> Setup {
     Setup { drawn: Some(draw), ..Setup::reliable(5) }
 }
 
-/// Returns the cluster setup that a fault-injecting test with the settings in `recipe` uses for this seed.
 fn setup(recipe: &Recipe, seed: u64) -> Setup {
     let plan = Plan::draw(recipe, seed);
     let batches: &[usize] = match plan.batch_entries {
@@ -70,13 +67,11 @@ fn setup(recipe: &Recipe, seed: u64) -> Setup {
         _ => &[1000],
     };
     let service = Service::Recorder { snapshot_every: plan.snapshot_every };
-    // Crashes begin with part C.
     let fewest = recipe.servers.iter().copied().min().unwrap_or(plan.servers);
     let volatile = !recipe.allowed.crashes;
     Setup { batches, service, volatile, ..Setup::reliable(plan.servers).flexible(fewest) }
 }
 
-/// Returns a fault-injecting test's cluster setup for this seed, with the key-value service on each server.
 fn key_value(recipe: &Recipe, seed: u64) -> Setup {
     setup(recipe, seed).key_value(if recipe.allowed.snapshots { MAX_RAFT_STATE } else { None })
 }

@@ -14,7 +14,7 @@ pub const FIRST_MEMBERS: [usize; 3] = [0, 1, 2];
 
 impl LabTest {
     /// Runs this test in the current simulation. `setup` is the test's setup for the simulation's seed. `file` is the
-    /// scenario file that the test was [made for](super::Registry::test_of_script), if any.
+    /// scenario file that was passed to [`test_of_script`](super::Registry::test_of_script), if any.
     #[doc(hidden)]
     pub fn play(&self, setup: &Setup, artifacts: RunArtifacts, file: Option<&Script>) {
         let mut added = file.cloned().map(Arc::new);
@@ -23,7 +23,7 @@ impl LabTest {
         }
         let lab = self.lab(setup, artifacts);
         lab.set_time_limit(self.limits(setup.service).time);
-        // A scenario file names only the servers of a test's setup, so a page must not offer one for other servers.
+        // Scenario files can refer only to the servers in a test's setup, so skip the numbering if there are none.
         if lab.count() > 0 {
             script::record_call_numbers(&lab);
         }
@@ -43,7 +43,7 @@ impl LabTest {
         if let Some(own) = labsim::environment::get::<Arc<Script>>() {
             return script::launch(&own, setup, artifacts);
         }
-        // A step starts the servers itself, when the network is ready for their first messages.
+        // A handout step starts the servers itself, once it has prepared the network for their first messages.
         if compiled_steps().any(|step| step.test.name == self.name) {
             return Lab::unstarted(setup.servers, setup, artifacts);
         }

@@ -11,7 +11,7 @@ use crate::harness::Lab;
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct HandoutStep {
-    /// The test, which has the step's name, part, title and seeds. Its name is `step_`, some words, and the part.
+    /// The underlying test. Its name has the form `step_DESCRIPTION_PART`.
     pub test: LabTest,
     /// The number of the task in the list under the handout's heading "Task".
     pub task: u32,
@@ -43,7 +43,7 @@ impl HandoutStep {
     }
 }
 
-/// Returns the steps of all parts, whether or not the workspace has these parts.
+/// Returns all linked steps, including those of parts that the workspace has not selected.
 pub(super) fn compiled_steps() -> impl Iterator<Item = &'static HandoutStep> {
     LINKED_LABS.iter().flat_map(|lab| lab.steps).copied().flatten()
 }

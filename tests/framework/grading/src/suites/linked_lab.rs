@@ -2,12 +2,12 @@
 
 use super::{HandoutStep, LabTest, RunLimits};
 
-/// The labs of this program. A workspace without a lab compiles none of it.
+/// The labs that are linked into this program. Each call of `register_lab!` adds one.
 #[linkme::distributed_slice]
 #[doc(hidden)]
 pub static LINKED_LABS: [LinkedLab];
 
-/// What [`register_lab!`](crate::register_lab) knows of a lab, apart from its codes and rules.
+/// The data that a lab passes to [`register_lab!`](crate::register_lab), apart from its codes and rules.
 #[derive(Clone, Copy, Debug)]
 #[doc(hidden)]
 pub struct LinkedLab {
@@ -38,21 +38,20 @@ impl LinkedLab {
         self.tests.iter().copied().flatten()
     }
 
-    /// Returns the lab that has tests of the part with this name.
     pub(super) fn of_part(part: &str) -> Option<&'static Self> {
         LINKED_LABS.iter().find(|lab| lab.tests().any(|test| test.part.name == part))
     }
 }
 
-/// Returns the scripts that labs add to the page of a run, in an order that does not depend on the linker.
+/// Returns the JavaScript that labs add to the run page, in an order that does not depend on the linker.
 #[doc(hidden)]
 pub fn page_scripts() -> impl Iterator<Item = &'static str> {
     std::collections::BTreeSet::from_iter(LINKED_LABS.iter().filter_map(|lab| lab.page_script)).into_iter()
 }
 
-/// Registers a lab. Call it once, in the crate that has the lab's checks. `tests/docs/write-a-lab.md` has an example.
+/// Registers a lab. Call it once, in the crate that defines the lab's tests. See `tests/docs/write-a-lab.md`.
 ///
-/// The keys come in this order, and only `tests` is needed:
+/// The keys must appear in this order, and only `tests` is required:
 ///
 /// | key | value |
 /// |---|---|
@@ -60,7 +59,7 @@ pub fn page_scripts() -> impl Iterator<Item = &'static str> {
 /// | `steps` | lists of [`HandoutStep`]s |
 /// | `rules` | the text of the lab's page of rules |
 /// | `codes` | the lab's [`CodeDefinition`](testbed::CodeDefinition)s; it needs `rules` |
-/// | `limits` | the [`RunLimits`] of the lab's runs, in place of those that fit the service of each test |
+/// | `limits` | the [`RunLimits`] of the lab's runs, which replace the defaults for each test's service |
 /// | `page_script` | JavaScript that adds a chart to the page of a run |
 #[macro_export]
 macro_rules! register_lab {
@@ -87,10 +86,10 @@ macro_rules! register_lab {
     };
 }
 
-/// Makes a [`LabTest`] of a `fn(&Testbed)`, which gives the test its name.
+/// Creates a [`LabTest`] from a `fn(&Testbed)`. The test is named after the function.
 ///
-/// `lab_test!(PART, function)` runs on a reliable network, and shrinking may leave out any of its faults. So the function
-/// has to accept whatever a correct program does with fewer faults. A third argument is another [`Setup`](super::Setup).
+/// `lab_test!(PART, function)` runs on a reliable network. Shrinking may omit any of its faults, so the function's
+/// checks must hold with fewer faults too. An optional third argument selects a different [`Setup`](super::Setup).
 #[macro_export]
 macro_rules! lab_test {
     ($part:expr, $function:ident) => {

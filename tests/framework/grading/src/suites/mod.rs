@@ -37,10 +37,10 @@ use crate::harness::Lab;
 pub use crate::harness::{Service, Setup};
 use crate::watch::Goal;
 
-/// A part of the labs, handed in and graded by itself.
+/// A separately submitted and graded section of a lab, such as 2A.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct Part {
-    /// The part's name in lower case, which also ends the names of its tests: `2a`.
+    /// The part's name in lower case, such as `2a`. It is also the suffix of its tests' names.
     pub name: &'static str,
     /// The part's title, such as `leader election`.
     pub title: &'static str,
@@ -52,9 +52,9 @@ impl Part {
         Self { name, title: "" }
     }
 
-    /// Returns true if the course lets students skip this part. Its points then stand apart from the course's total.
+    /// Returns true if the course lets students skip this part. Its points are then not included in the course total.
     pub fn is_optional(&self) -> bool {
-        // A user's own part may have the same name.
+        // Compare the whole part, because a user-defined part may have the same name as one of the course's parts.
         workspace().parts.contains(self) && workspace().course.part(self.name).is_some_and(|part| part.optional)
     }
 }
@@ -93,7 +93,7 @@ pub struct LabTest {
     pub name: &'static str,
     /// The lab part that the test belongs to.
     pub part: Part,
-    /// What the test shows, in one line.
+    /// A one-line description of what the test checks.
     pub title: &'static str,
     /// The points for passing the test.
     pub points: u32,
@@ -111,7 +111,7 @@ pub const fn test(part: Part, name: &'static str, setup: Setup, body: fn(&Lab)) 
 }
 
 impl LabTest {
-    /// Sets the test's title, which says in one line what it shows.
+    /// Sets the test's title, a one-line description of what it checks.
     pub const fn shows(self, title: &'static str) -> Self {
         Self { title, ..self }
     }
@@ -122,20 +122,20 @@ impl LabTest {
         Self { must_see, ..self }
     }
 
-    /// Returns whether the test runs by default. A test runs only when it is named if its part is a bonus that the
-    /// student has not begun, or an optional part that the student has not written.
+    /// Returns whether the test runs by default. It must be requested by name if it belongs to an unstarted bonus part
+    /// or an unimplemented optional part, or if it depends on another part that is not implemented.
     pub fn is_expected(&self) -> bool {
         self.why_only_named().is_none() && self.unbegun_other_part().is_none()
     }
 
-    /// Returns the reason why the tests of this test's part run only when they are named, as a clause.
+    /// If this test's part is skipped by default, returns the reason as a clause for use in a message.
     #[doc(hidden)]
     pub fn why_only_named(&self) -> Option<&'static str> {
         parts_and_points::why_only_named(self.part)
     }
 
-    /// Returns the name of another lab part that this test needs and the student has not begun, if there is such a part.
-    /// The test then runs only when it is named, and not with its own part.
+    /// If this test depends on another lab part that the student has not implemented, returns that part's name. The
+    /// test then runs only when it is requested by name.
     #[doc(hidden)]
     pub fn unbegun_other_part(&self) -> Option<&'static str> {
         let needed = workspace().course.part(self.part.name)?.test_needs.get(self.name)?;
@@ -148,8 +148,7 @@ impl LabTest {
     }
 }
 
-/// Returns all tests of this workspace's lab parts, in course order. Each lab part ends with its random-fault
-/// (adversary) test.
+/// Returns all tests of this workspace's lab parts, in course order. A Raft part's adversary and swarm tests come last.
 pub fn all() -> impl Iterator<Item = &'static LabTest> {
     workspace().tests.iter()
 }
@@ -164,7 +163,7 @@ pub fn find(name: &str) -> Option<&'static LabTest> {
     all().chain(handout_steps().map(|step| &step.test)).find(|test| test.name == name)
 }
 
-/// Returns the name of the part that has this test or step, whether or not the workspace has that part.
+/// Returns the part name of the test or step called `name`, even if the workspace has not selected that part.
 #[doc(hidden)]
 pub fn part_of_compiled(name: &str) -> Option<&'static str> {
     let mut all = compiled_tests().chain(handout_step::compiled_steps().map(|step| &step.test));

@@ -17,13 +17,12 @@ use super::{HandoutStep, LabTest, LinkedLab, Part, compiled_tests};
 /// The course configuration of this workspace, with the lab parts and tests that it selects.
 pub(super) struct Workspace {
     pub(super) course: Course,
-    /// The number of the course handout (the code given to students) that this workspace came from. `None` if it has
-    /// none, or outside a workspace.
+    /// The version of the course handout that this workspace was created from. `None` if the version is unspecified, or
+    /// if the working directory is outside a workspace.
     pub(super) handout: Option<i64>,
     pub(super) parts: Vec<Part>,
     /// The tests of the selected lab parts, with their points.
     pub(super) tests: Vec<LabTest>,
-    /// The steps of the selected lab parts.
     pub(super) steps: Vec<HandoutStep>,
     pub(super) root: PathBuf,
     error: Option<String>,
@@ -63,8 +62,8 @@ pub fn points_digest() -> String {
     digest_of(&workspace().course, &workspace().parts)
 }
 
-/// A part that is optional or on request counts only where it is `chosen`, so an update that brings such a part keeps
-/// the digest.
+/// Hashes the points and weights of `course`. Optional and on-request parts are included only if they are in `chosen`,
+/// so that an update that adds such a part does not change the digest.
 fn digest_of(course: &Course, chosen: &[Part]) -> String {
     let mut hasher = DefaultHasher::new();
     let counts = |part: &&course_config::Part| {
@@ -75,8 +74,8 @@ fn digest_of(course: &Course, chosen: &[Part]) -> String {
     format!("{:016x}", hasher.finish())
 }
 
-/// Returns the text that stands for the weights in the digest. Stored sweeps have this digest, so the text must not change
-/// for weights that they could have. A later weight is therefore added only if it differs from its default.
+/// Serializes the weights for the digest. Stored sweeps contain the digest, so the text must stay stable.
+/// Weights that were introduced later are therefore appended only if they differ from their defaults.
 fn weights_text(weights: Weights) -> String {
     let Weights { warning_percent, warnings_max_percent, safety_cap_percent, .. } = weights;
     let mut text = format!(
@@ -90,7 +89,7 @@ fn weights_text(weights: Weights) -> String {
     text
 }
 
-/// Returns the reason why the tests of a lab part run only when they are named, if they do.
+/// If the tests of `part` are skipped by default, returns the reason.
 pub(super) fn why_only_named(part: Part) -> Option<&'static str> {
     static REASONS: LazyLock<Vec<(&course_config::Part, String)>> = LazyLock::new(|| {
         let Workspace { course, root, .. } = workspace();
@@ -100,8 +99,8 @@ pub(super) fn why_only_named(part: Part) -> Option<&'static str> {
     (listed.bonus || part.is_optional()).then_some(reason)
 }
 
-/// A bonus is left out until the student has begun it. An optional part is left out while it has a stub of the skeleton,
-/// since a student may turn away from it at any time.
+/// Returns why `part` is skipped by default, if it is. A bonus part is skipped until the student starts it. An optional
+/// part is skipped while any of its skeleton stubs remain, since the student may abandon it at any time.
 fn why_left_out(course: &Course, root: &Path, part: &course_config::Part) -> Option<String> {
     let sources = |part: &course_config::Part| root.join(&part.package).join("src");
     if part.bonus && !progress::uses(&sources(part), &part.begun_with) {
@@ -113,7 +112,7 @@ fn why_left_out(course: &Course, root: &Path, part: &course_config::Part) -> Opt
         .then(|| format!("it is optional, and you have not implemented it ({})", part.page))
 }
 
-/// Returns true if the workspace has the part with this name, and none of the skeleton's stubs is left for it.
+/// Returns true if the part called `name` is selected, is needed by some test, and has no skeleton stubs left.
 pub(super) fn is_written(name: &str) -> bool {
     static WRITTEN: LazyLock<Vec<&str>> = LazyLock::new(|| {
         let Workspace { course, parts, root, .. } = workspace();
@@ -130,8 +129,8 @@ pub(super) fn is_written(name: &str) -> bool {
 
 /// Returns the points of a test of the lab part `listed`.
 ///
-/// From handout 3 on, a swarm test that the course does not list takes half of the adversary's points, rounded down.
-/// Before that handout it has none, and the points that the course lists for it go to the adversary.
+/// From handout version 3 on, a swarm test that the course does not list takes half of the adversary's points, rounded
+/// down. In earlier versions a swarm test is worth nothing, and any points listed for it go to the adversary test.
 fn points_of(test: &LabTest, listed: &course_config::Part, handout: Option<i64>) -> u32 {
     let [adversary, swarm] = ["adversary", "swarm"].map(|kind| format!("{kind}_{}", listed.name));
     let get = |name: &str| listed.tests.get(name).copied().map(u32::from);
@@ -186,7 +185,7 @@ impl Workspace {
     }
 }
 
-/// Returns an error if a lab's manifest or the course's file names other tests for a part than this program has.
+/// Returns an error if the tests or steps that the configuration lists for `part` do not match the registered ones.
 fn check_names(root: &Path, course: &Course, part: &course_config::Part) -> Result<(), String> {
     let name = &part.name;
     let lab = course.lab_of(name);
@@ -206,7 +205,7 @@ fn check_names(root: &Path, course: &Course, part: &course_config::Part) -> Resu
                 COURSE_FILE,
                 format!("there is no part `{name}`; correct the name, or add a lab that defines it"),
             ),
-            _ => Ok(()), // A starter lacks the labs that its student does not write.
+            _ => Ok(()), // A student workspace omits the labs that were not selected.
         };
     }
     let own = lab.and_then(|lab| lab.part(name));

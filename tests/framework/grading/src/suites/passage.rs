@@ -9,14 +9,14 @@ use super::{HandoutStep, workspace};
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Passage {
-    /// The line of the page at which the task begins, counted from 1.
+    /// The line number in the handout at which the task begins, counted from 1.
     pub line: usize,
-    /// The task's lines, as the page has them.
+    /// The task's text, exactly as it appears in the handout.
     pub text: String,
 }
 
 impl Passage {
-    /// Returns the first task of a handout that names `test` and no step, with the task's number.
+    /// Returns the number and text of the first task in `handout` that mentions `test` and does not mention a step.
     pub fn naming(handout: &str, test: &str) -> Option<(u32, Self)> {
         let mut tasks = (1..).map_while(|number| Some((number, find_task(handout, number)?)));
         tasks.find(|(_, task)| task.text.contains(&format!("`{test}`")) && !task.text.contains("`step_"))

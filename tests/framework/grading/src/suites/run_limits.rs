@@ -20,25 +20,25 @@ pub struct RunLimits {
 }
 
 impl RunLimits {
-    /// The limits of a lab with short logs. The solution needs about a second, but a correct Raft that writes its whole
-    /// log at each save has used more than 8 s on a slow or busy machine.
+    /// The limits for a lab with short logs. The reference solution needs about a second, but a correct Raft that
+    /// rewrites its whole log on every save can need more than 8 s on a slow or busy machine.
     pub const USUAL: Self = Self { cpu: Duration::from_secs(20), busy_steps: Some(2_000_000), time: TIME_LIMIT };
 
-    /// The limits of a service on Raft. Its logs have thousands of entries, and a Raft that writes all of them at each
-    /// save is slow but correct. Correct servers that all restart with such logs are busy for longer, too.
+    /// The limits for a service on Raft, whose logs have thousands of entries. They allow for a slow but correct Raft
+    /// that rewrites its whole log on every save, and for the long busy period after all servers restart.
     pub const SERVICE: Self = Self { cpu: Duration::from_secs(40), busy_steps: None, ..Self::USUAL };
 
-    /// Returns these limits with another CPU time.
+    /// Returns these limits with a different CPU time limit.
     pub const fn with_cpu(self, cpu: Duration) -> Self {
         Self { cpu, ..self }
     }
 
-    /// Returns these limits with another length of a run.
+    /// Returns these limits with a different maximum run duration.
     pub const fn with_time(self, time: Duration) -> Self {
         Self { time, ..self }
     }
 
-    /// Returns the longest time that a run of any lab of this program may last.
+    /// Returns the longest run duration that any linked lab allows.
     #[doc(hidden)]
     pub fn longest_time() -> Duration {
         LINKED_LABS.iter().filter_map(|lab| Some(lab.limits?.time)).fold(TIME_LIMIT, Duration::max)
@@ -46,8 +46,8 @@ impl RunLimits {
 }
 
 impl LabTest {
-    /// Returns the limits that this test's lab has stated, or else those that fit `service`, which runs on its servers. A
-    /// swarm test and a scenario file choose that service for each run.
+    /// Returns the limits that this test's lab has registered, or else the defaults for `service`. The service is a
+    /// parameter because swarm tests and scenario files choose it for each run.
     pub fn limits(&self, service: Service) -> RunLimits {
         match LinkedLab::of_part(self.part.name).and_then(|lab| lab.limits) {
             Some(limits) => limits,

@@ -19,7 +19,7 @@ use course_config::Weights;
 
 use super::parts_and_points::{check_course, workspace};
 
-/// The scoring rules, which say what costs points besides failed runs.
+/// The scoring rules, which determine the penalties other than those for failed runs.
 #[derive(Clone, Copy, PartialEq, Debug)]
 #[non_exhaustive]
 pub enum Scoring {

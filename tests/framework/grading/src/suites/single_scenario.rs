@@ -26,7 +26,7 @@ impl LabTest {
     ///
     /// If the test has no such scenario.
     pub fn only(&'static self, number: u64) -> Result<&'static Self, String> {
-        // A test stays known until the program ends.
+        // The variants are leaked to make them `'static`, so cache them to leak each only once.
         static KNOWN: Mutex<Vec<&LabTest>> = Mutex::new(Vec::new());
         let (name, scenarios) = (self.name, self.scenarios());
         if scenarios.is_empty() {

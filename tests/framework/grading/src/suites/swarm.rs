@@ -117,7 +117,7 @@ mod tests {
         (0..200).map(|seed| test.generated_script(seed).expect("it is a swarm test"))
     }
 
-    /// The parser rejects a step or a setting that the script's part does not have.
+    /// Parsing also checks that each script uses only the steps and settings that its part allows.
     #[test]
     fn a_generated_script_is_a_scenario_file_of_its_own_part() {
         assert_are_scenario_files(10);

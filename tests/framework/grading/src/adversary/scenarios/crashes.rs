@@ -105,7 +105,7 @@ pub(super) fn lost_ack(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
         director.give(l1.server, commands);
         director.pass(after);
         director.isolate(l1.server);
-        // The triggers have fired: the rest must be undisturbed.
+        // Disable the trigger, so that no more servers crash during the rest of the scenario.
         director.arm(&[], 0);
         let l2 = director.leader_after(l1.term, NEXT_LIMIT_MS)?;
         director.give(l2.server, next);

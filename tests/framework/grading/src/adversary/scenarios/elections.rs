@@ -47,7 +47,7 @@ pub(super) fn late_request(rng: &mut Rng, context: &ScenarioContext) -> Scenario
     const ASKS_IN_MS: u64 = 550;
 
     let which = rng.count(0, context.servers);
-    // Of three servers, the third alone can elect no leader.
+    // With three servers, isolating the leader too would leave no majority to elect a new one.
     let isolate_leader = rng.chance(0.6) && context.servers > 3;
     let late = rng.from(5, 220);
     let rest = rng.from(20, 400);
@@ -66,7 +66,7 @@ pub(super) fn late_request(rng: &mut Rng, context: &ScenarioContext) -> Scenario
             director.leader_but(Some(candidate), l1.term, NEXT_LIMIT_MS)?;
         } else {
             director.leader_but(Some(candidate), 0, NEXT_LIMIT_MS)?;
-            director.pass(ASKS_IN_MS); // It has heard nobody for that long, and asks.
+            director.pass(ASKS_IN_MS); // Long enough for the follower to time out and request votes.
         }
         director.pass(late);
         lab.hold_from(candidate, false);
@@ -110,7 +110,7 @@ pub(super) fn bump(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
         director.lab.deafen(climber);
         director.lab.hold_from(climber, true);
         director.pass(held);
-        // Not before: a candidate whose messages are held back must not release them itself.
+        // Arm the trigger only now, or the held server's own vote requests would have released its messages.
         director.arm_drawn();
         let leader = director.last_leader().unwrap_or(l1).server;
         director.leave_with(leader, climber);
@@ -152,7 +152,7 @@ pub(super) fn one_way(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
 
 /// Builds a scenario in which three leaders in a row are crashed or isolated soon after their election.
 pub(super) fn flap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
-    // The number of commands at the leader, a pause, how the leader is taken down, and a pause after the next election.
+    // Each round is (commands to submit, pause before the fault, fault, pause after the next election).
     let rounds = [(); 3].map(|()| (context.commands(rng, 0, 3), rng.from(0, 20), context.down(rng), rng.from(0, 120)));
 
     let text = (1..).zip(&rounds).map(|(number, (commands, after, down, rest))| {

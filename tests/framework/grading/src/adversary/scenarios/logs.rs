@@ -15,11 +15,11 @@ pub(super) fn figure_8(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let peers = if rng.chance(0.75) { usual } else { rng.count(0, usual) };
     let commands = context.commands(rng, 1, 3);
     let after = rng.from(5, 60);
-    // How L1, L2 and L3 are taken down. L2 is cut off: a crash could only lose its entry.
+    // How L1, L2 and L3 are taken down. L2 is always isolated, because a crash might lose its entry.
     let down = [context.down(rng), Down::Isolate, context.down(rng)];
     let next_commands = context.commands(rng, 1, 2);
     let next_after = rng.from(1, 30);
-    // How long L3 leads before it accepts a command, and how long afterwards; and how long if it accepts none.
+    // L3 either gets one command, with these pauses before and after it, or stays idle for `lull` ms.
     let command_then = rng.chance(0.5).then(|| (rng.from(0, 10), rng.from(1, 30)));
     let lull = rng.from(120, 350);
     let is_bare = rng.chance(0.75);
@@ -36,25 +36,25 @@ pub(super) fn figure_8(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
         down[0], down[1], down[2]
     );
     Scenario::new(text, move |director, l1| {
-        // (a) L1 has an entry that it shares with fewer servers than a majority.
+        // (a) L1 replicates an entry to only a minority.
         director.keep(l1.server, peers);
         director.give(l1.server, commands);
         director.pass(after);
         director.take_down(l1.server, down[0]);
 
-        // (b) L2 accepts another command for the same index, and shares it with no server.
+        // (b) L2 accepts a different command at the same index, and replicates it to no other server.
         let l2 = director.leader_after(l1.term, NEXT_LIMIT_MS)?;
         director.isolate(l2.server);
         director.give(l2.server, next_commands);
         director.pass(next_after);
         director.take_down(l2.server, down[1]);
 
-        // (c) The leader now may replicate the old entry. There is no new command, which would make
-        // the commit right.
+        // (c) The next leader, L3, may replicate L1's old entry. Committing that entry is a bug unless an
+        // entry from L3's own term also reaches a majority.
         director.bring_back(l1.server);
         let l3 = director.leader_after(l2.term, NEXT_LIMIT_MS)?;
-        // An entry that has not reached a majority does not make it right either: L3 is cut off as
-        // it commits, and its last messages are lost.
+        // If L3 does get a command, it is isolated as soon as anything commits, so that the new entry is not
+        // replicated any further.
         const CUT_MS: u64 = 2000;
         match command_then {
             None => director.pass(lull),
@@ -67,8 +67,8 @@ pub(super) fn figure_8(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
             }
         }
 
-        // (d) L2 comes back, and its entry, which is of a later term, wins. In a bare majority no
-        // other server can be elected: all the others need L2's vote.
+        // (d) L2 rejoins, and its entry wins because it has a later term. In a bare majority only L2 can be elected,
+        // because every other candidate needs L2's vote.
         director.take_down(l3.server, down[2]);
         if is_bare {
             let others = (0..director.lab.count()).filter(|server| ![l2.server, l3.server].contains(server));
@@ -82,8 +82,7 @@ pub(super) fn figure_8(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// The fault that the `old_leader` scenario inflicts on the new leader after it has replaced the cut-off old one: it is
-/// taken down, partly cut off, or left alone.
+/// What the `old_leader` scenario does to the second leader.
 #[derive(Clone, Copy)]
 enum End {
     Down(Down),
@@ -121,7 +120,7 @@ pub(super) fn old_leader(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
             _ => director.isolate(l1.server),
         }
         director.give(l1.server, alone);
-        // If L1 is deaf, there is no next leader: its followers still hear from it.
+        // If L1 can still send, its followers keep receiving heartbeats and no new leader is expected.
         let limit_ms = if cut == "deaf" { DEAF_LIMIT_MS } else { NEXT_LIMIT_MS };
         if let Some(l2) = director.leader_but(Some(l1.server), l1.term, limit_ms) {
             director.give(l2.server, next);
@@ -145,7 +144,7 @@ pub(super) fn old_leader(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
 
 /// Builds a scenario in which a follower that is far behind reconnects just as the leader is lost.
 pub(super) fn lag(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
-    // The commands while it is away, and the pause after them.
+    // Each burst is a number of commands that the follower misses, and the pause after them.
     let count = rng.count(1, 4);
     let bursts: Vec<_> = (0..count).map(|_| (context.commands(rng, 1, 12), rng.from(0, 600))).collect();
     let which = rng.count(0, context.servers);
@@ -177,7 +176,7 @@ pub(super) fn lag(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
 /// re-elected in a later term. The entries that they acknowledge have been replaced by then, so the leader must ignore
 /// them (rule `StaleReply`).
 pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
-    // Entries for which L1 waits because an answer is held back go with the next heartbeat.
+    // While a reply is held, L1 may not send new entries until its next heartbeat.
     const HEARTBEAT_MS: u64 = 110;
     const COMMIT_MS: u64 = 150;
 
@@ -216,7 +215,7 @@ pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario 
         director.pass(next_after);
 
         let (gone, again) = lead_again(director, l1, l2)?;
-        // A follower that hears from L1. Of three servers there is none, and the bug cannot show.
+        // Pick another follower for L1 to reach. A three-server cluster has none, so the bug cannot appear there.
         let known = [l1.server, follower, gone];
         let fresh = if lab.count() > known.len() { director.other(&known, which) } else { gone };
         if one_fresh {
@@ -227,8 +226,8 @@ pub(super) fn stale_reply(rng: &mut Rng, context: &ScenarioContext) -> Scenario 
         lab.hold_from(follower, false);
         director.pass(rest);
 
-        // If L1 believed the answers, it has committed entries that only two servers have. Those
-        // two are cut off, and the others are a majority that lacks those entries.
+        // If L1 trusted the stale replies, it has committed entries that only two servers store. Isolate those two,
+        // so that the remaining majority elects a leader without these entries.
         if one_fresh && lab.count() > known.len() {
             let gone = [l1.server, fresh];
             gone.iter().for_each(|server| director.isolate(*server));

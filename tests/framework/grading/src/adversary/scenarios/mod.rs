@@ -42,7 +42,6 @@ pub enum ScenarioKind {
 }
 
 impl ScenarioKind {
-    /// Returns the scenario's name in a report, and the function that builds the scenario.
     fn entry(self) -> (&'static str, fn(&mut Rng, &ScenarioContext) -> Scenario) {
         match self {
             Self::AllCrash => ("all crash", crashes::all_crash),
@@ -74,7 +73,6 @@ impl ScenarioKind {
         self.entry().0
     }
 
-    /// Builds a scenario of this kind with random parameters.
     pub(super) fn draw(self, rng: &mut Rng, context: &ScenarioContext) -> Scenario {
         self.entry().1(rng, context)
     }
@@ -103,8 +101,7 @@ impl ScenarioKind {
         matches!(self, Self::Bump | Self::LostAck)
     }
 
-    /// Returns true if the scenario itself chooses when to activate its triggers (faults that fire on server events),
-    /// by calling `Director::arm_drawn`. For all other scenarios they are activated at the start.
+    /// Returns true if the scenario calls `Director::arm_drawn` itself. Otherwise its triggers are armed at its start.
     pub(super) fn arms_itself(self) -> bool {
         self == Self::Bump
     }

@@ -15,27 +15,27 @@ pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let k = context.snapshot_every;
     let count = rng.count(1, 3);
     let at_end = rng.chance(0.6);
-    // The leader misses them; if false, a follower.
+    // Whether the absent server, which misses the entries, is the leader or a follower.
     let is_leader = rng.chance(0.5);
     let which = rng.count(0, context.servers);
-    // The messages to it are held back before it is cut off.
+    // Whether messages to the absent server are held before it is cut off.
     let held_before = rng.chance(0.3);
-    // How many commands it accepts alone, if it led.
+    // How many commands the absent server accepts while isolated, if it was the leader.
     let alone = rng.count(1, 2 * k);
     let down = if rng.chance(0.4) { context.crash() } else { Down::Isolate };
-    // The numbers of commands at the others, and whether their leader changes afterwards.
+    // For each round, how many commands the other servers get, and whether their leader is then replaced.
     let rounds: Vec<_> = (0..count).map(|_| (rng.count(k / 2, 2 * k), rng.chance(0.3))).collect();
-    // The messages to it are held back when it comes back.
+    // Whether messages to the absent server are held when it rejoins.
     let held_after = rng.chance(0.3);
-    // Pauses after its return, and after the commands that follow.
+    // The pauses after the server rejoins, and after the commands that follow.
     let pauses = [rng.from(5, 200), rng.from(5, 200)];
     let after = rng.count(0, k);
     let rest = rng.from(50, 300);
     // Which servers crash at the end, and how many commands they must replicate after that.
     let restarted: Vec<_> = (0..context.servers).filter(|_| at_end && rng.chance(0.6)).collect();
     let restarted_commands = rng.count(1, k);
-    // How much longer it stays away. If that is long, it has been a candidate without success, and
-    // the leader learns its term from the answer to a snapshot.
+    // How much longer the server stays away. After a long absence it has raised its term in failed elections, and the
+    // leader learns that term from the reply to InstallSnapshot.
     let late = if rng.chance(0.4) { rng.from(600, 1300) } else { 0 };
     let crash = rng.chance(0.5).then(|| {
         let moments = [Moment::SnapshotLeaves, Moment::SnapshotTold, Moment::SnapshotSaved, Moment::Writes];
@@ -64,7 +64,7 @@ pub(super) fn snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
         }
         director.isolate(away);
         if is_leader {
-            director.give(away, alone); // They will be replaced, by a snapshot.
+            director.give(away, alone); // A snapshot will replace these entries.
         }
         if down == Down::Crash {
             lab.crash(away);
@@ -104,7 +104,7 @@ fn continue_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, 
         if *changes {
             director.isolate(leader.server);
             let gone = leader;
-            // Of three servers there is no majority until it returns, and then any may win.
+            // With three servers, there is no majority until the old leader rejoins, and it may then win again.
             director.leader_but(Some(away), gone.term, DEAF_LIMIT_MS);
             director.bring_back(gone.server);
             leader = director.leader_but(Some(away), gone.term, NEXT_LIMIT_MS)?;
@@ -118,7 +118,7 @@ fn continue_without(director: &mut Director<'_>, away: usize, rounds: &[(usize, 
 pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     let which = rng.count(0, context.servers);
     let missed = rng.count(1, context.snapshot_every);
-    // If it stays away for long after that, it comes back with a higher term.
+    // After the longer pause, the follower has timed out and rejoins with a higher term.
     let quiet = if rng.chance(0.5) { rng.from(120, 250) } else { rng.from(500, 900) };
 
     let text = format!(
@@ -135,19 +135,19 @@ pub(super) fn idle(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
     })
 }
 
-/// Builds a scenario in which the entries of a delayed AppendEntries overlap the end of the follower's snapshot.
-/// While the request is delayed, its entries are committed and the follower receives a snapshot of the first ones. The
-/// follower must append the rest (AppendEntries.4). The snapshot comes twice, and again after the follower has moved
-/// on.
+/// Builds a scenario in which the entries of a delayed AppendEntries overlap the end of the follower's snapshot. While
+/// the request is delayed, its entries are committed and the follower receives a snapshot that covers some of them. The
+/// follower must append the rest (AppendEntries.4). Requests are duplicated, so a copy of the snapshot may also arrive
+/// after the follower has advanced past it.
 pub(super) fn overlap(rng: &mut Rng, context: &ScenarioContext) -> Scenario {
-    // Entries without an answer are sent again with the next heartbeat, together with all later ones.
+    // Unacknowledged entries are resent with the next heartbeat, together with all later entries.
     const HEARTBEAT_MS: u64 = 110;
     const LATE: f64 = 0.5;
 
     let k = context.snapshot_every;
     let which = rng.count(0, context.servers);
     let commands = rng.count(k + 1, 2 * k + 2);
-    // The delay of the request with them, and the longest delay of later messages.
+    // The delay of the request that carries these commands, and the maximum extra delay of later requests.
     let slow = rng.from(110, 150);
     let late = rng.from(50, 300);
     let after = rng.from(10, 50);
@@ -201,7 +201,7 @@ pub(super) fn refused_snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scen
     let k = context.snapshot_every;
     let which = rng.count(0, context.servers);
     let missed = rng.count(k, 2 * k);
-    // How much longer the follower is away, as a candidate that cannot win.
+    // How much longer the follower stays isolated, raising its term in elections that it cannot win.
     let away = rng.from(500, 900);
     let rest = rng.from(20, 100);
 
@@ -229,7 +229,7 @@ pub(super) fn refused_snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scen
         director.wait(NEXT_LIMIT_MS, |_| lab.status(l1.server).is_none_or(|(_, leads)| !leads).then_some(()))?;
         director.isolate(follower);
 
-        // Any other server that is elected is cut off for a while.
+        // Try to get L1 reelected by temporarily isolating each other winner.
         let mut present = director.leader_after(l1.term, NEXT_LIMIT_MS)?;
         for _ in 0..TRIES {
             if present.server == l1.server {
@@ -238,7 +238,7 @@ pub(super) fn refused_snapshot(rng: &mut Rng, context: &ScenarioContext) -> Scen
             director.pass(LEARN_MS);
             let gone = present;
             director.isolate(gone.server);
-            // Of three servers, the others are no majority without it.
+            // With three servers, no majority remains while this leader is isolated, so wait only for a fixed time.
             director.pass(DEAF_LIMIT_MS);
             director.bring_back(gone.server);
             present = director.leader_after(gone.term, NEXT_LIMIT_MS)?;

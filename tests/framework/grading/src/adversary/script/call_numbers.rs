@@ -9,10 +9,10 @@ use parking_lot::Mutex;
 
 use crate::harness::Lab;
 
-/// Adds the field `nth` to the `send` events of a recorded run. It is the position of the message's call among the calls
-/// of its method between its two ends, counted from 1. The page of the run offers it in a line for a scenario file.
+/// Adds the field `nth` to the `send` events of a recorded run. It numbers the calls that have the same caller, server
+/// and method, starting from 1. The run page uses it to suggest a scenario file statement for the message.
 ///
-/// Counting begins now, so this has to be called at the point of the run at which a script begins to count.
+/// Call this at the point where a script would start counting calls, so that both use the same numbers.
 pub(crate) fn record_call_numbers(lab: &Lab) {
     if !record::is_on() {
         return;
@@ -26,7 +26,7 @@ pub(crate) fn record_call_numbers(lab: &Lab) {
                 unanswered.lock().insert(message.call, nth);
                 Some(nth)
             }
-            // A duplicated request has two replies, and a step meets only the first.
+            // A duplicated request has two replies. Number only the first, which is the one that a step matches.
             CallPhase::ReplyLeaves => unanswered.lock().remove(&message.call),
             CallPhase::RequestArrives | CallPhase::ReplyArrives => None,
         };

@@ -12,9 +12,9 @@ use labsim::time::Duration;
 
 use super::super::injector::Injector;
 
-/// The time that a client's request takes. Without it, a clerk that never sleeps would flood a server that is no leader.
+/// The latency of a client's request. Without it, a clerk that retries without sleeping would flood the followers.
 pub(super) const CLIENT_DELAY: Range<Duration> = Duration::from_millis(2)..Duration::from_millis(6);
-/// The time that a request takes once its call has been pending for too long.
+/// The latency of a request once its call has been pending for longer than the full-speed period.
 const SLOW_DELAY: Range<Duration> = Duration::from_millis(20)..Duration::from_millis(150);
 /// How long a call is retried at full speed. This is enough for an ordinary change of leader.
 const FULL_SPEED_TIME: Duration = Duration::from_millis(800);

@@ -5,10 +5,9 @@ use scenario_file::{Part, Script, Setting};
 
 use crate::harness::{Lab, ProgramSettings, RunArtifacts, Service, Setup};
 
-/// The least `max_raft_state` for which the handout limits the size of the log and the number of snapshots.
+/// The smallest `max_raft_state` for which the handout's limits on log size and snapshot count apply.
 const USUAL_MAX_RAFT_STATE: u64 = 1000;
 
-/// Returns the servers and the service that the script asks for.
 pub(crate) fn setup_of(script: &Script) -> Setup {
     let service = if script.has_service() {
         Service::KeyValue { max_raft_state: script.get(Setting::MaxRaftState).map(|bytes| bytes as usize) }
@@ -20,7 +19,7 @@ pub(crate) fn setup_of(script: &Script) -> Setup {
     Setup { service, volatile, ..Setup::reliable(servers).flexible(servers) }
 }
 
-/// Gives the programs the script's limits, and starts the servers of `setup`.
+/// Passes the script's limits to the programs under test, and starts the servers of `setup`.
 pub(crate) fn launch(script: &Script, setup: &Setup, artifacts: RunArtifacts) -> Lab {
     let get = |setting| script.get(setting).map(|value| value as usize);
     let mut limits = Limits::default();

@@ -8,18 +8,18 @@ use super::super::script_state::Position;
 use labsim::decision::{self, Kept, Kind, Name};
 use scenario_file::{Action, Repeat, Script, Step};
 
-/// The owner of the decisions of a script's first step. It is above the owners that tests, clients and groups use.
+/// The owner ID of the decisions in a script's first step. It is above the IDs that tests, clients and groups use.
 const OWNERS: u64 = 0x5c_0000_0000;
-/// The number of decisions that one action may have: one for each of its commands.
+/// The number of decision IDs reserved for each action. A `give` action uses one per command.
 const PER_ACTION: u64 = 1 << 10;
 
-/// Returns the name of the decision to take an action, or to offer its command number `command`. Returns `None` for an
-/// action that is always taken.
+/// Returns the decision ID of an action. `command` selects one command of a `give` action. Returns `None` for an action
+/// that shrinking never omits.
 fn of_action(at: Position, action: &Action, command: u64) -> Option<Name> {
     let kind = match action {
         Action::Name(..) | Action::ExpectLeader | Action::Heal => return None,
         Action::Give { .. } | Action::Read(_) | Action::Write(_) | Action::Members(..) => Kind::Operation,
-        // A repair or a network is no fault by itself, and a report does not count it as a fault.
+        // Repairs and network settings are classified as pauses, so that reports do not count them as faults.
         Action::Restart(_) | Action::Connect(_) | Action::Release | Action::Network(_) => Kind::Pause,
         _ => Kind::Fault,
     };
@@ -30,7 +30,7 @@ fn of_action(at: Position, action: &Action, command: u64) -> Option<Name> {
     ))
 }
 
-/// Returns the owner of the decisions about single threads, for an action that stalls threads.
+/// Returns the owner ID for the individual thread stalls that the action at `at` causes.
 pub(super) fn owner_of_stalls(at: Position) -> u64 {
     OWNERS * (3 + u64::from(at.is_added)) + at.step as u64 * PER_ACTION + at.action as u64
 }
@@ -39,7 +39,7 @@ fn of_wait(step: usize) -> Name {
     Name(Kind::Pause, OWNERS + step as u64, 0)
 }
 
-/// Returns the name of the decision to play the block of steps that begins at position `first` and ends with a `heal`.
+/// Returns the decision ID of the block of steps that begins at position `first`.
 fn of_block(first: usize) -> Name {
     Name(Kind::Scenario, OWNERS + first as u64, 0)
 }
@@ -66,8 +66,8 @@ pub(super) fn keeps_action(at: Position, action: &Action, command: u64, text: im
 
 /// Returns the script without the blocks, waits and actions that a shrunk run leaves out.
 ///
-/// That run also leaves out delays and preemptions, which a script cannot. So the result need not fail under the same
-/// seed, and the caller has to try it.
+/// A script cannot express the delays and preemptions that shrinking has also removed. The result may therefore pass
+/// with the same seed, so the caller must run it to check.
 pub fn kept_steps(script: &Script, kept: &Kept) -> Script {
     let kept_actions = |step: usize, actions: &[Action]| -> Vec<Action> {
         let keep = |(action, own): (usize, &Action)| {

@@ -13,8 +13,7 @@ use super::decisions::{keeps_action, owner_of_stalls};
 use crate::events;
 use crate::harness::Lab;
 
-/// A fault that stops the threads of a server. It comes after a step's other faults, since it may stop the calling
-/// thread too.
+/// A fault that stops a server's threads. It is injected after a step's other faults, since it may stop the caller too.
 #[derive(Clone, Copy)]
 pub(super) enum Stop {
     Crash(Option<Duration>),
@@ -35,8 +34,8 @@ impl Injector {
         self.state.lock().servers(targets, context)
     }
 
-    /// Takes an action that takes no time, unless shrinking has left it out. Returns the crashes and pauses among its
-    /// faults, which the caller has to pass to [`stop_servers`](Self::stop_servers).
+    /// Performs an instantaneous action, unless shrinking has omitted it. Crashes and pauses are returned instead of
+    /// being injected, and the caller must pass them to [`stop_servers`](Self::stop_servers).
     pub(super) fn inject_action(
         &self,
         lab: &Lab,
@@ -88,7 +87,7 @@ impl Injector {
         Vec::new()
     }
 
-    /// Returns whether this run takes the action, or offers its command number `command`. Notes the action for reports.
+    /// Returns false if shrinking has omitted the action, or the given `command` of a `give`. Logs each kept action.
     pub(super) fn keeps(&self, lab: &Lab, at: Position, action: &Action, command: u64, context: Context) -> bool {
         let text = || {
             let mut action = action.with_servers(|target| self.resolve([target], context).first().copied());
@@ -105,7 +104,7 @@ impl Injector {
         is_kept
     }
 
-    /// Connects the servers of each side, and the servers of no side. Cuts all other links.
+    /// Partitions the cluster into `sides`. Unlisted servers form one more side, and isolated servers stay isolated.
     fn partition(&self, lab: &Lab, sides: &[Vec<Target>], context: Context) {
         let sides = Vec::from_iter(sides.iter().map(|side| self.resolve(side, context)));
         let side_of = |server| sides.iter().position(|side| side.contains(&server));
@@ -133,13 +132,13 @@ impl Injector {
         }
     }
 
-    /// Crashes and pauses servers, and the calling thread's own server last.
+    /// Crashes or pauses the servers in `stops`. The calling thread's server goes last, since that stops the caller.
     pub(super) fn stop_servers(&self, lab: &Lab, mut stops: Vec<(usize, Stop)>, context: Context) {
         shared_sort::by_key(&mut stops, |(server, _)| Node::current() == Some(lab.node(*server)));
         for (server, stop) in stops {
             match stop {
                 Stop::Crash(down) if context.is_in_lock => {
-                    // The server is frozen at this very moment, and another thread crashes it.
+                    // A thread cannot be killed here, so pause the server now and let another thread crash it.
                     let (theirs, injector) = (lab.clone(), self.shared());
                     thread::spawn_off_node("scenario", move || injector.crash(&theirs, server, down));
                     lab.pause(server);

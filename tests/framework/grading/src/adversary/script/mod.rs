@@ -65,7 +65,7 @@ pub(crate) fn play(lab: &Lab, script: &Arc<Script>) {
     injector.report_missed_moments(lab);
 }
 
-/// Runs the body of a test with the script's steps added. The run is unchanged until the first step meets its moment.
+/// Runs a test's `body` with the script's steps added. The run is identical to the original until a step triggers.
 pub(crate) fn add_to_test(lab: &Lab, script: &Arc<Script>, body: fn(&Lab)) {
     let injector = Injector::of_script(lab, script, true);
     (0..script.steps.len()).for_each(|step| injector.arm_step(step));

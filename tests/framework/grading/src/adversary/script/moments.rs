@@ -13,10 +13,10 @@ use super::super::triggers;
 use crate::harness::{Lab, ServerEvent};
 use crate::student::{Contents, student};
 
-/// The methods of Figures 2 and 13.
+/// The RPC methods in Figures 2 and 13 of the Raft paper.
 const PAPER_RPCS: [&str; 3] = ["RequestVote", "AppendEntries", "InstallSnapshot"];
 
-/// An event, in the form in which it is compared with the moments of a script.
+/// An observed event, to be matched against the events that a script's steps wait for.
 #[derive(Clone, Copy)]
 enum Occurrence<'a> {
     Change(Change),
@@ -24,7 +24,7 @@ enum Occurrence<'a> {
 }
 
 impl Injector {
-    /// Creates an injector that observes `lab` for the steps of `script`. `is_added` is true if they are added to a test.
+    /// Creates an injector that runs the triggered steps of `script`. `is_added` is true if they are added to a test.
     pub(super) fn of_script(lab: &Lab, script: &Arc<Script>, is_added: bool) -> Arc<Self> {
         let injector = Self::new(lab);
         injector.state.lock().script = Some(ScriptState {
@@ -62,7 +62,7 @@ impl Injector {
         injector
     }
 
-    /// Notes a new leader that is the only member of its cluster. Other leaders are known by their messages.
+    /// Records a new leader of a single-member cluster. Other leaders are detected by the messages that they send.
     fn note_lone_leader(&self, server: usize) {
         if let Some(term) = self.lab.get().and_then(|lab| lab.term_if_alone(server)) {
             let leader = &mut self.state.lock().leader;
@@ -71,7 +71,7 @@ impl Injector {
         }
     }
 
-    /// Makes the step at this position wait for its moment.
+    /// Activates the step at this position, so that it triggers when its event occurs.
     pub(super) fn arm_step(&self, step: usize) {
         self.with_script(|state| {
             state.armed.push(step);
@@ -83,7 +83,7 @@ impl Injector {
         read(self.state.lock().script.as_mut().expect("the injector was made for a script"))
     }
 
-    /// Shows the script a moment that the adversary's own triggers recognise too, such as a vote.
+    /// Passes an event that the adversary's triggers have recognized, such as a vote, on to the script's steps.
     pub(in crate::adversary) fn observe_moment(
         &self,
         moment: triggers::Moment,
@@ -164,14 +164,14 @@ impl Injector {
         }
     }
 
-    /// Ends the steps that wait for their moments, except for those that divert one numbered message.
+    /// Deactivates all waiting steps, except those that drop, delay or duplicate one numbered message.
     pub(super) fn disarm_steps(&self) {
         self.with_script(|ScriptState { armed, script, .. }| {
             armed.retain(|step| script.steps[*step].diverts_one_message())
         });
     }
 
-    /// Tells the author of a scenario file about each line whose moment has never come.
+    /// Warns about each statement of a scenario file that never triggered.
     pub(super) fn report_missed_moments(&self, lab: &Lab) {
         lab.report_missed_stalls();
         self.with_script(|state| {
@@ -230,7 +230,7 @@ impl State {
         is_event && self.is(&moment.subject, context.it) && labsim::elapsed() >= moment.after
     }
 
-    /// Returns true if the target of a moment covers this server or client.
+    /// Returns true if `party`, a server or client, matches `target`.
     fn is(&self, target: &Target, party: Option<Party>) -> bool {
         match (target, party) {
             (Target::Client(wanted), Some(Party::Client(client))) => wanted.is_none_or(|wanted| wanted == client),
@@ -241,7 +241,7 @@ impl State {
         }
     }
 
-    /// Returns the one server that the target of an action stands for now, if there is such a server.
+    /// Resolves `target` to a single server. Returns `None` if it does not currently refer to exactly one server.
     fn server(&self, target: &Target, context: Context) -> Option<usize> {
         let (names, leader) = (&self.script.as_ref()?.names, self.leader.map(|leader| leader.server));
         let of_party = |party| if let Some(Party::Server(server)) = party { Some(server) } else { None };
@@ -259,7 +259,7 @@ impl State {
         }
     }
 
-    /// Returns the servers that these targets of an action stand for now, in the order of their numbers.
+    /// Resolves `targets` to a sorted list of distinct servers.
     pub(super) fn servers<'a>(&self, targets: impl IntoIterator<Item = &'a Target>, context: Context) -> Vec<usize> {
         let of = |target: &Target| match target {
             Target::All => (0..self.apart.len()).collect(),

@@ -20,13 +20,13 @@ use super::reachability::{connected_majority, is_linked_to_majority, reach_each_
 use super::stalemate::{STALEMATE_LIMIT_MS, StalemateWatcher, is_judgeable};
 use crate::harness::{Client, Lab, START_THREAD, for_declared_timeouts};
 
-/// The key that `read` and `write` use. The clients that call all the time use it too.
+/// The key that `read` and `write` use. The background clients use it too.
 const KEY: &str = "0";
-/// The key that `read` and `write` use if a `write` is added to a test, which may expect that only its own clients write.
+/// The key that is used instead if a script adds writes to a test, which may assume that only its own clients write.
 const KEY_BESIDE_TEST: &str = "scenario";
-/// The most clients that `read` and `write` start in one run. A step that begins with `whenever` could start any number.
+/// The maximum number of clients that `read` and `write` start in one run. It bounds `whenever` steps.
 const CLIENTS_MAX: usize = 100;
-/// The time by which a wait for a leader is extended again and again during a stalemate, in milliseconds.
+/// The increment by which a wait for a leader is repeatedly extended during a stalemate, in milliseconds.
 const FURTHER_WAIT_MS: u64 = 100;
 
 /// Plays the steps of a script on one thread, through the adversary's director.
@@ -38,7 +38,7 @@ pub(super) struct Player<'a> {
     network: Option<Network>,
     /// The term of the last leader that the script has waited for or deposed.
     known_term: Term,
-    /// True while a triggered action is being taken. Other triggered actions wait until it is done.
+    /// True while a triggered action is running. Other triggered actions stay queued until it finishes.
     is_busy: bool,
     stalemates: StalemateWatcher,
 }
@@ -57,7 +57,7 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Takes the triggered actions and the repairs of steps that are added to a test, until the run ends.
+    /// Performs the queued actions and scheduled repairs of a script that was added to a test, until the run ends.
     pub(super) fn beside_test(lab: &'a Lab, injector: Arc<Injector>) {
         Self::new(Director::beside_test(lab, injector)).wait(Awaited::News, u64::from(u32::MAX), |_| None::<()>);
     }
@@ -66,7 +66,7 @@ impl<'a> Player<'a> {
         self.director
     }
 
-    /// Plays all steps, and then ends their faults.
+    /// Runs all steps, and then repairs their faults.
     pub(super) fn play_steps(mut self, script: &Script) -> Self {
         self.set_network(Network::default());
         // Slowing down the clients of part 2E would change the runs of its existing seeds.
@@ -129,7 +129,7 @@ impl<'a> Player<'a> {
         Some(())
     }
 
-    /// Polls `check` until it returns `Some`, for at most `limit_ms`. Meanwhile takes triggered actions and repairs.
+    /// Polls `check` until it returns `Some`, for at most `limit_ms`. Meanwhile performs queued actions and repairs.
     fn wait<T>(
         &mut self,
         awaited: Awaited,
@@ -159,7 +159,7 @@ impl<'a> Player<'a> {
             if labsim::elapsed() > deadline {
                 return check(&self.director);
             }
-            // An action may trigger its own step again. Time has to pass all the same.
+            // An action may trigger its own step again, so advance the clock to prevent an endless loop.
             self.lab.run_for(Duration::from_micros(100));
         }
     }
@@ -250,8 +250,8 @@ impl<'a> Player<'a> {
         }
     }
 
-    /// Starts a client that makes one call, and waits until the call returns. A client that can reach only the servers in
-    /// `only` may never get a result, so then the wait ends when its request has arrived.
+    /// Starts a client that makes one call, and waits until the call returns. If `only` restricts the client to certain
+    /// servers, the call may never return, so the wait ends as soon as its request arrives.
     fn call(&mut self, only: Option<Vec<usize>>, call: fn(&mut Client, &str)) {
         if only.as_ref().is_some_and(Vec::is_empty) || self.director.writers.len() >= CLIENTS_MAX {
             return;
@@ -267,7 +267,7 @@ impl<'a> Player<'a> {
             theirs.store(true, Ordering::Relaxed);
         });
         let number = self.director.lab.client_number(client.node()).expect("the task runs on a client");
-        // A clerk would first try the servers that it is cut off from, and its request would come late.
+        // Redirect the request, or the clerk would lose time trying the servers that it cannot reach.
         if let Some([server]) = only.as_deref().filter(|_| self.network.is_some()) {
             self.lab.network().redirect(client.node(), Some(self.lab.node(*server)));
             self.injector.with_script(|state| state.pinned_clients.insert(number));
@@ -303,7 +303,7 @@ impl<'a> Player<'a> {
         self.set_client_links();
     }
 
-    /// Gives the requests of all clients the losses, duplicates and extra delays of the network.
+    /// Applies the current network's loss, duplication and delay settings to all client requests.
     fn set_client_links(&self) {
         let Some(Network { loss, duplicate, late, .. }) = self.network else { return };
         self.lab.change_client_requests(|link| {

@@ -8,7 +8,7 @@ use crate::harness::Lab;
 /// The longest delay of a link that counts as working.
 const DELAY_MAX: Duration = Duration::from_millis(50);
 
-/// Returns true if both servers run, and the link between them delivers each message soon.
+/// Returns true if both servers are running, and the link from `from` to `to` is reliable and fast.
 pub(super) fn reaches(lab: &Lab, from: usize, to: usize) -> bool {
     lab.is_running(from) && lab.is_running(to) && link_works(lab, from, to)
 }
@@ -29,14 +29,14 @@ pub(super) fn reach_each_other(lab: &Lab, servers: &[usize]) -> bool {
     servers.iter().all(|server| lab.is_running(*server)) && all_links_work(lab, servers)
 }
 
-/// Returns true if `server` and some others are a majority, and its links to them work in both directions.
+/// Returns true if `server` has working two-way links to enough running servers to form a majority with them.
 pub(super) fn reaches_majority(lab: &Lab, server: usize) -> bool {
     let is_reached =
         |peer: &usize| link_works(lab, server, *peer) && link_works(lab, *peer, server) && lab.is_running(*peer);
     lab.is_running(server) && (0..lab.count()).filter(is_reached).nth(lab.count() / 2).is_some()
 }
 
-/// Returns a bare majority of servers that reach each other.
+/// Returns a bare majority of running servers that can all reach each other, if one exists.
 pub(super) fn connected_majority(lab: &Lab) -> Option<Vec<usize>> {
     // Each set of servers is a bit mask.
     let count = lab.count();
@@ -46,7 +46,7 @@ pub(super) fn connected_majority(lab: &Lab) -> Option<Vec<usize>> {
     sets.map(servers_of).find(|servers| all_links_work(lab, servers))
 }
 
-/// Returns true if `server` has links in both directions to a majority of servers that are up, however bad those links are.
+/// Returns true if `server` has two-way links, even lossy or slow ones, to enough live servers to form a majority.
 pub(super) fn is_linked_to_majority(lab: &Lab, server: usize) -> bool {
     let is_open = |from, to| {
         let link = links::get(lab.node(from), lab.node(to));

@@ -19,13 +19,13 @@ use super::reachability::{connected_majority, reach_each_other, reaches, reaches
 use crate::check::{Code, Finding};
 use crate::harness::for_declared_timeouts;
 
-/// How long a majority may stay without a leader, in milliseconds. That is ten of the usual election timeouts.
+/// How long a majority may stay without a leader, in milliseconds. This is ten typical election timeouts.
 pub(super) const STALEMATE_LIMIT_MS: u64 = 5000;
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a server must keep rejecting a candidate before it is reported, in milliseconds. A few rejections are
 /// normal in any election.
 const REJECTING_MS: u64 = 4000;
-/// A script stops waiting for a verdict after this many milliseconds without a rejection.
+/// If no vote has been refused for this many milliseconds, a script stops extending its wait for a leader.
 const REJECTION_GAP_MS: u64 = 1500;
 
 /// Samples a cluster's links while a script waits, without performing any simulator operations.
@@ -35,7 +35,7 @@ pub(super) struct StalemateWatcher {
     present: Option<Stalemate>,
 }
 
-/// A time in which the same majority reaches each other, and no leader reaches a majority.
+/// A period during which one majority stays fully connected, but no leader can reach a majority.
 struct Stalemate {
     since: Duration,
     majority: Vec<usize>,
@@ -44,7 +44,7 @@ struct Stalemate {
 }
 
 impl StalemateWatcher {
-    /// Returns true if a stalemate may still get a warning, so that the script should keep waiting for a leader.
+    /// Returns true if the current stalemate may yet produce a warning, so the script should keep waiting for a leader.
     pub(super) fn is_pending(&self, director: &Director<'_>) -> bool {
         let Some(stalemate) = self.present.as_ref().filter(|stalemate| !stalemate.is_reported) else { return false };
         let is_recent = |ballots: &Ballots| labsim::elapsed() < ballots.last_rejection + declared(REJECTION_GAP_MS);
@@ -97,7 +97,7 @@ impl Stalemate {
     fn warn(&self, director: &Director<'_>) -> bool {
         let (lab, mut rejections) = (director.lab, self.rejections(director));
         rejections.retain(|(_, ballots)| ballots.last_rejection - ballots.first_rejection >= declared(REJECTING_MS));
-        // A voter that never grants its vote is the likelier cause.
+        // Blame a voter that has never granted its vote first, since it is the more likely cause.
         shared_sort::by_key(&mut rejections, |(_, ballots)| (ballots.has_granted, Reverse(ballots.rejections)));
         let Some(&((voter, _), _)) = rejections.first() else { return false };
         let waited = connected_wait("a majority", &self.majority, self.since);
@@ -117,12 +117,12 @@ impl Stalemate {
     }
 }
 
-/// Scales a time in milliseconds to the election timeouts that the program declares.
 fn declared(ms: u64) -> Duration {
     Duration::from_millis(for_declared_timeouts(ms))
 }
 
-/// Returns false if the links do not tell who reaches whom, if a clock may drift, or if the members may change.
+/// Returns true if a connected majority can be required to elect a leader. It cannot if a `whenever` step is active, a
+/// clock may drift, or the membership is not fixed.
 pub(super) fn is_judgeable(director: &Director<'_>) -> bool {
     let has_standing_fault = director.injector.with_script(|state| {
         state.armed.iter().any(|step| matches!(state.script.steps[*step], Step::On(Repeat::Always, ..)))

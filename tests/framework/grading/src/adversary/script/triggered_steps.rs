@@ -12,8 +12,8 @@ use super::player::Player;
 use crate::harness::Lab;
 
 impl Injector {
-    /// Takes the actions of the triggered steps. From a step's first action that takes time on, its actions are left to
-    /// the player's thread, except for the actions on the message.
+    /// Performs the actions of the triggered steps. Once an action takes time, it and the step's remaining actions are
+    /// queued for the player's thread. Dropping, delaying or duplicating the triggering message is never queued.
     pub(super) fn trigger(&self, lab: &Lab, steps: &[usize], context: Context) {
         let (script, lacks_player) =
             self.with_script(|state| (Arc::clone(&state.script), std::mem::take(&mut state.lacks_player)));
@@ -21,7 +21,7 @@ impl Injector {
         for &step in steps {
             let mut is_left = false;
             for (action, own) in script.steps[step].actions().iter().enumerate() {
-                // Releasing messages takes a lock.
+                // Releasing messages takes a lock, so defer it if the event occurred inside a critical section.
                 is_left |= takes_time(own) || context.is_in_lock && *own == Action::Release;
                 let at = Position { step, action, is_added: script.test.is_some() };
                 if is_left && !matches!(own, Action::Drop | Action::Delay(_) | Action::Duplicate(_)) {

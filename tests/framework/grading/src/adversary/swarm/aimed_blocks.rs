@@ -17,9 +17,9 @@ use scenario_file::{
 
 use super::generator::{Generator, message, of};
 
-/// The time within which a leader is replaced and learns of that, with the usual election timeouts.
+/// Enough time for a leader to be replaced and to find out, given typical election timeouts.
 const STALL_TIME: Duration = Duration::from_millis(2500);
-/// How long the clients that call all the time may fall silent.
+/// How long `silence_clients` delays the next request of each background client.
 const SILENCE: Duration = Duration::from_millis(1200);
 
 impl Generator {
@@ -35,8 +35,8 @@ impl Generator {
         }
     }
 
-    /// Adds a block that stalls some critical sections at every visit while commands arrive, and then restarts the
-    /// servers from what they have saved, or replaces the leader.
+    /// Adds a block that submits commands while some critical sections stall every time they run. It then crashes all
+    /// servers, or deposes the leader in a lab part without persistence.
     pub(super) fn section_block(&mut self) {
         self.leaders = 0;
         self.wait_for_leader();
@@ -60,8 +60,8 @@ impl Generator {
         self.end_block();
     }
 
-    /// Adds a block that restarts all servers, and reads at the new leader while it applies its log again. Stalls make
-    /// that take as long as it would with a log of thousands of entries.
+    /// Adds a block that restarts all servers, and reads from the new leader while it is reapplying its log. Thread
+    /// stalls make reapplying as slow as it would be with thousands of entries.
     pub(super) fn replay_block(&mut self) {
         const READS: usize = 4;
 
@@ -82,7 +82,7 @@ impl Generator {
         self.end_block();
     }
 
-    /// Stalls threads, and then changes the state of their server.
+    /// Stalls some of a server's threads, and then adds steps that change the server's state during the stall.
     fn stall(&mut self) {
         use StateField::{AppliedIndex, Log, Role, Term};
         let leader = self.last_leader();
@@ -120,7 +120,7 @@ impl Generator {
         self.act(Action::StallThreads(ThreadStall::new(Threads::Drawn, server, until, STALL_TIME)));
     }
 
-    /// Lets `server` get a few commands, each in a call of its own.
+    /// Submits a few commands or client calls to `server`, in separate steps.
     fn commands(&mut self, server: &Target) {
         for _ in 0..self.rng.count(1, 3) {
             if self.has_service {
@@ -141,7 +141,7 @@ impl Generator {
         }
     }
 
-    /// Lets `server` miss so many commands that it may need a snapshot, and connects it again.
+    /// Isolates `server` for enough commands that it may need a snapshot, and then reconnects it.
     fn leave_behind(&mut self, server: Target) {
         self.act(Action::Isolate(server.clone(), None));
         for _ in 0..3 {
@@ -151,12 +151,12 @@ impl Generator {
         self.act(Action::Connect(server));
     }
 
-    /// Cuts single links. Clients then read at the former leader, just after its successor's write.
+    /// Cuts individual links. Clients then write to the new leader and immediately read from the old one.
     fn fail_links(&mut self) {
         let (leader, servers) = (self.last_leader(), self.script.servers());
         let mut order = Vec::from_iter((0..servers).map(Target::Server));
         self.rng.shuffle(&mut order);
-        // A follower behind a failed link can win an election only if it misses no entry.
+        // A follower cut off from the leader can win an election only if it misses no entries, so pause the clients.
         if self.rng.chance(0.8) {
             self.silence_clients();
         }
@@ -175,14 +175,14 @@ impl Generator {
                 }
             }
             _ => {
-                // A bridge: the leader reaches one server, without which the others are no majority.
+                // A bridge: the leader can reach only one server, which the other servers need for a majority.
                 let away =
                     order[1..servers - servers / 2 - 1].iter().map(|server| Action::Isolate(server.clone(), None));
                 let cuts = order[1..].iter().map(|server| cut_between(&leader, server));
                 self.push(Step::Do(cuts.chain(away).collect()));
             }
         }
-        // The leader then does not learn that its term is over.
+        // Isolate the leader as soon as any server votes, so that it does not learn of the new term.
         if self.rng.chance(if self.has_service { 0.7 } else { 0.3 }) {
             let vote = of(Target::All, Event::Change(Change::Votes));
             self.push(Step::On(Repeat::Once, vote, vec![Action::Isolate(leader.clone(), None)]));
@@ -191,7 +191,7 @@ impl Generator {
         self.read_after_write(leader, None);
     }
 
-    /// Delays the next request of each client that calls all the time, by more than an election takes.
+    /// Delays the next request of each background client for longer than an election takes.
     fn silence_clients(&mut self) {
         for client in 0..self.script.get(Setting::Clients).unwrap_or(0) as usize {
             let request = of(Target::Client(Some(client)), message(Phase::Sends, Rpc::Any));
@@ -208,7 +208,7 @@ impl Generator {
         self.read_after_write(leader.clone(), Some(Action::Restart(leader)));
     }
 
-    /// Lets the last leader take a write, and clients read at `server` soon after that and after `repair`.
+    /// Writes to the latest leader, performs `repair` if given, and then reads from `server`, which may be stale.
     fn read_after_write(&mut self, server: Target, repair: Option<Action>) {
         if self.has_service {
             self.act(Action::Write(Some(self.last_leader())));
@@ -223,7 +223,7 @@ impl Generator {
         }
     }
 
-    /// Injects a fault between two syncs, between two pieces of a snapshot, or while a reply is on its way.
+    /// Injects a fault between two syncs, between two chunks of a snapshot, or while a reply is in flight.
     fn interrupt(&mut self) {
         let has_snapshots =
             [Setting::SnapshotEvery, Setting::MaxRaftState].iter().any(|it| self.script.get(*it).is_some());

@@ -26,7 +26,7 @@ enum Fault {
     Depose,
 }
 
-/// A kind of moment that the steps of a run may wait for.
+/// A kind of event that can trigger a script's steps.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Cue {
     Message,
@@ -37,7 +37,6 @@ enum Cue {
     Configuration,
 }
 
-/// Draws the steps of one script.
 pub(super) struct Generator {
     pub(super) rng: Rng,
     pub(super) script: Script,
@@ -45,15 +44,15 @@ pub(super) struct Generator {
     pub(super) has_service: bool,
     faults: Vec<Fault>,
     cues: Vec<Cue>,
-    /// True if single messages may be dropped, delayed or duplicated.
+    /// True if individual messages may be dropped, delayed or duplicated.
     diverts: bool,
     /// True if the network may lose, duplicate and reorder messages at random.
     is_rough: bool,
     /// True if disks and new threads may be slow.
     is_slow: bool,
-    /// True if leaders that are cut off accept a hundred commands or more, so that logs diverge far.
+    /// True if outgoing leaders get 80 or more commands, so that their logs have long uncommitted tails.
     pub(super) has_long_tails: bool,
-    /// The number of leaders that the present block has named.
+    /// The number of leaders that the current block has named so far.
     pub(super) leaders: usize,
 }
 
@@ -61,7 +60,7 @@ impl Generator {
     pub(super) fn new(script: Script, has_service: bool, mut rng: Rng) -> Self {
         let part = script.part();
         let mut faults = vec![Fault::Pause, Fault::Isolate, Fault::Partition, Fault::Cut, Fault::Hold, Fault::Depose];
-        // These faults have the most variants: any subset of the servers, and any message at any later time.
+        // Give these faults extra weight, because they have the most variations.
         faults.extend([Fault::Partition, Fault::Hold, Fault::Hold]);
         let mut cues = vec![Cue::Message, Cue::Role];
         for (needed, fault, cue) in [
@@ -80,7 +79,7 @@ impl Generator {
         }
         rng.shuffle(&mut faults);
         faults.truncate(rng.count(2, 3));
-        // A change of membership is about which servers are a majority, and a partition is what tests that.
+        // Membership changes redefine which servers form a majority, and partitions test that best.
         if part == Part::Membership && rng.chance(0.7) {
             faults[0] = Fault::Partition;
         }
@@ -111,7 +110,7 @@ impl Generator {
 
     pub(super) fn draw_settings(&mut self) {
         let changes_members = self.part == Part::Membership;
-        // No handout before 2E asks for a cluster of one server.
+        // No handout before 2E requires support for a single-server cluster.
         self.set(
             Setting::Servers,
             1.0,
@@ -119,8 +118,8 @@ impl Generator {
         );
         self.set(Setting::Members, if changes_members { 1.0 } else { 0.0 }, &[1, 2, 3, 3, 3, 3, 3, 3]);
         self.set(Setting::PreVote, 0.15, &[1]);
-        // Only from 2C on does a handout ask a leader to go back by more than one entry. Small limits would make a
-        // follower's catching up take minutes.
+        // Long tails need fast log backtracking, which the handouts require only from 2C on. They are not combined with
+        // small batch limits, under which a follower would take minutes to catch up.
         self.has_long_tails = self.part.includes(Part::Persistence) && !self.has_service && self.rng.chance(0.2);
         if self.part.includes(Part::Logs) && !self.has_long_tails {
             self.set(Setting::BatchEntries, 0.8, &[1, 1, 2, 3, 10]);
@@ -179,7 +178,7 @@ impl Generator {
         Target::Named(LEADERS[self.leaders - 1].to_owned())
     }
 
-    /// Draws a leader of this block other than the last, if it has had several.
+    /// Picks one of this block's earlier leaders at random, or its only leader if there has been just one.
     fn earlier_leader(&mut self) -> Target {
         let previous = self.leaders.saturating_sub(2);
         Target::Named(LEADERS[if self.rng.chance(0.6) { previous } else { self.rng.count(0, previous) }].to_owned())
@@ -189,7 +188,6 @@ impl Generator {
         Target::Server(self.rng.count(0, self.script.servers() - 1))
     }
 
-    /// Draws this many different servers.
     fn some_servers(&mut self, count: usize) -> Vec<Target> {
         let mut servers = Vec::from_iter(0..self.script.servers());
         self.rng.shuffle(&mut servers);
@@ -207,7 +205,7 @@ impl Generator {
         for _ in 0..self.rng.one_of(&[0, 0, 1, 2]) {
             self.ambush();
         }
-        // A Raft may write its whole log at each save, so a huge command comes only near the end.
+        // A Raft may rewrite its whole log on every save, so submit a huge command only near the end of the run.
         if is_last && self.allows_large_commands() && self.rng.chance(0.15) {
             self.act(Action::Give { to: self.last_leader(), count: 1, bytes: Some(HUGE_BYTES) });
         }
@@ -222,7 +220,7 @@ impl Generator {
                 self.repair();
             }
         }
-        // Long tails of two terms take two changes of leader.
+        // Two leader changes are needed to create long tails from two different terms.
         while self.has_long_tails && self.leaders < 3 {
             self.act(Action::Isolate(self.last_leader(), None));
             self.succeed_leader();
@@ -263,7 +261,7 @@ impl Generator {
         self.act(Action::Network(network));
     }
 
-    /// Adds a step that waits for its event while the rest of the block continues.
+    /// Adds a step that injects a fault when its event occurs. The script continues without waiting for the event.
     fn ambush(&mut self) {
         if self.diverts && self.rng.chance(0.6) {
             let (is_request, time) = (self.rng.chance(0.5), self.time());
@@ -282,7 +280,7 @@ impl Generator {
         self.push(Step::On(Repeat::Once, moment, actions));
     }
 
-    /// Adds a fault, now or at the next moment of some kind, and then gives the cluster time to react.
+    /// Adds a fault, injected either immediately or when a chosen event occurs, and gives the cluster time to react.
     pub(super) fn fault(&mut self) {
         let mut target = match self.rng.count(0, 9) {
             0..7 => self.last_leader(),
@@ -319,12 +317,12 @@ impl Generator {
         self.succeed_leader();
     }
 
-    /// Adds the wait for the next leader. Until then the last leader may still accept commands.
+    /// Adds a step that waits for the next leader, optionally preceded by more commands for the outgoing leader.
     fn succeed_leader(&mut self) {
         if self.has_long_tails {
             let count = self.rng.one_of(&[80, 150]);
             self.act(Action::Give { to: self.last_leader(), count, bytes: None });
-            // If the leader before the last is elected again, its long tail meets a long tail of a later term.
+            // Reconnect the previous leader. If it is reelected, its long tail conflicts with one from a later term.
             if self.leaders > 1 && self.rng.chance(0.7) {
                 let previous = Target::Named(LEADERS[self.leaders - 2].to_owned());
                 self.reconnect(previous);
@@ -360,7 +358,7 @@ impl Generator {
         }
     }
 
-    /// Draws the server that a fault hits at this moment.
+    /// Picks the target of a fault that `moment` triggers: the server that caused the event, or its peer.
     fn target_at(&mut self, moment: &Moment) -> Target {
         let has_peer =
             matches!(moment.event, Event::Message { .. } | Event::Change(Change::Votes | Change::Acknowledges));
@@ -390,7 +388,7 @@ impl Generator {
         of(if has_choice && self.rng.chance(0.5) { Target::Follower } else { Target::All }, Event::Change(change))
     }
 
-    /// Draws a moment at which a call reaches this phase. It may be a call of a method that only the program knows.
+    /// Picks a random event in which an RPC reaches `phase`. The RPC may be one that the program itself defines.
     fn message(&mut self, phase: Phase) -> Moment {
         let mut rpcs = vec![Rpc::Any, Rpc::Heartbeat, Rpc::Named("RequestVote".to_owned())];
         if self.part.includes(Part::Logs) {
@@ -412,7 +410,7 @@ impl Generator {
         of(subject, message(phase, rpc))
     }
 
-    /// Adds the step without which the moment would not come: a fault that starts an election, or a command.
+    /// Adds a step that provokes the event of `moment`, such as a command or a link cut that starts an election.
     fn cause(&mut self, moment: &Moment) {
         use Change::{BecomesCandidate, BecomesFollower, BecomesLeader, Reconfigures, Votes};
         match &moment.event {
@@ -438,7 +436,7 @@ impl Generator {
         self.act(Action::Members(leader, members));
     }
 
-    /// Returns true if the test itself offers commands, and no snapshot of a large command travels in tiny pieces.
+    /// Returns true if the test submits commands directly, and the script does not reduce the snapshot chunk size.
     fn allows_large_commands(&self) -> bool {
         !self.has_service && self.part.includes(Part::Logs) && self.script.get(Setting::PieceBytes).is_none()
     }
@@ -452,14 +450,14 @@ impl Generator {
         }
     }
 
-    /// Adds what clients do between two faults: they call the last leader, and may call an earlier leader too.
+    /// Adds the client activity between two faults: calls to the latest leader, and sometimes to an earlier leader.
     pub(super) fn calls(&mut self) {
         if self.part == Part::Membership && self.rng.chance(0.6) {
             self.change_members();
         }
         let earlier = self.earlier_leader();
         if self.has_service {
-            // A write cannot end while the only leader is the one that the faults have hit.
+            // Write less often before the first leader change, because the faults may keep the write from completing.
             if self.rng.chance(if self.leaders > 1 { 0.9 } else { 0.3 }) {
                 self.act(Action::Write(None));
             }

@@ -28,7 +28,7 @@ pub(crate) fn generate(part: Part, has_service: bool, seed: u64) -> Script {
     let mut generator =
         Generator::new(script, has_service, Rng::of_swarm(seed, 2 * part as u64 + u64::from(has_service)));
     generator.draw_settings();
-    // A snapshot in pieces of one byte takes a round trip for each byte, and a long log takes long to save.
+    // Use fewer blocks if they are slow: one-byte chunks need a round trip per byte, and long logs are slow to save.
     let is_costly = generator.script.get(Setting::PieceBytes) == Some(1) || generator.has_long_tails;
     let blocks = if is_costly {
         4
@@ -40,13 +40,13 @@ pub(crate) fn generate(part: Part, has_service: bool, seed: u64) -> Script {
     (1..=blocks).for_each(|block| generator.block(block == blocks));
     let general_steps = generator.script.steps.len();
     generator.aimed_blocks(if is_costly { 2 } else { 4 });
-    // A service's snapshots are its rarest work.
+    // Part 3B always gets these blocks, because the service's snapshot code runs so rarely.
     let section_blocks = if part == Part::ServiceSnapshots { 2 } else { usize::from(generator.rng.chance(0.25)) };
     (0..section_blocks).for_each(|_| generator.section_block());
     if part == Part::Service {
         generator.replay_block();
     }
-    // With a service, half of the runs are out of time before their last blocks.
+    // With a service, half of the runs hit the time limit before their last blocks, so put the targeted blocks first.
     if has_service {
         generator.script.steps.rotate_left(general_steps);
     }

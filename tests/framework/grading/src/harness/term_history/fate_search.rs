@@ -43,14 +43,14 @@ struct Call {
     is_overwritten: bool,
 }
 
-/// The beginning of a history.
+/// The first terms of a history, with the resulting logs and calls.
 #[derive(Clone)]
 struct Prefix {
     servers: usize,
     terms: Terms,
     logs: Logs,
     calls: Vec<Call>,
-    /// The number of servers that have led or received a log. The others are interchangeable, so they join in order.
+    /// How many servers have led or received a log. The rest are interchangeable, so the search uses them in order.
     involved: usize,
 }
 

@@ -8,16 +8,16 @@ use super::TermHistory;
 use super::fate_table::{ON_FIVE, ON_THREE, ONLY_ON_FIVE, Terms};
 use crate::harness::{RaftGroup, Service};
 
-/// The distance in the table between the fates of a run's consecutive rounds.
+/// How many positions in the fate table each round advances from the previous round.
 const ROUND_STRIDE: u64 = 7;
 
 impl TermHistory {
     /// Draws a history in which a call meets a particular fate, such as losing its index to an earlier entry of its own
-    /// server. Some histories also have lost acknowledgments, restarts and stalled threads, and snapshots if the group's
-    /// service takes them. Returns `None` unless `group` has three or five servers.
+    /// server. Some histories also have lost acknowledgments, restarts and stalled threads, and snapshots if the
+    /// group's service takes them. Returns `None` unless `group` has three or five servers.
     ///
-    /// The run's seed and `round` select the fate. Round 0 cycles through the 15 fates that three servers allow. On five
-    /// servers, later rounds cycle through the remaining three. A test should therefore play at least two rounds.
+    /// The run's seed and `round` select the fate. Round 0 cycles through the 15 fates that three servers allow. On
+    /// five servers, later rounds cycle through the remaining three. A test should therefore play at least two rounds.
     pub fn for_fate(group: &RaftGroup, round: u64) -> Option<Self> {
         let histories = histories_for(group.count(), labsim::seed().unwrap_or_default(), round)?;
         let terms = histories[group.below(histories.len() as u64) as usize];

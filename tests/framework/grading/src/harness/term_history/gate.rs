@@ -2,9 +2,9 @@
 //!
 //! Only the chosen leader's requests pass. Earlier leaders hear nothing, so their calls keep waiting.
 //!
-//! The other servers still time out, and a server that has campaigned in a term rejects the chosen one in that term.
-//! The gate therefore holds a vote request back until such a *rival* has moved on to its next term. The rejection then
-//! brings the chosen server to that term while the rival's timer is fresh, so it usually times out first and wins.
+//! The other servers still time out. A *rival*, which has campaigned in some term, refuses its vote in that term. The
+//! gate therefore holds the chosen server's vote request until the rival starts its next term. The rejection moves the
+//! chosen server to that term. The rival has just reset its timer, so the chosen server usually times out first.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,15 +17,15 @@ use crate::student::Contents;
 pub(super) enum Verdict {
     Pass,
     Lose,
-    /// The request waits on its link until the gate [releases](Gate::take_released) its receiver.
+    /// The request is held on its link until [`Gate::take_released`] returns its receiver.
     Hold,
 }
 
-/// The rules and the progress of one term.
+/// The message filter for one term of a history, and the progress observed in that term.
 #[derive(Default)]
 pub(super) struct Gate {
     pub(super) leader: usize,
-    /// The chosen server must lead a term after this one.
+    /// The chosen leader must be elected in a term higher than this.
     pub(super) previous_term: Term,
     /// The servers that may be asked for a vote, and are expected to grant it.
     pub(super) voters: Vec<usize>,
@@ -86,7 +86,7 @@ impl Gate {
         std::mem::take(&mut self.released)
     }
 
-    /// Decides on the request of RPC number `call`. `contents` is `None` for an RPC that is not in the paper.
+    /// Returns the verdict on the request of RPC number `call`. `contents` is `None` if the RPC is not in the paper.
     pub(super) fn judge_request(&mut self, call: u64, from: usize, to: usize, contents: Option<&Contents>) -> Verdict {
         let (term, index) = match contents {
             Some(Contents::RequestVoteArgs(args)) => (args.term, args.last.index),
@@ -104,7 +104,7 @@ impl Gate {
             return Verdict::Lose;
         }
 
-        // A request from an old term may only provoke the rejection that brings its sender up to date.
+        // The chosen server is still in an old term. Pass only requests whose replies can move it to a newer term.
         let is_vote_request = matches!(contents, Some(Contents::RequestVoteArgs(_)));
         if term <= self.previous_term {
             return pass_if(self.claimed[to] > term || is_vote_request && self.is_asked(to));
@@ -138,7 +138,6 @@ impl Gate {
         if self.is_asked(to) && is_rival(&to) { self.hold(to) } else { Verdict::Lose }
     }
 
-    /// Decides on the reply that `from` sends for RPC number `call`.
     pub(super) fn judge_reply(&mut self, call: u64, from: usize, contents: Option<&Contents>) -> Verdict {
         let is_accepted = match contents {
             Some(Contents::AppendEntriesReply(reply)) => reply.success,

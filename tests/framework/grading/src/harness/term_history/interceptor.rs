@@ -38,13 +38,12 @@ impl Cue<'_> {
 /// The state that the puppeteer shares with its network observer.
 pub(super) struct Controls {
     pub(super) gate: Gate,
-    /// For each directed client, whether its next request arrives.
+    /// For each client passed to `Cue::direct`, whether its next request may be delivered.
     may_send: BTreeMap<Node, bool>,
     is_over: bool,
 }
 
 impl Controls {
-    /// Starts to pass the messages of `group` through `gate`.
     pub(super) fn install(group: &RaftGroup, gate: Gate) -> Arc<Mutex<Self>> {
         let controls = Arc::new(Mutex::new(Self { gate, may_send: BTreeMap::new(), is_over: false }));
         let observed = Arc::clone(&controls);
@@ -61,7 +60,7 @@ impl Controls {
         controls
     }
 
-    /// Lets all messages arrive again.
+    /// Stops filtering, cancels client redirections, and releases all held messages.
     pub(super) fn remove(controls: &Mutex<Self>, group: &RaftGroup) {
         controls.lock().is_over = true;
         for client in controls.lock().may_send.keys() {

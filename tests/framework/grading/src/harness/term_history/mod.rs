@@ -50,9 +50,9 @@ struct PlannedTerm {
     loses_acknowledgments: bool,
     /// The server that crashes and restarts at the end of the term.
     restarted: Option<usize>,
-    /// True if the leader gets further calls, until the cut-off leaders among the receivers need a snapshot.
+    /// True if the leader gets extra calls until the cut-off former leaders among its receivers need a snapshot.
     sends_snapshot: bool,
-    /// True if threads of those cut-off leaders stall, so that their calls race with the arriving log.
+    /// True if threads of the cut-off former leaders stall, so that their calls race with the new leader's entries.
     stalls_calls: bool,
 }
 
@@ -90,7 +90,7 @@ impl TermHistory {
         self
     }
 
-    /// Returns the number of calls in all terms, without those that fill the log.
+    /// Returns the total number of calls, excluding the extra calls that force a snapshot.
     pub(crate) fn calls(&self) -> usize {
         self.terms.iter().map(|term| term.calls).sum()
     }
@@ -124,7 +124,7 @@ impl TermHistory {
 }
 
 impl PlannedTerm {
-    /// Returns this term with the group's own server numbers, given the server that 0 stands for.
+    /// Converts this term's relative server numbers to actual ones. Relative number 0 becomes `first`.
     fn counted_from(&self, first: usize, servers: usize) -> Self {
         let actual = |server: usize| (first + server) % servers;
         let mut receivers = Vec::from_iter(0..servers);

@@ -1,4 +1,4 @@
-//! Acts out a history one term at a time: elects its leader, makes its calls, and waits until its receivers have the log.
+//! Acts out a history one term at a time: elects the leader, makes the calls, and waits for replication.
 //!
 //! A call may time out after half a second, which is about as long as one election takes. Calls whose entries no other
 //! server receives are therefore *postponed* until just before their leader learns of a later term. That leader is cut
@@ -22,7 +22,7 @@ use crate::harness::{RaftGroup, for_declared_timeouts};
 use crate::student::student;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
-/// The time in which a call reaches `Raft::start`, even if its threads start late.
+/// Enough time for a call to reach `Raft::start`, even if its threads start late.
 const CALL_TIME: Duration = Duration::from_millis(25);
 /// How long a whole history may take with the usual election timeouts, in milliseconds.
 const HISTORY_MS_MAX: u64 = 8000;
@@ -30,7 +30,7 @@ const HISTORY_MS_MAX: u64 = 8000;
 const REPLICATION_HEARTBEATS_MAX: u32 = 8;
 /// The most calls that are made to provoke a snapshot.
 const SNAPSHOT_CALLS_MAX: usize = 100;
-/// For how long threads may stall while a log arrives. This is shorter than the timeout of a call.
+/// How long threads may stall while the new leader's entries arrive. It is shorter than a call's timeout.
 const STALL_TIME: Duration = Duration::from_millis(120);
 
 struct Puppeteer<'a> {
@@ -48,16 +48,17 @@ struct Puppeteer<'a> {
 impl RaftGroup {
     /// Makes the servers act out `history`, and returns whether they followed it exactly.
     ///
-    /// The group must be healed, with no calls in progress. `start_call` must start one call at the cue's server without
-    /// waiting for it, and that call should add one log entry. Calls may still be waiting when this method returns, but
-    /// all messages arrive again. If the run fails before its next round begins, the report describes the history.
+    /// The group must be healed, with no calls in progress. `start_call` must start one call at the cue's server
+    /// without waiting for it, and that call should add one log entry. Calls may still be waiting when this method
+    /// returns, but all messages arrive again. If the run fails before its next round begins, the report describes the
+    /// history.
     ///
     /// Not following a history is never a failure. For example, a leader may step down when it is cut off. This method
     /// gives up after eight seconds, scaled by [`for_declared_timeouts`].
     ///
     /// # Panics
     ///
-    /// Panics if the history names a server that the group lacks, or a leader whose log is too far behind to be elected.
+    /// Panics if the history names a nonexistent server, or a leader whose log is too far behind to be elected.
     #[track_caller]
     pub fn act_out(&self, history: &TermHistory, start_call: &mut dyn FnMut(&Cue<'_>)) -> bool {
         if let Err(reason) = history.validate(self.count()) {
@@ -101,7 +102,7 @@ impl<'a> Puppeteer<'a> {
         is_followed
     }
 
-    /// Returns `None` as soon as a wait times out.
+    /// Acts out each term of `history`. Returns `None` as soon as a wait times out.
     fn play_terms(&mut self, history: &TermHistory) -> Option<()> {
         // The model assumes that all logs are equal at first.
         self.wait_for_replication(|gate| gate.is_stored(gate.progress.last_index))?;
@@ -128,8 +129,8 @@ impl<'a> Puppeteer<'a> {
         Some(())
     }
 
-    /// Makes the leader of `term` win an election, and waits until the receivers follow it. Servers with postponed calls
-    /// stay cut off, unless their votes are needed.
+    /// Makes the leader of `term` win an election, and waits until the receivers follow it. Servers with postponed
+    /// calls stay cut off, unless their votes are needed.
     fn elect(&mut self, term: &PlannedTerm) -> Option<()> {
         self.make_postponed_calls(term.leader);
         let (mut voters, cut_off): (Vec<_>, Vec<_>) =
@@ -171,7 +172,7 @@ impl<'a> Puppeteer<'a> {
         self.wait_for_replication(|gate| gate.is_stored(target))
     }
 
-    /// Lets the log of `term` reach the earlier leaders in `cut_off`, right after they have received their calls.
+    /// Makes the postponed calls of the former leaders in `cut_off`, and then lets the current leader's log reach them.
     fn depose(&mut self, term: &PlannedTerm, cut_off: &[usize]) -> Option<()> {
         let filling = || format!("{} takes more calls until it sends a snapshot", self.group.name_of(term.leader));
         if term.sends_snapshot && self.group.keeps(Kind::Operation, 0, filling) {
@@ -179,7 +180,7 @@ impl<'a> Puppeteer<'a> {
             self.call_until_snapshot(term.leader, cut_off);
         }
 
-        // Wait until a request is ready for each of them, so that no call spends its time waiting for a heartbeat.
+        // Wait until a request to each former leader is held, so that the calls need not wait for the next heartbeat.
         self.controls.lock().gate.withheld = cut_off.to_vec();
         self.wait_for_replication(|gate| cut_off.iter().all(|server| gate.held.contains(server)))?;
         for server in cut_off {
@@ -266,7 +267,7 @@ impl<'a> Puppeteer<'a> {
         self.deliver_released();
     }
 
-    /// Releasing a link can switch threads, so the observer leaves that to the test's thread.
+    /// Delivers the requests that the gate has released. This can switch threads, so the observer must not do it.
     fn deliver_released(&self) {
         let leader = self.controls.lock().gate.leader;
         let released = self.controls.lock().gate.take_released();
