@@ -26,6 +26,7 @@ const THREADS_IN_A_ROW: u32 = 4;
 /// After this time, a call without a reply counts as lost.
 const CALL: Duration = Duration::from_secs(8);
 
+/// The watcher that reports a leader that is late in sending its first heartbeats or new entries.
 #[derive(Debug, Default)]
 pub struct SendDeadline {
     /// The election wins and new entries that leaders still have to send to their peers. At most one is tracked for

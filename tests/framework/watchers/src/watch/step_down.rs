@@ -22,6 +22,7 @@ use testbed::check::{Code, Finding};
 /// How long a server may take to step down after a reply with a higher term has arrived.
 const PROMPT: Duration = Duration::from_millis(50);
 
+/// The watcher that reports a server that does not step down after it has received a higher term.
 #[derive(Debug, Default)]
 pub struct StepDown {
     /// The replies with a higher term whose receivers still have to be checked for stepping down, in order of arrival.
