@@ -5,14 +5,14 @@ use std::path::Path;
 
 use crate::cluster_fixture::Machines;
 use crate::server_process_fixture::SingleServer;
-use crate::{eventually, has, ports, run};
+use crate::{PATIENT, eventually, has, ports, run};
 
 fn text(path: &Path) -> &str {
     path.to_str().unwrap()
 }
 
 fn back_up(folder: &Path, file: &Path) -> Result<String, String> {
-    run(&["backup", text(file), "--dir", text(folder), "--timeout=60"], "")
+    run(&["backup", text(file), "--dir", text(folder), PATIENT], "")
 }
 
 /// Restores `source` into `folder`, and starts each server with the command that `restore` prints.
@@ -23,7 +23,7 @@ fn restore(source: &Path, folder: &Path, cluster: &str) -> Vec<SingleServer> {
 }
 
 fn ask(words: &str, cluster: &str) -> String {
-    run(&words.split(' ').chain(["--timeout=60", cluster]).collect::<Vec<_>>(), "").unwrap()
+    run(&words.split(' ').chain([PATIENT, cluster]).collect::<Vec<_>>(), "").unwrap()
 }
 
 fn new_addresses(count: u16) -> String {

@@ -10,7 +10,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::cuttable_proxy::Proxy;
-use crate::{PROGRAM, eventually, ports, run};
+use crate::{PATIENT, PROGRAM, eventually, ports, run};
 
 pub(crate) const MACHINES: usize = 4;
 
@@ -156,7 +156,7 @@ impl Machines {
     /// Runs a client command against the cluster, and returns its output. `words` is split into arguments at spaces.
     pub(crate) fn ask(&self, words: &str) -> Result<String, String> {
         let cluster = self.cluster(MACHINES);
-        let patience = (!words.contains("--timeout")).then_some("--timeout=60");
+        let patience = (!words.contains("--timeout")).then_some(PATIENT);
         run(&words.split(' ').chain([&*cluster]).chain(patience).collect::<Vec<_>>(), "")
     }
 

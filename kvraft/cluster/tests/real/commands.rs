@@ -4,13 +4,12 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 
 use crate::cluster_fixture::Machines;
-use crate::{eventually, has, ports, run};
+use crate::{PATIENT, eventually, has, ports, run};
 
 #[test]
 fn the_readme_session_works_and_its_data_persists() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
-    let up =
-        |input: &str| run(&["up", "--timeout=60", "--port", &port, "--dir", folder.path().to_str().unwrap()], input);
+    let up = |input: &str| run(&["up", PATIENT, "--port", &port, "--dir", folder.path().to_str().unwrap()], input);
     let typed = include_str!("../../README.md").lines().filter_map(|line| line.strip_prefix("> "));
     let output =
         up(&typed.filter(|line| *line != "status").map(|line| format!("{line}\n")).collect::<String>()).unwrap();

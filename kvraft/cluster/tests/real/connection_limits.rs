@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use labrpc::{CallError, tcp};
 
 use crate::server_process_fixture::SingleServer;
-use crate::{eventually, has, ports, run};
+use crate::{PATIENT, eventually, has, ports, run};
 
 #[test]
 fn a_connection_flood_does_not_block_peers_clients_scrapers_or_snapshots() {
@@ -30,7 +30,7 @@ fn a_connection_flood_does_not_block_peers_clients_scrapers_or_snapshots() {
     // This load needs spare file descriptors: every commit requires the peer's connection, and the values are large
     // enough for snapshots to be stored in separate files.
     let _peer = SingleServer::start(&folder.path().join("1"), &["--id=1", &cluster]);
-    run(&["load", "--clients=1", "--calls=10", "--value-bytes=100000", "--timeout=60", &cluster], "").unwrap();
+    run(&["load", "--clients=1", "--calls=10", "--value-bytes=100000", PATIENT, &cluster], "").unwrap();
     let (mut scraper, mut page) = (TcpStream::connect(&metrics).unwrap(), String::new());
     scraper.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").and_then(|()| scraper.read_to_string(&mut page)).unwrap();
     has(&page, "raft_term");

@@ -4,7 +4,7 @@ use std::fs;
 use std::process::Command;
 
 use crate::cluster_fixture::Machines;
-use crate::{PROGRAM, eventually, has, ports, run};
+use crate::{PATIENCE, PROGRAM, eventually, has, ports, run};
 
 #[test]
 fn a_torn_tail_is_cut_and_a_flipped_bit_needs_a_new_member() {
@@ -104,8 +104,7 @@ fn a_folder_of_the_first_format_opens() {
     let mut serve = Command::new(PROGRAM);
     serve.args(["serve", "--attached", "--listen", &address, "--dir"]).arg(folder.path().join("S2"));
     let mut server = serve.stdin(std::process::Stdio::piped()).spawn().unwrap();
-    let mut clerk =
-        kvraft::Clerk::new(vec![labrpc::tcp::end(address)]).with_patience(std::time::Duration::from_secs(60));
+    let mut clerk = kvraft::Clerk::new(vec![labrpc::tcp::end(address)]).with_patience(PATIENCE);
     assert_eq!(clerk.get("grüße").unwrap(), "in the snapshot, and in the log");
     assert_eq!(clerk.get("load/00000000").unwrap().len(), 300_000);
     clerk.put("new", "value").unwrap();

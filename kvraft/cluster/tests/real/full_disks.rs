@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crate::server_process_fixture::SingleServer;
-use crate::{eventually, has, ports, run};
+use crate::{PATIENT, eventually, has, ports, run};
 
 #[test]
 fn a_file_size_limit_is_treated_as_a_full_disk() {
@@ -20,7 +20,7 @@ fn a_file_size_limit_is_treated_as_a_full_disk() {
 fn a_snapshot_that_does_not_fit_is_rarely_retried_and_does_not_block_puts() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
     let [old, new] = ["old", "new"].map(|name| folder.path().join(name));
-    let ask = |words: &[&str], input: &str| run(&[words, &["--timeout=60", &cluster]].concat(), input).unwrap();
+    let ask = |words: &[&str], input: &str| run(&[words, &[PATIENT, &cluster]].concat(), input).unwrap();
 
     // A restored folder has a large snapshot and a short journal, so a file size limit can block new snapshots while
     // still letting the journal grow.

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::cluster_fixture::Machines;
 use crate::server_process_fixture::SingleServer;
-use crate::{PROGRAM, eventually, has, ports, run};
+use crate::{PATIENT, PROGRAM, eventually, has, ports, run};
 
 /// A connection handshake that sends the given JSON, so that a test can claim any identity.
 pub(crate) struct Claim(pub(crate) Value);
@@ -150,7 +150,7 @@ fn a_survivor_keeps_its_data_when_the_cluster_is_recreated() {
     eventually("a refusal", || {
         machines.ask("get x").err().filter(|output| output.contains("belong to different clusters"))
     });
-    assert_eq!(run(&["get", "x", "--timeout=60", &machines.cluster(2)], "").unwrap(), "second\n");
+    assert_eq!(run(&["get", "x", PATIENT, &machines.cluster(2)], "").unwrap(), "second\n");
 
     // The survivor can also restart while the new cluster is running. `kill` checks that none of the three servers has
     // exited on its own.
@@ -169,7 +169,7 @@ fn a_client_rejects_addresses_from_two_clusters() {
     let addresses = [port, port + 1].map(|port| format!("127.0.0.1:{port}"));
     let _servers =
         addresses.each_ref().map(|own| SingleServer::start(&folder.path().join(own), &["--id=0", "--cluster", own]));
-    let get = |address: &str| run(&["get", "x", "--timeout=60", "--cluster", address], "").unwrap();
+    let get = |address: &str| run(&["get", "x", PATIENT, "--cluster", address], "").unwrap();
     addresses.iter().for_each(|address| _ = get(address));
     for _ in 0..5 {
         let output = run(&["append", "x", "1", "--cluster", &addresses.join(",")], "").unwrap_err();
@@ -182,7 +182,7 @@ fn a_client_rejects_addresses_from_two_clusters() {
 fn a_running_client_stays_with_its_cluster() {
     let (folder, address) = (tempfile::tempdir().unwrap(), format!("127.0.0.1:{}", ports()));
     let start = |name: &str| SingleServer::start(&folder.path().join(name), &["--id=0", "--cluster", &address]);
-    let get = || run(&["get", "load/00000000", "--timeout=60", "--cluster", &address], "").unwrap();
+    let get = || run(&["get", "load/00000000", PATIENT, "--cluster", &address], "").unwrap();
     let first = start("first");
     let mut load = Command::new(PROGRAM);
     load.args(["load", "--clients=1", "--keys=1", "--pause-ms=10", "--seconds=120", "--cluster", &address]);
@@ -236,7 +236,7 @@ fn a_wiped_initial_server_exits_after_the_cluster_has_grown() {
     let [first, second, third] = [0, 1, 2].map(|offset| format!("127.0.0.1:{}", port + offset));
     let (cluster, data) = (format!("--cluster={first}"), folder.path().join("founder"));
     let founder = SingleServer::start(&data, &["--id=0", &cluster]);
-    run(&["put", "x", "old", "--timeout=60", &cluster], "").unwrap();
+    run(&["put", "x", "old", PATIENT, &cluster], "").unwrap();
     let _added = [&second, &third].map(|address| {
         let server = SingleServer::start(&folder.path().join(address), &["--join", address, &cluster]);
         run(&["member", "add", address, &cluster], "").unwrap();
@@ -248,5 +248,5 @@ fn a_wiped_initial_server_exits_after_the_cluster_has_grown() {
     let mut emptied = SingleServer::spawn(&data, "-n 256", &["--id=0", "--election-ms=600000", &cluster]);
     emptied.wait_for("reports that S0 used to have another data folder");
     assert_eq!(emptied.end_by(&[]), Some(1));
-    assert_eq!(run(&["get", "x", "--timeout=60", "--cluster", &second], "").unwrap(), "old\n");
+    assert_eq!(run(&["get", "x", PATIENT, "--cluster", &second], "").unwrap(), "old\n");
 }

@@ -12,7 +12,7 @@ use labsim::rand::Stream;
 use linear::{Limits, Model, Verdict};
 
 use crate::cluster_fixture::{MACHINES, Machines};
-use crate::{eventually, run};
+use crate::{PATIENT, eventually, run};
 
 /// A function that injects a fault into the given machine and then clears the fault.
 type Fault = fn(&mut Machines, usize);
@@ -152,7 +152,7 @@ fn play_and_check(rounds: usize) {
     }
     kill_all(&mut machines);
     for round in 0..rounds {
-        load(round, &format!("--gets=100 --calls={KEYS} --timeout=60")).unwrap();
+        load(round, &format!("--gets=100 --calls={KEYS} {PATIENT}")).unwrap();
         let calls = history_reader::parse(&std::fs::read_to_string(history(round)).unwrap()).unwrap();
         let verdict = linear::check(Model::KeyValue, &calls, &Limits::default()).verdict;
         assert!(matches!(verdict, Verdict::Linearizable), "cargo lab history --model kv {}", history(round).display());

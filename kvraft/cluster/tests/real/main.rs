@@ -29,12 +29,17 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::{Duration, Instant};
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_cluster");
+/// How long a test waits for anything. At the lowest priority, on a saturated machine, a process gets 1.5% of a processor.
+const PATIENCE: Duration = Duration::from_secs(900);
+/// The flag that makes a command wait for as long.
+const PATIENT: &str = "--timeout=900";
 
 /// Runs the `cluster` program with these arguments and this stdin. Returns its output, as an `Err` unless the exit code
 /// is 0.
 fn run(words: &[&str], input: &str) -> Result<String, String> {
     let mut command = Command::new("timeout");
-    command.args(["120", PROGRAM]).args(words).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.arg((2 * PATIENCE).as_secs().to_string()).arg(PROGRAM).args(words);
+    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut process = command.spawn().unwrap();
     process.stdin.take().unwrap().write_all(input.as_bytes()).unwrap();
     let output = process.wait_with_output().unwrap();
@@ -45,12 +50,12 @@ fn run(words: &[&str], input: &str) -> Result<String, String> {
 
 #[track_caller]
 fn eventually<T>(what: &str, mut check: impl FnMut() -> Option<T>) -> T {
-    let deadline = Instant::now() + Duration::from_secs(90);
+    let deadline = Instant::now() + PATIENCE;
     loop {
         if let Some(found) = check() {
             return found;
         }
-        assert!(Instant::now() < deadline, "waited in vain for {what}");
+        assert!(Instant::now() < deadline, "timed out waiting for {what}");
         std::thread::sleep(Duration::from_millis(50));
     }
 }

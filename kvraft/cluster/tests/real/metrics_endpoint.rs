@@ -2,10 +2,9 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::time::Duration;
 
 use crate::server_process_fixture::SingleServer;
-use crate::{has, ports, run};
+use crate::{PATIENCE, PATIENT, has, ports, run};
 
 const GET: &[u8] = b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n";
 
@@ -16,7 +15,7 @@ fn metrics_clients_cannot_crash_a_server_or_lock_out_a_scraper() {
     let mut server = SingleServer::start(folder.path(), &["--id=0", &cluster, "--metrics", &metrics]);
     let send = |bytes: &[u8]| {
         let mut stream = TcpStream::connect(&metrics).unwrap();
-        stream.set_read_timeout(Some(Duration::from_secs(90))).unwrap();
+        stream.set_read_timeout(Some(PATIENCE)).unwrap();
         let _ = stream.write_all(bytes); // The server may have closed the connection.
         stream
     };
@@ -44,7 +43,7 @@ fn metrics_clients_cannot_crash_a_server_or_lock_out_a_scraper() {
 
     has(&ask(GET), "\nraft_term ");
     has(&ask(b"GET / HTTP/1.0\r\n\r\n"), "404 Not Found");
-    run(&["put", "key", "value", "--timeout=60", &cluster], "").unwrap();
+    run(&["put", "key", "value", PATIENT, &cluster], "").unwrap();
     let sockets = std::fs::read_dir(format!("/proc/{}/fd", server.process.id())).unwrap().count();
     assert!(sockets < 100, "the server has {sockets} open files");
     assert_eq!(server.end_by(&["TERM"]), Some(0));

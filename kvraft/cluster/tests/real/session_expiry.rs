@@ -6,13 +6,13 @@ use std::sync::mpsc;
 
 use kvraft::{Refusal, SessionId};
 
-use crate::{PROGRAM, ports};
+use crate::{PATIENT, PROGRAM, ports};
 
 #[test]
 fn an_idle_shell_writes_once_after_its_session_has_expired() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports());
     let mut up = Command::new(PROGRAM);
-    up.args(["up", "--timeout=60", "--servers=1", &format!("--port={port}"), "--dir"]).arg(folder.path());
+    up.args(["up", PATIENT, "--servers=1", &format!("--port={port}"), "--dir"]).arg(folder.path());
     let mut up = up.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let (mut shell, mut lines) = (up.stdin.take().unwrap(), BufReader::new(up.stdout.take().unwrap()).lines());
     writeln!(shell, "put k a").unwrap();

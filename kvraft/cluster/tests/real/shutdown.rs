@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::cluster_fixture::Machines;
 use crate::server_process_fixture::SingleServer;
-use crate::{PROGRAM, eventually, has, ports, run};
+use crate::{PATIENT, PROGRAM, eventually, has, ports, run};
 
 #[test]
 fn one_signal_stops_a_server_gracefully_and_a_second_stops_it_immediately() {
@@ -28,7 +28,7 @@ fn one_signal_stops_a_server_gracefully_and_a_second_stops_it_immediately() {
 fn up_stops_its_servers_cleanly_and_keeps_its_files_private() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
     let data = folder.path().join("data");
-    let flags = ["up", "--timeout=60", "--servers=2", "--port", &port, "--dir", data.to_str().unwrap()];
+    let flags = ["up", PATIENT, "--servers=2", "--port", &port, "--dir", data.to_str().unwrap()];
     has(&run(&flags, "stop S0\nstart S0\nput key value\nquit\n").unwrap(), "S0 was stopped\n");
     let log = |name: &str| std::fs::read_to_string(data.join(name)).unwrap();
     has(&log("S0.log"), "SIGTERM: shutting down");

@@ -22,7 +22,7 @@ mod built {
 
     use crate::identity_checks::{Claim, identity, rejection_reason};
     use crate::server_process_fixture::SingleServer;
-    use crate::{eventually, has, ports, run};
+    use crate::{PATIENT, eventually, has, ports, run};
 
     /// Creates a temporary folder of test certificates, with a certificate authority in the subfolder `ours` and an
     /// extra client certificate in `user`. Returns the folder, and a function that turns a name into a path inside it.
@@ -67,7 +67,7 @@ mod built {
         let ((_folder, path), port) = (certificates(), ports().to_string());
         let script = "load --clients=4 --calls=8 --value-bytes=1000000\nload --clients=4 --calls=8 --gets=100\n\
             put x secret\nmember add\nmember remove S0\nget x\n";
-        let up = ["up", "--timeout=60", "--port", &port, "--dir", &path("data"), "--tls", &path("ours")];
+        let up = ["up", PATIENT, "--port", &port, "--dir", &path("data"), "--tls", &path("ours")];
         has(&run(&up, script).unwrap(), "secret\n");
     }
 
@@ -78,7 +78,7 @@ mod built {
             (format!("--cluster=127.0.0.1:{port},127.0.0.1:{}", port + 1), format!("--tls={}", path("ours")));
         let start = |id| SingleServer::start(Path::new(&path(id)), &["--id", id, &cluster, &tls]);
         let mut servers = ["0", "1"].map(start);
-        run(&["put", "x", "1", "--timeout=60", &cluster, &tls], "").unwrap();
+        run(&["put", "x", "1", PATIENT, &cluster, &tls], "").unwrap();
         let output = eventually("a leader", || run(&["status", &cluster, &tls], "").ok());
         let leader = output.lines().position(|line| line.contains(" leader")).unwrap();
         assert_eq!(servers[leader].end_by(&["TERM"]), Some(0));
@@ -93,8 +93,7 @@ mod built {
             |tls: &str| run(&["serve", "--id=0", "--cluster", &address, "--dir", &path("no"), "--tls", &path(tls)], "");
         let server =
             SingleServer::start(Path::new(&path("data")), &["--id=0", "--cluster", &address, "--tls", &path("ours")]);
-        let ask =
-            |flags: &[&str]| run(&[&["put", "x", "1", "--timeout=60", "--cluster", &address], flags].concat(), "");
+        let ask = |flags: &[&str]| run(&[&["put", "x", "1", PATIENT, "--cluster", &address], flags].concat(), "");
         ask(&["--tls", &path("user")]).unwrap();
 
         // `theirs` trusts a different CA. `forged` trusts our CA, but its certificate was issued by the other one.

@@ -1,13 +1,13 @@
 //! Tests `put` and `append` with values from files and from standard input.
 
 use crate::server_process_fixture::SingleServer;
-use crate::{has, ports, run};
+use crate::{PATIENT, has, ports, run};
 
 #[test]
 fn a_value_comes_from_a_file_or_from_standard_input_up_to_the_limit() {
     let (folder, cluster) = (tempfile::tempdir().unwrap(), format!("--cluster=127.0.0.1:{}", ports()));
     let _server = SingleServer::start(&folder.path().join("data"), &["--id=0", &cluster]);
-    let ask = |words: &[&str], input: &str| run(&[words, &["--timeout=60", &cluster]].concat(), input);
+    let ask = |words: &[&str], input: &str| run(&[words, &[PATIENT, &cluster]].concat(), input);
     let path = folder.path().join("value");
     let file = path.to_str().unwrap();
 
@@ -32,7 +32,7 @@ fn a_value_comes_from_a_file_or_from_standard_input_up_to_the_limit() {
 #[test]
 fn the_shell_keeps_standard_input_for_its_commands() {
     let (folder, port) = (tempfile::tempdir().unwrap(), ports().to_string());
-    let flags = ["up", "--timeout=60", "--servers=1", "--port", &port, "--dir", folder.path().to_str().unwrap()];
+    let flags = ["up", PATIENT, "--servers=1", "--port", &port, "--dir", folder.path().to_str().unwrap()];
     let output = run(&flags, "put k --file -\nput k v\n").unwrap_err();
     ["ok\n", "pass a file name to --file"].iter().for_each(|part| has(&output, part));
 }
