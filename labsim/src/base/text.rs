@@ -48,11 +48,11 @@ pub fn decode(bytes: Vec<u8>) -> Result<String, Undecodable> {
 }
 
 /// Like [`decode`], for a format in which only comments and descriptions can be other than ASCII. It also accepts the
-/// beginning of a file, and reads a legacy code page as Latin-1.
+/// beginning of a file, and reads a legacy code page as Windows-1252.
 pub fn decode_lossy(bytes: &[u8]) -> String {
     let narrow = || {
         let bytes = bytes.strip_prefix(UTF8_MARK).unwrap_or(bytes);
-        String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| bytes.iter().copied().map(char::from).collect())
+        String::from_utf8(bytes.to_vec()).unwrap_or_else(|_| bytes.iter().copied().map(windows_1252).collect())
     };
     normalized(wide(bytes).map_or_else(narrow, |(text, _)| text))
 }
@@ -113,6 +113,12 @@ pub fn may_continue(previous: &str, line: &str) -> bool {
     let width = previous.chars().count();
     let next_word = line.split_whitespace().next().unwrap_or_default().chars().count();
     width <= *WRAP_COLUMNS.end() && width + 1 + next_word > *WRAP_COLUMNS.start()
+}
+
+/// Decodes one byte. Windows-1252 differs from Latin-1 only in the bytes `80` to `9F`.
+fn windows_1252(byte: u8) -> char {
+    const FROM_80: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
+    byte.checked_sub(0x80).and_then(|offset| FROM_80.chars().nth(offset.into())).unwrap_or(byte.into())
 }
 
 fn normalized(mut text: String) -> String {
