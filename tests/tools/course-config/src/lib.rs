@@ -24,6 +24,7 @@ pub mod own_tests;
 mod part;
 pub mod progress;
 mod shard;
+mod stub_message;
 mod test_list;
 mod toml_file;
 mod unsafe_words;
@@ -37,6 +38,7 @@ pub use self::dependencies::tracing_features;
 pub use self::lab::{Alias, CopiedFiles, Lab, OtherSolution};
 pub use self::part::Part;
 pub use self::shard::Shard;
+pub use self::stub_message::part_of_stub;
 pub use self::test_list::TestList;
 pub use self::unsafe_words::without_unsafe_words;
 #[doc(hidden)]

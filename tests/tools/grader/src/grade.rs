@@ -65,6 +65,9 @@ pub(crate) struct PartGrade {
     /// The points after all deductions, in tenths.
     pub(crate) tenths: u64,
     pub(crate) has_safety_violation: bool,
+    /// True if the cap for a safety violation has lowered the score.
+    #[serde(default)]
+    pub(crate) is_capped: bool,
     /// The number of runs searched without finding harm. Set if a safety rule was violated but the score is not capped.
     #[serde(default)]
     pub(crate) runs_without_harm: Option<u64>,
@@ -154,6 +157,7 @@ impl PartGrade {
             name: part.name.clone(),
             tenths: 0,
             has_safety_violation: false,
+            is_capped: false,
             runs_without_harm: None,
             is_provisional: false,
             tests: Vec::new(),
@@ -163,9 +167,11 @@ impl PartGrade {
     /// Returns a sentence describing the penalty for the part's safety violations, if there are any.
     pub(crate) fn safety_sentence(&self) -> Option<String> {
         let Some(runs) = self.runs_without_harm else {
-            return self
-                .has_safety_violation
-                .then(|| "The score for this part is capped because of a safety violation.".to_owned());
+            let sentence = match self.is_capped {
+                true => "The score for this part is capped because of a safety violation.",
+                false => "The tests of this part found a safety violation.",
+            };
+            return self.has_safety_violation.then(|| sentence.to_owned());
         };
         let provisional = if self.is_provisional {
             " The search for harm did not finish, so this score is provisional. Repeat all graded runs to get the \

@@ -329,6 +329,7 @@ impl Grader {
             let others = others.map_or(String::new(), |count| format!(" and {count} more"));
             problems.push((Status::Hangs, format!("some runs hung in test {first}{others}")));
         }
+        problems.extend(self.stub_note(&build.sources, &sweep).map(|note| (Status::Graded, note)));
         if sweep.unknown_runs > 0 {
             problems.push((
                 Status::MachineFault,
@@ -382,6 +383,25 @@ impl Grader {
             has_page: false,
             cpu_ms: build.cpu_ms(),
         })
+    }
+
+    /// Returns a note if runs have reached the skeleton's stubs. The student may have submitted the wrong files.
+    fn stub_note(&self, sources: &Files, sweep: &Sweep) -> Option<String> {
+        sweep.stubs.first()?;
+        let skeleton = self.workspace.skeleton(&self.graded_crates());
+        // An editor or Git may have changed the line endings.
+        let is_unchanged = |(path, bytes): (&PathBuf, &Vec<u8>)| {
+            let lines = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace("\r\n", "\n");
+            sources.get(path).is_some_and(|own| lines(own) == lines(bytes))
+        };
+        if skeleton.iter().all(is_unchanged) {
+            return Some(
+                "the submitted code is the unchanged skeleton; check that these are the right files".to_owned(),
+            );
+        }
+        let parts = self.workspace.course.parts.iter().map(|part| part.name.to_uppercase());
+        let parts = Vec::from_iter(parts.filter(|part| sweep.stubs.contains(part)));
+        (!parts.is_empty()).then(|| format!("the code still has the skeleton's stubs for {}", parts.join(", ")))
     }
 
     fn sweep(

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use course_config::part_of_stub;
 use plumbing::run_json::{Class, Finding, NOT_TRIED, Run};
 use serde::Deserialize;
 
@@ -18,6 +19,8 @@ pub(crate) struct Sweep {
     pub(crate) findings: Vec<FindingSummary>,
     /// The tests in which a thread blocks forever or spins.
     pub(crate) hanging_tests: BTreeSet<String>,
+    /// The parts whose stubs a run has reached, such as `2A`.
+    pub(crate) stubs: BTreeSet<String>,
     /// True if some runs count as failures because the time limit was reached before they could start.
     pub(crate) is_out_of_time: bool,
     /// The number of runs that have no verdict because of a problem with the machine.
@@ -38,6 +41,8 @@ struct PartLine {
     part: String,
     points: f64,
     safety_violation: bool,
+    #[serde(default)]
+    capped: bool,
     runs_without_harm: Option<u64>,
     settled_by: Option<String>,
 }
@@ -51,6 +56,7 @@ impl Sweep {
             name: line.part,
             tenths: (line.points * 10.0).round() as u64,
             has_safety_violation: line.safety_violation,
+            is_capped: line.capped,
             runs_without_harm: line.runs_without_harm,
             is_provisional: line.settled_by.is_some(),
             tests: Vec::new(),
@@ -85,6 +91,7 @@ impl Sweep {
             worst_classes.insert(run.test.clone(), finding.class);
             test.failure = Some(example(run, finding));
         }
+        self.stubs.extend(stub_of(&run.finding).map(str::to_owned));
         self.is_out_of_time |= !is_tried && run.finding.figure.as_deref() == Some("deadline");
         if run.kind.as_deref() == Some("stuck") {
             self.hanging_tests.insert(run.test.clone());
@@ -115,8 +122,15 @@ fn example(run: &Run, finding: &Finding) -> Example {
     let mut arguments = vec![run.test.clone(), "--seed".to_owned(), run.seed.clone()];
     let warning = finding.code.as_ref().filter(|_| finding.class == Some(Class::Warning));
     arguments.extend(warning.map(|code| format!("--strict={code}")));
-    let headline = finding.headline.iter().flat_map(|text| text.lines().next()).flat_map(str::chars);
+    let stub = stub_of(finding).map(|part| format!("part {part} is not implemented yet"));
+    let headline =
+        stub.iter().chain(&finding.headline).take(1).flat_map(|text| text.lines().next()).flat_map(str::chars);
     Example { headline: headline.take(HEADLINE_CHARS_MAX).collect(), arguments }
+}
+
+/// Returns the name of a part if `finding` is the panic of one of its stubs.
+fn stub_of(finding: &Finding) -> Option<&str> {
+    part_of_stub(finding.message.as_deref()?)
 }
 
 #[cfg(test)]
@@ -159,7 +173,8 @@ mod tests {
             let summary = SUMMARY.replace(r#""of":20,"#, keys);
             Sweep::read(summary.as_bytes()).unwrap().parts[0].safety_sentence().unwrap()
         };
-        assert!(sentence("").contains("is capped"));
+        assert!(sentence(r#""limited":true,"capped":true,"#).contains("is capped"));
+        assert_eq!(sentence(r#""limited":true,"capped":false,"#), "The tests of this part found a safety violation.");
         assert!(sentence(r#""runs_without_harm":70,"#).ends_with("No harm was found in 70 runs."));
         assert!(sentence(r#""runs_without_harm":7,"settled_by":"cargo lab run 2a","#).contains("provisional"));
     }

@@ -6,7 +6,7 @@
 use std::fmt;
 
 use course_config::layout::is_of_checks;
-use course_config::progress::STUB_MARKER;
+use course_config::part_of_stub;
 
 /// A stub that a test reached. It is displayed as one sentence.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -20,10 +20,8 @@ pub struct Stub {
 impl Stub {
     /// Returns the stub that caused a failure with this message and source location, if any.
     pub fn find(message: &str, place: Option<&str>) -> Option<Self> {
-        let part = message.split_once(STUB_MARKER)?.0.strip_suffix(": ")?.split_whitespace().next_back()?;
-        let is_part = part.chars().all(|char| char.is_ascii_uppercase() || char.is_ascii_digit());
         let place = place.filter(|place| !is_of_checks(place)).map(str::to_owned);
-        is_part.then(|| Self { part: part.to_owned(), place })
+        Some(Self { part: part_of_stub(message)?.to_owned(), place })
     }
 
     /// Returns a sentence that tells the student how to continue.

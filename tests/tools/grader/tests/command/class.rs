@@ -148,6 +148,10 @@ fn a_killed_grader_is_resumed_and_shards_come_to_the_same_table() {
     assert!(desk.run("report grades", 2).contains("shard 1/1 in grades is not finished"));
     let resumed = desk.run(GRADE, 0);
     assert!(!resumed.contains(" ada: ") && resumed.contains(" zoe-o"), "{resumed}");
+    for file in ["grades/students/bob/report.txt", "grades/class.html"] {
+        let text = fs::read_to_string(desk.path(file)).unwrap();
+        assert!(text.contains("is the unchanged skeleton") && !text.contains("` panicked"), "{text}");
+    }
     assert_eq!(fs::read_dir(desk.path("tmp")).unwrap().count(), 0, "the killed grader's scratch folder is gone");
     desk.check("ada", "graded", 20.0, &[]);
 

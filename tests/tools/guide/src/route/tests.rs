@@ -212,5 +212,5 @@ fn a_skipped_violation_stays_listed_until_no_run_has_it() {
     assert_eq!(student.memory.as_ref().unwrap().skipped_violations("2b"), [entry(Scope::Tests)]);
     student.written = "2a 2b 3a";
     assert!(student.round("kvraft", None).ends_with("ALL DONE"));
-    assert!(student.states[3] == PartState::Done && !student.notes.contains("mend"), "{}", student.notes);
+    assert!(student.states[3] == PartState::Done && !student.notes.contains("to fix"), "{}", student.notes);
 }

@@ -61,6 +61,7 @@ struct PartLine<'a> {
     warned_rules: &'a BTreeSet<String>,
     safety_violation: bool,
     limited: bool,
+    capped: bool,
     harm: Option<Harm>,
     /// The command-line arguments that select the harmful run.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -101,6 +102,7 @@ impl<'a> PartLine<'a> {
             warned_rules: &part.warned_rules,
             safety_violation: part.has_safety_violation,
             limited: part.is_limited,
+            capped: part.is_capped,
             harm,
             harmful,
             runs_without_harm,

@@ -57,6 +57,8 @@ pub struct PartPoints {
     pub has_safety_violation: bool,
     /// True if the score is capped, because a run caused harm or violated a safety rule that is not one of Raft's.
     pub is_limited: bool,
+    /// True if the cap has lowered the score. A limited part may already be below the cap.
+    pub(super) is_capped: bool,
 }
 
 /// Returns the total of the parts that were run. Optional parts count only if no other part was run.
@@ -83,6 +85,7 @@ impl PartPoints {
         let of = passed.of;
         let mut after_warnings = earned.tenths;
         let mut tenths = after_warnings;
+        let mut is_capped = false;
         if let Scoring::ByHarm(weights) = scoring {
             // Compute in integer millionths, so that the score does not depend on floating-point rounding.
             let share = |percent: f64| of * 10 * (percent * 10_000.0).round() as u64;
@@ -93,7 +96,9 @@ impl PartPoints {
                 tenths = tenths.saturating_sub(share(weights.violations_percent).div_ceil(1_000_000));
             }
             if safety.is_limited {
-                tenths = tenths.min(share(weights.safety_cap_percent) / 1_000_000);
+                let cap = share(weights.safety_cap_percent) / 1_000_000;
+                is_capped = tenths > cap;
+                tenths = tenths.min(cap);
             }
         }
         let lost_to_safety = after_warnings - tenths;
@@ -108,6 +113,7 @@ impl PartPoints {
             warned_rules,
             has_safety_violation: safety.is_limited || safety.first_violation.is_some(),
             is_limited: safety.is_limited,
+            is_capped,
         }
     }
 
@@ -143,6 +149,12 @@ mod tests {
         };
         assert_eq!([200, 110, 20].map(|tenths| earned(tenths, false)), [170, 80, 0]);
         assert_eq!([200, 110, 20].map(|tenths| earned(tenths, true)), [100, 80, 0]);
+    }
+
+    #[test]
+    fn a_part_is_capped_only_if_the_cap_lowers_its_score() {
+        let is_capped = |tenths| part(tenths, 30, 0, true, Scoring::ByHarm(Weights::default())).is_capped;
+        assert_eq!([151, 150, 20].map(is_capped), [true, false, false]);
     }
 
     #[test]

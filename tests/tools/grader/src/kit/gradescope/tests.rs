@@ -30,6 +30,7 @@ fn outcome(first_seed: u64, tenths: [u64; 3], headline: &str) -> Outcome {
             name: name.into(),
             tenths,
             has_safety_violation: false,
+            is_capped: false,
             runs_without_harm: None,
             is_provisional: false,
             tests: vec![test],

@@ -74,6 +74,7 @@ fn grade(name: &str, account: Account, tenths: [u64; 3]) -> Grade {
             name: part.name,
             tenths,
             has_safety_violation: false,
+            is_capped: false,
             runs_without_harm: None,
             is_provisional: false,
             tests,

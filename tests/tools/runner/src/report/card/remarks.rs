@@ -27,7 +27,8 @@ impl Card {
         let mut reasons: Vec<(String, Vec<&str>, u64)> = Vec::new();
         for part in self.points(registry, scoring) {
             let rules = Vec::from_iter(part.warned_rules.iter().map(String::as_str)).join(", ");
-            let cap = format!("a safety violation, which caps a part at {}%", weights.safety_cap_percent);
+            let cap = part.is_capped.then(|| format!(", which caps a part at {}%", weights.safety_cap_percent));
+            let cap = format!("a safety violation{}", cap.unwrap_or_default());
             for (reason, lost) in
                 [(format!("warnings about {rules}"), part.lost_to_warnings), (cap, part.lost_to_safety_cap)]
             {
