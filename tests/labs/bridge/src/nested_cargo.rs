@@ -25,7 +25,13 @@ pub(crate) fn cargo_test(root: &Path, selection: &[String], arguments: &[String]
     if let Some((folder, words)) = outer_cargo() {
         // Use the outer cargo's working folder, because cargo searches for its configuration from there upward.
         command.current_dir(folder).arg("--manifest-path").arg(root.join("Cargo.toml"));
-        options = inherited(words).map_err(|option| format!("cannot pass on `{option}`; {advice}"))?;
+        if let Some(option) = feature_option(&words) {
+            eprintln!(
+                "note: the tests below are built without `{option}`, because a separate cargo command runs them; to test a \
+                 feature, add it to `default` under [features] in its crate's Cargo.toml"
+            );
+        }
+        options = inherited(words);
     }
     if arguments.iter().any(|word| word == "--quiet") && !options.iter().any(|word| word == "-q" || word == "--quiet") {
         options.push("--quiet".into());
@@ -49,28 +55,47 @@ fn outer_cargo() -> Option<(PathBuf, Vec<OsString>)> {
     None
 }
 
-/// Returns the outer cargo's options that the nested command needs too. Fails with any option that it cannot forward.
-fn inherited(words: Vec<OsString>) -> Result<Vec<OsString>, String> {
+/// Returns the first of cargo's options that selects features. It applies only to the packages that the user selected.
+fn feature_option(words: &[OsString]) -> Option<&'static str> {
+    let options = ["--features", "-F", "--all-features", "--no-default-features"];
+    let mut words = words.iter().take_while(|word| *word != "--");
+    words.find_map(|word| options.into_iter().find(|option| word.to_string_lossy().starts_with(option)))
+}
+
+/// Returns the arguments of the outer cargo command that the nested command needs too.
+fn inherited(words: Vec<OsString>) -> Vec<OsString> {
     let mut words = words.into_iter().take_while(|word| word != "--");
     let mut options = Vec::new();
     while let Some(word) = words.next() {
         let text = word.to_string_lossy();
-        // Feature options refer to the outer command's packages, so they cannot be applied to another package.
-        if text.starts_with("--features") || text.starts_with("-F") || text == "--no-default-features" {
-            return Err(text.into_owned());
-        } else if text == "--config" {
+        if text == "--config" {
             options.extend([word].into_iter().chain(words.next()));
         } else if FLAGS.contains(&&*text) || text.starts_with("--config=") {
             options.push(word);
         }
     }
-    Ok(options)
+    options
 }
 
-#[test]
-fn only_the_options_that_select_no_tests_are_inherited() {
-    let words = "cargo --locked test -q -p raft --config a=1 2A --offline --config=b=2 -- --quiet".split(' ');
-    let expected = ["--locked", "-q", "--config", "a=1", "--offline", "--config=b=2"];
-    assert_eq!(inherited(words.map(OsString::from).collect()).unwrap(), expected);
-    assert_eq!(inherited(vec!["--features=a".into()]), Err("--features=a".to_owned()));
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn words(line: &str) -> Vec<OsString> {
+        line.split(' ').map(OsString::from).collect()
+    }
+
+    #[test]
+    fn only_the_options_that_select_no_tests_are_inherited() {
+        let line = "cargo --locked test -q -p raft -F x --config a=1 2A --offline --config=b=2 -- --quiet";
+        assert_eq!(inherited(words(line)), words("--locked -q --config a=1 --offline --config=b=2"));
+    }
+
+    #[test]
+    fn every_option_that_selects_features_is_noticed() {
+        for option in ["--features x", "--features=x", "-Fx", "--all-features", "--no-default-features"] {
+            assert!(feature_option(&words(&format!("cargo test {option} 2a"))).is_some(), "{option}");
+        }
+        assert_eq!(feature_option(&words("cargo test 2a -- --features")), None);
+    }
 }
