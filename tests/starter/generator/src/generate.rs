@@ -3,7 +3,7 @@
 //! Each student crate is initialized from its `skeleton` folder. The skeletons are also built as crates in the
 //! repository, which ensures that the provided code compiles. Most other files are copied unchanged.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use course_config::{COURSE_FILE, Course, Lab, Part};
@@ -95,8 +95,7 @@ impl Starter {
         markdown_docs::remove_links(&mut starter.files, &Vec::from_iter(&starter.absent_folders));
         manifest_trimming::for_students(&mut starter.files, &parts)?;
         student_manifests::adapt(&mut starter.files, &course, &parts)?;
-        let documented = crates_and_libraries(&starter.files, &parts)?;
-        manifest_trimming::add_aliases(&mut starter.files, &documented)?;
+        manifest_trimming::add_aliases(&mut starter.files, &parts)?;
         let list = FileList::text_of(&starter.files, &parts)?;
         starter.files.insert(FILE_LIST.into(), list.into_bytes());
         Ok(starter)
@@ -197,21 +196,6 @@ impl Starter {
         *bytes = change(text).into_bytes();
         Ok(())
     }
-}
-
-/// Returns the names of the crates of `parts`, and of the provided crates that they use directly.
-fn crates_and_libraries(files: &Files, parts: &[&Part]) -> Result<BTreeSet<String>, String> {
-    let mut names = BTreeSet::new();
-    for part in parts {
-        let folder = Path::new(&part.package);
-        names.insert(part.package_name().to_owned());
-        for name in optional_crates::dependencies(files, folder)? {
-            if optional_crates::dependency_folder(files, folder, &name)?.is_some() {
-                names.insert(name);
-            }
-        }
-    }
-    Ok(names)
 }
 
 /// Fails if a file has an obsolete marker such as `// BEGIN 2A`. The solution that it marks would reach students,

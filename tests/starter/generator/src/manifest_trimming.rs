@@ -253,15 +253,17 @@ pub(crate) fn listed(tables: Vec<Table>) -> ArrayOfTables {
     list
 }
 
-/// Defines two aliases. `cargo guide`, unlike `cargo lab`, starts even if the student's code does not compile.
-/// `cargo docs` covers only the `documented` packages, because `cargo doc` takes minutes for the whole framework.
-pub(crate) fn add_aliases(files: &mut Files, documented: &BTreeSet<String>) -> Result<(), String> {
+/// Defines two aliases. `cargo guide`, unlike `cargo lab`, starts even if the student's code does not compile. `cargo docs`
+/// documents the first lab's crate and its dependencies, whereas a plain `cargo doc` takes minutes for the whole framework.
+pub(crate) fn add_aliases(files: &mut Files, parts: &[&Part]) -> Result<(), String> {
     let path = Path::new(".cargo/config.toml");
     let mut config = if files.contains_key(path) { read(files, path)? } else { DocumentMut::new() };
     let aliases = table(&mut config, "alias")?;
     aliases["guide"] = value("run --package guide --bin lab-guide --");
-    let packages = String::from_iter(documented.iter().map(|name| format!(" --package {name}")));
-    aliases["docs"] = value(format!("doc --no-deps{packages}"));
+    // With several packages, cargo would choose which page to open. With `--no-deps`, types would not link to other crates.
+    if let Some(first) = parts.iter().find(|part| !part.optional).or(parts.first()) {
+        aliases["docs"] = value(format!("doc --package {}", first.package_name()));
+    }
     write(files, path, &config);
     Ok(())
 }

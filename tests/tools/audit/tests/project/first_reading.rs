@@ -89,14 +89,17 @@ fn searches_diffs_and_the_file_explorer_skip_the_framework() {
     let shown = Vec::from_iter(skipped.lines().filter(|file| !is_hidden(file) && !file.starts_with("tests/labs/")));
     assert_eq!(shown, ["Cargo.lock"]);
     assert_eq!(settings["rust-analyzer.check.workspace"], false);
+    // The default is `--nocapture`, with which a test runs without a worker.
+    assert_eq!(settings["rust-analyzer.runnables.extraTestBinaryArgs"], serde_json::json!([]));
     assert!(hidden.iter().all(|folder| skips(folder)), "the hidden folders exist");
 }
 
 #[test]
-fn the_alias_for_docs_names_only_the_students_crates_and_their_libraries() {
-    let config = text(&starter("2a"), ".cargo/config.toml");
-    let alias = "doc --no-deps --package labrpc --package labsim --package raft --package raft-config";
-    assert!(config.contains(&format!("docs = \"{alias}\"")), "{config}");
+fn the_alias_for_docs_opens_the_first_required_lab_and_includes_its_libraries() {
+    for (parts, package) in [("", "raft"), ("3a", "kvraft"), ("1a", "single")] {
+        let config = text(&starter(parts), ".cargo/config.toml");
+        assert!(config.contains(&format!("docs = \"doc --package {package}\"")), "{config}");
+    }
 }
 
 #[test]
