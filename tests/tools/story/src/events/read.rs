@@ -83,7 +83,15 @@ fn read_lines(mut lines: impl Iterator<Item = (io::Result<String>, u64)>) -> Res
              lines must not be quoted or wrapped"
         )
     })?;
-    let version = header.get("version").and_then(Json::as_u64).ok_or("line 1: missing field `version`")?;
+    if ["runs", "seeds", "hash"].iter().any(|key| header.contains_key(*key)) && !header.contains_key("rerun") {
+        return Err(format!(
+            "line {number}: this file contains the results of a sweep, not the events of a run; view it with `cargo lab \
+             report`, or record a run with `cargo lab replay TEST --seed S --ndjson FILE`"
+        ));
+    }
+    let version = header.get("version").and_then(Json::as_u64);
+    let version =
+        version.ok_or(format!("line {number}: not an event file written by --ndjson: it has no `version`"))?;
     if version > VERSION.into() {
         return Err(format!(
             "the file uses format version {version}, but this program supports only versions up to {VERSION}; use \
@@ -115,6 +123,10 @@ fn read_lines(mut lines: impl Iterator<Item = (io::Result<String>, u64)>) -> Res
     let last = record.events.last().map_or(0, |event| event.number);
     if let Some(all) = header.get("events").and_then(Json::as_u64).filter(|all| *all > last) {
         ends_at.get_or_insert(format!("event {}: the file ends there, but the run had {all} events", last + 1));
+    }
+    if ends_at.is_some() {
+        // At least one event after the last one is missing. `Trace::complete_from` finds that out from this count.
+        record.dropped = record.dropped.max(last.saturating_add(1) - record.events.len() as u64);
     }
     complete(&mut record, servers as usize);
     Ok(Recorded { header, record, ends_at })

@@ -42,6 +42,18 @@ impl<'a> Trace<'a> {
         self.record.dropped == 0
     }
 
+    /// Returns the number of the event from which the record has all events until the end of the run. Only in that part
+    /// does the absence of an event prove that it did not happen.
+    pub(crate) fn complete_from(&self) -> u64 {
+        if self.is_complete() {
+            return 0;
+        }
+        let emitted = self.record.dropped.saturating_add(self.events.len() as u64);
+        let unbroken_end =
+            self.events.iter().rev().zip((0..=emitted).rev()).take_while(|(event, number)| event.number == *number);
+        unbroken_end.last().map_or(u64::MAX, |(event, _)| event.number)
+    }
+
     /// Returns the event with this number, unless it was dropped.
     pub(crate) fn event(&self, number: u64) -> Option<&TypedEvent<'a>> {
         self.events.get(self.events.binary_search_by_key(&number, |event| event.number).ok()?)

@@ -36,12 +36,10 @@ pub fn explain_call(record: &Record, number: u64) -> Result<String, String> {
 
 fn missing_call(rpcs: &Rpcs<'_>, number: u64) -> String {
     match rpcs.by_number.keys().next_back() {
-        None => "this run makes no calls".to_owned(),
-        Some(last) if (1..*last).contains(&number) && !rpcs.trace.is_complete() => {
-            format!(
-                "call {number} is not in the record, because the run is too long; `replay --log calls` lists the rest"
-            )
+        _ if !rpcs.trace.is_complete() => {
+            format!("call {number} is not in the record, which is incomplete; `replay --log calls` lists its calls")
         }
+        None => "this run makes no calls".to_owned(),
         Some(last) => {
             format!("this run has no call {number}; its calls are 1 to {last}, as `replay --log calls` shows")
         }
@@ -193,10 +191,11 @@ impl<'a> Rpcs<'a> {
         };
         let replies =
             rpc.events.iter().filter(is!(Send(reply) if !reply.is_request)).filter(|it| !it.is_refusal()).count();
+        let is_partial = rpc.send.number < self.complete_from;
         let handler = match (rpc.handled_arrivals().count(), replies) {
-            (0, _) if matches!(rpc.outcome, Outcome::Unknown) && !self.trace.is_complete() => {
-                return ending.trim().to_owned();
-            }
+            (0, _) if is_partial => return format!("{ending}The record is incomplete, so the handler may have run."),
+            (_, 0) if is_partial => "started. The record is incomplete, so it may have replied",
+            _ if is_partial => "ran. The record is incomplete, so it may lack other events of this call",
             (0, _) => "never ran",
             (1, 0) => "started, but did not reply",
             (1, _) => "ran once",

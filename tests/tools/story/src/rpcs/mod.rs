@@ -55,6 +55,8 @@ pub(crate) struct Rpcs<'a> {
     resumptions: BTreeSet<(Option<ServerId>, u64)>,
     /// False if the record may be from a release that did not record delays.
     has_explanations: bool,
+    /// See [`Trace::complete_from`].
+    complete_from: u64,
 }
 
 impl<'a> Rpcs<'a> {
@@ -74,9 +76,7 @@ impl<'a> Rpcs<'a> {
 
         let is_old = trace.events.iter().filter(is!(Loss { .. })).any(|loss| loss.explanation().is_none());
         let crashes = BTreeMap::from_iter(trace.events.iter().filter(is!(Crash)).map(|it| ((it.node, it.number), it)));
-        // After the last gap in the record, the absence of an event proves that it has not happened.
-        let gap = trace.events.windows(2).rfind(|pair| pair[1].number > pair[0].number + 1);
-        let complete_from = gap.filter(|_| !trace.is_complete()).map_or(0, |pair| pair[1].number);
+        let complete_from = trace.complete_from();
         for rpc in by_number.values_mut() {
             let node = rpc.send.node;
             let crash = crashes.range((node, rpc.send.number)..=(node, u64::MAX)).next();
@@ -90,7 +90,7 @@ impl<'a> Rpcs<'a> {
         }
         let resumptions = trace.events.iter().filter(is!(Resume)).map(|event| (event.node, event.number)).collect();
         let has_explanations = trace.events.iter().any(|it| it.explanation().is_some() || !it.delays().is_empty());
-        Self { trace, by_number, resumptions, has_explanations }
+        Self { trace, by_number, resumptions, has_explanations, complete_from }
     }
 
     /// Returns the calls in the order in which they were made.
