@@ -270,7 +270,24 @@ fn a_failure_that_ends_the_process_does_not_blame_a_parallel_test() {
 #[test]
 fn a_failure_that_ends_the_process_lists_the_earlier_failures() {
     let output = run_plainly("crash_panics exit_endings --test-threads=1 --nocapture").exits(FAILED);
-    assert_eq!(output.stderr.matches(" in crash_panics: LAB_SEED=0 cargo test ").count(), 1, "{output}");
+    assert_eq!(output.stderr.matches(" in crash_panics: LAB_SEED=0 ").count(), 1, "{output}");
+}
+
+#[test]
+#[cfg(unix)]
+fn an_interrupted_process_lists_its_failures() {
+    use std::os::unix::process::CommandExt;
+
+    let cli = cli().with("LAB_SEEDS", "100000000").with("LAB_VERBOSE", "").with("LAB_STRICT", "");
+    let mut command = cli.command("crash_panics drop_panics innocent_last --exact --test-threads=1");
+    let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).process_group(0).spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
+    assert!(lines.any(|line| line.contains("drop_panics ... FAILED")));
+
+    // A terminal signals the whole process group. SIGINT is ignored in a background job, so SIGTERM stands in for it.
+    std::process::Command::new("sh").args(["-c", &format!("kill -TERM -{}", child.id())]).status().unwrap();
+    let line = |test| format!("  error[panic] in {test}: LAB_SEED=0 cargo test -p course {test} -- --exact\n");
+    Finished::new("", child.wait_with_output().unwrap()).warns(&[&line("crash_panics"), &line("drop_panics")]);
 }
 
 #[test]
@@ -306,8 +323,9 @@ fn a_test_that_passes_prints_nothing_but_each_warning_once() {
     output.warns(&[
         "/locks.rs:",
         "thread::sleep(",
+        "= rule: ",
         "= why: ",
-        "LAB_SEED=0 LAB_STRICT=wait-under-lock cargo test -p course across_sleep_locks -- --exact\n",
+        "LAB_SEED=0 LAB_SHRINK=0 LAB_STRICT=wait-under-lock cargo test -p course across_sleep_locks -- --exact\n",
     ]);
 }
 
@@ -318,6 +336,7 @@ fn a_command_has_one_full_report_at_its_end_with_any_number_of_threads() {
         let output = run_plainly(&format!("{tests} --test-threads={threads}")).exits(FAILED);
         let (_, ending) = output.stdout.split_once("filtered out; finished in ").unwrap_or_else(|| panic!("{output}"));
         assert_eq!(output.stdout.matches("= again: ").count(), 1, "{output}");
+        assert!(!output.stderr.contains("twice_locks: "), "the failures are listed twice: {output}");
         ending.split_once('\n').unwrap().1.to_owned()
     });
     let ending = &endings[0];

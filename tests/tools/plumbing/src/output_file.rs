@@ -28,8 +28,14 @@ pub struct OutputFile {
     path: PathBuf,
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Stream {
+    Output,
+    Error,
+}
+
 impl OutputFile {
-    /// Checks that a file of this `kind` can be written to `path`.
+    /// Checks that a file of this `kind` can be written to `path`. The path `-` means standard output.
     ///
     /// # Errors
     ///
@@ -37,10 +43,13 @@ impl OutputFile {
     pub fn new(path: PathBuf, kind: FileKind, other_files: &[&Path]) -> Result<Self, String> {
         let (shown, name) = (path.display(), kind.name);
         let output = Self { path: path.clone() };
+        if path.as_os_str() == "-" {
+            return Ok(output);
+        }
         if path.is_dir() || path.to_string_lossy().ends_with(std::path::is_separator) {
             return Err(output.failed(&io::ErrorKind::IsADirectory.into()));
         }
-        if output.is_special() {
+        if output.is_special() || output.stream().is_some() {
             return Ok(output);
         }
         if other_files.iter().any(|other| resolved(other) == resolved(&path)) {
@@ -68,35 +77,59 @@ impl OutputFile {
         &self.path
     }
 
+    /// Returns true if this file is standard output. The command must then print nothing else there.
+    pub fn is_standard_output(&self) -> bool {
+        self.stream() == Some(Stream::Output)
+    }
+
     /// Writes the file by calling `write`. An existing file is replaced only once the new one is complete.
     ///
     /// # Errors
     ///
     /// If `write` or the file system fails.
     pub fn write(&self, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> Result<(), String> {
-        let fill = |path: &Path| {
-            let mut to = BufWriter::new(File::options().append(true).create(true).open(path)?);
-            write(&mut to).and_then(|()| to.flush())
+        let written = match self.stream() {
+            // The reader may stop early, as `head` does.
+            Some(Stream::Output) => fill(io::stdout().lock(), write)
+                .or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(()) } else { Err(error) }),
+            Some(Stream::Error) => fill(io::stderr().lock(), write),
+            None if self.is_special() => {
+                File::options().append(true).create(true).open(&self.path).and_then(|file| fill(file, write))
+            }
+            None => self.replace(write),
         };
-        if self.is_special() {
-            return fill(&self.path).map_err(|error| self.failed(&error));
-        }
-        let draft = self.draft();
-        let _ = fs::remove_file(&draft);
-        let keep_permissions =
-            |()| self.path.metadata().map_or(Ok(()), |old| fs::set_permissions(&draft, old.permissions()));
-        fill(&draft).and_then(keep_permissions).and_then(|()| fs::rename(&draft, resolved(&self.path))).map_err(
-            |error| {
-                let _ = fs::remove_file(&draft);
-                self.failed(&error)
-            },
-        )
+        written.map_err(|error| self.failed(&error))
     }
 
-    /// Returns true for a device, pipe, standard stream or dangling link. These are written in place, not replaced.
+    /// Writes a draft and renames it. If the folder does not allow that, overwrites the file with the complete contents.
+    fn replace(&self, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+        let draft = self.draft();
+        let _ = fs::remove_file(&draft);
+        let Ok(file) = File::create_new(&draft) else {
+            let mut contents = Vec::new();
+            write(&mut contents)?;
+            return fs::write(&self.path, contents);
+        };
+        let replaced = fill(file, write).and_then(|()| {
+            self.path.metadata().map_or(Ok(()), |old| fs::set_permissions(&draft, old.permissions()))?;
+            fs::rename(&draft, resolved(&self.path)).or_else(|_| fs::write(&self.path, fs::read(&draft)?))
+        });
+        let _ = fs::remove_file(&draft);
+        replaced
+    }
+
+    /// Returns the standard stream that this path names, or that is redirected to it.
+    fn stream(&self) -> Option<Stream> {
+        match self.path.to_str() {
+            Some("-" | "/dev/stdout" | "/dev/fd/1") => Some(Stream::Output),
+            Some("/dev/stderr" | "/dev/fd/2") => Some(Stream::Error),
+            _ => redirected_to(&self.path),
+        }
+    }
+
+    /// Returns true for a device, a pipe, an open descriptor or a dangling link, which are written to and not replaced.
     fn is_special(&self) -> bool {
-        ["/dev/fd", "/dev/stdout", "/dev/stderr"].iter().any(|stream| self.path.starts_with(stream))
-            || self.path.metadata().map_or(self.path.is_symlink(), |file| !file.is_file())
+        self.path.starts_with("/dev/fd") || self.path.metadata().map_or(self.path.is_symlink(), |file| !file.is_file())
     }
 
     fn draft(&self) -> PathBuf {
@@ -106,6 +139,34 @@ impl OutputFile {
     fn failed(&self, error: &io::Error) -> String {
         format!("{} cannot be written: {error}", self.path.display())
     }
+}
+
+fn fill(to: impl Write, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+    let mut to = BufWriter::new(to);
+    write(&mut to).and_then(|()| to.flush())
+}
+
+/// Returns the standard stream that leads to the file or pipe at `path`. Any number of outputs can share a device.
+#[cfg(unix)]
+fn redirected_to(path: &Path) -> Option<Stream> {
+    use std::os::fd::{AsFd, BorrowedFd};
+    use std::os::unix::fs::{FileTypeExt, MetadataExt};
+
+    let file = path.metadata().ok().filter(|file| !file.file_type().is_char_device())?;
+    let is_same = |stream: BorrowedFd<'_>| {
+        let target = stream.try_clone_to_owned().and_then(|stream| File::from(stream).metadata());
+        target.is_ok_and(|target| (target.dev(), target.ino()) == (file.dev(), file.ino()))
+    };
+    if is_same(io::stdout().as_fd()) {
+        Some(Stream::Output)
+    } else {
+        is_same(io::stderr().as_fd()).then_some(Stream::Error)
+    }
+}
+
+#[cfg(not(unix))]
+fn redirected_to(_: &Path) -> Option<Stream> {
+    None
 }
 
 /// Follows the symbolic links in `path`, which need not exist.

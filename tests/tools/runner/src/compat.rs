@@ -659,7 +659,8 @@ pub fn write_page(result: &RunResult, record: &Record, to: &mut dyn Write) -> io
 }
 
 pub fn keep_page(result: &RunResult, record: &Record) -> Option<String> {
-    report::store_page(&result.report(), record)
+    let report = result.report();
+    report::store_page(&crate::run::paths::page_name_of_report(report.run.job, report.saved.as_ref()), &report, record)
 }
 
 pub use crate::run::paths::page_of;

@@ -19,6 +19,7 @@ use grading::suites::Registry;
 use labsim::record::Record;
 
 use crate::report::{explanation, store_page};
+use crate::run::paths::{page_name_of_report, page_name_of_run};
 use crate::run::pool::protocol::{Task, WorkerReply, WorkerRequest, send};
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::record_budget::RecordSize;
@@ -65,12 +66,14 @@ pub fn pool(setting: &Setting) -> Pool {
 pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
     match task {
         Task::Seed | Task::Graded if mode != Mode::Recorded => Run::once(job, mode).into(),
-        Task::Seed | Task::Graded | Task::Recorded | Task::Abridged | Task::Replay(_) => with_page(job, task, None),
+        Task::Seed | Task::Graded | Task::Recorded | Task::Abridged | Task::Replay(_) | Task::Examine(_) => {
+            with_page(job, task, None)
+        }
         Task::Marking(statement, task) => with_page(job, task, Some(statement)),
         Task::Probe(change, task) => {
-            let (run, statement) = match &**task {
-                Task::Replay(saved) => saved.probe(job, change),
-                _ => once::probe(job, None, change),
+            let (run, statement) = match task.saved() {
+                Some(saved) => saved.probe(job, change),
+                None => once::probe(job, None, change),
             };
             Report { statement, ..run.into() }
         }
@@ -105,12 +108,13 @@ pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
 /// Records the run that `task` selects, and stores its page if it fails.
 fn with_page(job: Job, task: &Task, statement: Option<&Statement>) -> Report {
     let (mut report, record) = match task {
-        Task::Replay(saved) => saved.record(job),
+        Task::Replay(saved) | Task::Examine(Some(saved)) => saved.record(job),
         Task::Abridged => once::record_at_most(job, None, RecordSize::Abridged),
         _ => once::record(job, None),
     };
     locate_change(&mut report, &record, statement);
-    Report { page: store_page(&report, &record), ..report }
+    let name = if matches!(task, Task::Examine(_)) { page_name_of_run } else { page_name_of_report };
+    Report { page: store_page(&name(job, task.saved()), &report, &record), ..report }
 }
 
 /// Adds the field change that the report is about. If an earlier run found the `statement` responsible, marks it too.

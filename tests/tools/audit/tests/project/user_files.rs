@@ -3,12 +3,14 @@
 use std::fs;
 use std::process::Stdio;
 
+use course::cli_testing::Finished;
 use labsim::shrink::RunFile;
+use plumbing::output_file::{FileKind, OutputFile};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use super::lab_command::solution;
-use super::root;
+use super::{project_file, root};
 
 const HISTORY: &str = "{:process 0 :type :invoke :f :get :key \"a\" :value nil}\n\
                        {:process 0 :type :ok :f :get :key \"a\" :value \"\"}\n";
@@ -70,6 +72,63 @@ fn no_output_replaces_an_input_or_a_file_of_another_kind() {
 }
 
 #[test]
+#[cfg(unix)]
+fn an_output_that_is_standard_output_contains_nothing_else() {
+    let lab = solution();
+    lab.write("a.edn", HISTORY);
+    let replay = "replay step_asks_for_votes_2a --seed 0";
+    let commands = [
+        (format!("{replay} --ndjson"), "passed"),
+        (format!("{replay} --html"), "passed"),
+        ("history --model kv a.edn --html".to_owned(), "linearizable"),
+    ];
+    for (command, verdict) in commands {
+        lab.run(&format!("{command} expected")).exits(0);
+        for name in ["-", "/dev/stdout", "redirected"] {
+            let file = fs::File::create(lab.folder.join("redirected")).unwrap();
+            let output = lab.command(&format!("{command} {name}")).stdout(file).output().unwrap();
+            Finished::new(&command, output).exits(0).warns(&[verdict]);
+            assert!(lab.read("redirected") == lab.read("expected"), "{command} {name}");
+        }
+        fs::remove_file(lab.folder.join("expected")).unwrap();
+    }
+    for flags in ["--ndjson - --html /dev/stdout", "--html - --log short", "--html - --open"] {
+        lab.run(&format!("{replay} {flags}")).rejects("standard output");
+    }
+    assert!(!lab.folder.join("-").exists());
+}
+
+#[test]
+fn a_writable_file_is_written_although_its_folder_accepts_no_new_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("out");
+    fs::write(&path, "old").unwrap();
+    // Root may write to a read-only folder, so occupy the name of the draft instead.
+    fs::create_dir(folder.path().join(format!(".lab-{}.new", std::process::id()))).unwrap();
+    let output = OutputFile::new(path.clone(), FileKind::new("a text", |_| true), &[]).unwrap();
+
+    output.write(|to| to.write_all(b"half").and(Err(std::io::ErrorKind::Other.into()))).unwrap_err();
+    assert_eq!(fs::read_to_string(&path).unwrap(), "old");
+    output.write(|to| to.write_all(b"new")).unwrap();
+    assert_eq!(fs::read_to_string(&path).unwrap(), "new");
+}
+
+#[test]
+fn a_missing_file_and_a_file_of_another_kind_are_named() {
+    let lab = solution();
+    for command in ["replay gone.ndjson", "why gone.ndjson --call 1", "run runs/gone", "shrink gone.json --seed 0"] {
+        lab.run(command).rejects("does not exist");
+    }
+    lab.write("printed.ndjson", lab.run("run initial_election_2a --seeds 1 --json").exits(0).stdout);
+    lab.write("stored.ndjson", project_file("tests/tools/audit/tests/records/sweep-3.ndjson"));
+    for command in ["why printed.ndjson --call 1", "replay stored.ndjson --log short", "replay printed.ndjson"] {
+        lab.run(command).rejects("the results of a sweep").warns(&["cargo lab report"]);
+    }
+    lab.run("replay step_asks_for_votes_2a --seed 0 --ndjson events.ndjson").exits(0);
+    lab.run("report events.ndjson").rejects("the events of one run").warns(&["cargo lab replay"]);
+}
+
+#[test]
 fn results_and_events_are_read_in_any_encoding() {
     let lab = solution();
     let results = lab.run("run initial_election_2a --seeds 1 --json").exits(0).stdout;
@@ -92,7 +151,8 @@ fn results_and_events_are_read_in_any_encoding() {
 fn a_scenario_and_a_history_survive_mail_and_word_processors() {
     let lab = solution();
     let typeset = SCENARIO.replace("\"RequestVote\"", "\u{201c}RequestVote\u{201d}").replace(' ', "\u{a0}");
-    for text in quotations(SCENARIO).into_iter().chain([typeset]) {
+    let windows_1252 = b"part 2a\nseed 0\nwhen a server sends \x93RequestVote\x94: drop\nwait\xa01s\n".to_vec();
+    for text in quotations(SCENARIO).into_iter().chain([typeset]).map(String::into_bytes).chain([windows_1252]) {
         lab.write("a.scenario", text);
         lab.run("scenario a.scenario").exits(0).prints(&["sends RequestVote: drop"]);
     }
@@ -104,6 +164,21 @@ fn a_scenario_and_a_history_survive_mail_and_word_processors() {
     lab.run("history --model kv a.edn").warns(&["a string continues after line 2"]);
     lab.write("a.edn", format!("My history\n{HISTORY}"));
     lab.run("history --model kv a.edn").rejects("line 1: expected an operation").warns(&["if it is a title"]);
+}
+
+#[test]
+fn a_typographic_character_that_breaks_a_toml_file_is_named() {
+    let lab = solution();
+    lab.write("Cargo.toml", "workspace.metadata.raftlab.handout = 4");
+    for (line, cause) in
+        [("\u{a0}\u{a0}'raft',", "a no-break space"), ("\u{201c}raft\u{201d},", "a curly quotation mark")]
+    {
+        lab.write(
+            "tests/course.toml",
+            format!("# \u{201c}Fine\u{201d}\nversion = 2\n[starter]\ncopied = [\n{line}\n]"),
+        );
+        lab.run("list").rejects(&format!("line 5 contains {cause}"));
+    }
 }
 
 #[test]

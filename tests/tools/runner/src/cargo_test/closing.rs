@@ -2,6 +2,8 @@
 //!
 //! A failing test cannot know whether an unfinished one outranks it, so the choice of a problem has to wait until the end.
 //! That also puts the report at the bottom of the screen, below the harness's list of failures.
+//!
+//! On Windows, nothing can run at the end of the program. `running_reports.rs` prints the results there.
 
 use std::io::Write;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -13,7 +15,7 @@ use plumbing::test_arguments::TestArguments;
 
 use super::failure_report::FailedTest;
 use super::results::Results;
-use super::{exit_hook, is_of_course, options};
+use super::{exit_hook, failure_list, is_of_course, options, running_reports};
 use crate::report;
 use crate::run::{Report, own_test, variable};
 
@@ -49,51 +51,55 @@ pub(super) fn running_tests() -> usize {
 
 /// Adds a passing run of the current `#[test]`.
 pub(super) fn add_pass(passed: &Report) {
-    RESULTS.lock().add_pass(passed);
+    if *IS_ARRANGED {
+        RESULTS.lock().add_pass(passed);
+    } else {
+        report::to_stderr(&running_reports::add_pass(&RESULTS, passed));
+    }
 }
 
-/// Adds the failure of the current `#[test]`. Its report is printed now if every test gets one.
+/// Adds the failure of the current `#[test]`, and prints its report if that cannot wait until the end.
 pub(super) fn add_failure(failed: FailedTest) {
-    // Only the harness knows whether a test was meant to fail, and then it hides the test's output.
+    // Only the harness knows whether a test is expected to fail, in which case it hides the test's output.
     let is_own = !is_of_course(failed.report.run.job.case.test);
     if is_own && own_test::targets().iter().any(TestTarget::may_expect_failure) {
-        return print!("{}", failed.text());
+        return print!("{}", failed.prepared().text);
     }
     let failed = Arc::new(failed);
-    let mut results = RESULTS.lock();
-    results.add_failure(&failed);
-    let is_first = results.first_failure().is_some_and(|first| Arc::ptr_eq(first, &failed));
-    drop(results);
+    let line = RESULTS.lock().add_failure(&failed);
+    if *IS_ARRANGED {
+        failure_list::add(&line)
+    } else {
+        report::to_stderr(&line)
+    }
 
     if reports_each_test() {
-        print!("{}", failed.text());
-    } else if is_first && (!exit_hook::MAY_START_WORK || failed.function.is_none()) {
-        failed.text();
+        print!("{}", failed.prepared().text);
+    } else if !*IS_ARRANGED {
+        static LAST_REPORTED: Mutex<Option<&str>> = Mutex::new(None);
+        if let Some(text) = running_reports::report_if_first(&RESULTS, &failed, &LAST_REPORTED) {
+            print!("{}{text}", advice(&failed));
+        }
+    } else if failed.function.is_none() && RESULTS.lock().is_first(&failed) {
+        // Without a worker, the run is repeated in this process, which is safe only before the process begins to exit.
+        failed.prepared();
     }
 }
 
 /// Returns true if each failing test prints its own report, which the harness shows as that test's output.
 fn reports_each_test() -> bool {
-    options::is_verbose() || options::is_read_by_program() || !*IS_ARRANGED
-}
-
-/// Prints one line for each problem so far, because a running test is about to end the process.
-pub(super) fn list_earlier_failures() {
-    let lines = RESULTS.try_lock().map_or(String::new(), |mut results| std::mem::take(&mut *results).error_lines());
-    if !lines.is_empty() {
-        report::to_stderr(&format!("\nProblems of other tests, with the commands that show them:\n{lines}\n"));
-    }
+    options::is_verbose() || options::is_read_by_program()
 }
 
 fn close() {
-    // A test that ends the process reports itself.
+    // A test that ends the process prints its own report.
     if running_tests() > 0 {
-        return list_earlier_failures();
+        return failure_list::print_now();
     }
     // The exiting thread may have lost its thread-local data already.
-    match exit_hook::MAY_START_WORK.then(|| std::thread::Builder::new().spawn(print_results)) {
-        Some(Ok(thread)) => _ = thread.join(),
-        _ => print_results(),
+    match std::thread::Builder::new().spawn(print_results) {
+        Ok(thread) => _ = thread.join(),
+        Err(_) => print_results(),
     }
 }
 
@@ -102,13 +108,17 @@ fn print_results() {
     let Some(failed) = results.first_failure() else {
         let seeds = options::seeds().ok().filter(|_| variable("LAB_RUN").is_none());
         let notes = seeds.map_or(String::new(), |seeds| results.passing_notes(seeds));
-        return report::to_stderr(&(results.warnings(options::is_verbose()) + &notes));
+        let warnings = if options::is_verbose() { results.all_warning_reports() } else { results.warning_report() };
+        return report::to_stderr(&(warnings + &notes));
     };
-    let advice = if is_of_course(failed.report.run.job.case.test) { advice() } else { String::new() };
     if reports_each_test() {
-        return report::to_stderr(&(results.warnings(true) + &advice));
+        failure_list::dismiss();
+        return report::to_stderr(&(results.short_warnings() + &advice(failed)));
     }
-    let text = format!("{advice}{}{}\n", results.before_report(), failed.text());
+    // Preparing the report takes seconds, during which the user may still press Ctrl-C.
+    let prepared = failed.prepared();
+    failure_list::dismiss();
+    let text = format!("{}{}{}\n", advice(failed), results.before_report(prepared.leading), prepared.text);
     // The pipe may be closed, as it is by `head`.
     let _ = std::io::stdout().write_all(text.as_bytes());
     let _ = std::io::stdout().flush();
@@ -116,7 +126,10 @@ fn print_results() {
 
 /// Recommends `cargo lab watch` if the command has no filter, and says how to run the student's own tests, which cargo
 /// skips after a failure.
-fn advice() -> String {
+fn advice(failed: &FailedTest) -> String {
+    if !is_of_course(failed.report.run.job.case.test) {
+        return String::new();
+    }
     let filters = TestArguments::of_this_program().filters;
     let skips_own_tests = own_test::targets().iter().any(|target| {
         target.has_added_test && (filters.is_empty() || filters.iter().any(|filter| target.may_match(filter)))

@@ -6,8 +6,9 @@
 //!
 //! If no shell is available, each run is announced as it starts.
 
-use std::io::Write;
-use std::process::Child;
+use std::ffi::OsStr;
+use std::io::{Read, Write};
+use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
@@ -24,7 +25,7 @@ type Shell = Mutex<Option<Child>>;
 /// The shells of all tests in this process.
 static SHELLS: Mutex<Vec<Weak<Shell>>> = Mutex::new(Vec::new());
 
-/// Ends the shells of all running tests before a deliberate exit, for which those tests are not to blame.
+/// Ends the shells of all running tests before a deliberate exit, so that their runs are not blamed for it.
 pub(super) fn dismiss_all() {
     let shells = SHELLS.lock();
     for shell in shells.iter().filter_map(Weak::upgrade) {
@@ -36,7 +37,18 @@ pub(super) fn dismiss_all() {
     std::mem::forget(shells);
 }
 
-fn dismiss(shell: &mut Option<Child>) {
+/// Starts a shell that reads from a pipe, and waits until its `script` has printed something.
+pub(super) fn start_shell<'a>(script: &str, arguments: impl IntoIterator<Item = &'a OsStr>) -> Option<Child> {
+    let mut shell = Command::new("/bin/sh");
+    shell.args(["-c", script, "sh"]).args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut shell = cfg!(unix).then(|| shell.spawn().ok())??;
+    // Until the script has set its trap, a signal would end it silently.
+    let _ = shell.stdout.take()?.read_exact(&mut [0]);
+    Some(shell)
+}
+
+/// Ends a shell before it can print anything.
+pub(super) fn dismiss(shell: &mut Option<Child>) {
     if let Some(mut shell) = shell.take() {
         let _ = shell.kill();
         let _ = shell.wait();
@@ -46,9 +58,6 @@ fn dismiss(shell: &mut Option<Child>) {
 impl CrashReporter {
     #[cfg(unix)]
     pub(super) fn start() -> Self {
-        use std::io::Read;
-        use std::process::{Command, Stdio};
-
         use crate::debug::latest_failure;
 
         // Each run sends two lines: its `cargo test` command, and then its arguments for `cargo lab`.
@@ -65,14 +74,10 @@ impl CrashReporter {
             fi
             [ -z "$file" ] || printf '\n%s\t%s' "$process" "$run" >>"$file"
             printf '\nthe process ended during this run: %s\nfor a report: cargo lab run %s\n' "$again" "$run" >&2"#;
-        let mut shell = Command::new("/bin/sh");
-        shell.args(["-c", SCRIPT, "sh", latest_failure::process_tag()]).args(latest_failure::prepared_file());
-        shell.stdin(Stdio::piped()).stdout(Stdio::piped());
-        let mut shell = shell.spawn().ok();
-        // Until the shell has set its trap, a signal would end it silently.
-        if let Some(mut ready) = shell.as_mut().and_then(|shell| shell.stdout.take()) {
-            let _ = ready.read_exact(&mut [0]);
-        }
+        let file = latest_failure::prepared_file();
+        let arguments =
+            [latest_failure::process_tag().as_ref()].into_iter().chain(file.as_deref().map(std::path::Path::as_os_str));
+        let shell = start_shell(SCRIPT, arguments);
         let shell = Arc::new(Mutex::new(shell));
         SHELLS.lock().push(Arc::downgrade(&shell));
         Self(shell)
@@ -83,15 +88,15 @@ impl CrashReporter {
         Self(Arc::default())
     }
 
-    /// Announces the run that begins now to the child shell, which prints it if this process dies. The run is that of
-    /// the `.run` file at `saved`, if there is one.
+    /// Tells the shell which run is about to start. `saved` is the path of its `.run` file, if it has one.
     pub(super) fn begins(&mut self, job: Job, saved: Option<&str>) {
-        let again = report::test_command(job, saved.map_or(Runs::Seed, Runs::Saved), true);
+        let runs = saved.map_or(Runs::Seed, Runs::Saved);
+        let again = report::test_command(job, runs, true);
         let arguments = saved.map_or_else(|| job.to_string(), quoted_path) + &strictness::flag(job.strictness);
         let mut shell = self.0.lock();
         let pipe = shell.as_mut().and_then(|shell| shell.stdin.as_mut());
         if pipe.is_none_or(|pipe| pipe.write_all(format!("{again}\n{arguments}\n").as_bytes()).is_err()) {
-            report::to_stderr(&format!("run {arguments}\n"));
+            report::to_stderr(&format!("run {}\n", report::run_name(job, runs)));
         }
     }
 }

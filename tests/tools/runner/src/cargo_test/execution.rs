@@ -11,8 +11,8 @@ use std::time::Duration;
 use grading::suites::{LabTest, Registry};
 
 use super::crash_reporter::{self, CrashReporter};
-use super::{closing, is_of_course, options};
-use crate::report::{self, Style};
+use super::{closing, failure_list, is_of_course, options};
+use crate::report::{self, Runs, Style};
 use crate::run::logger_detection::Logging;
 use crate::run::pool::protocol::Task;
 use crate::run::{
@@ -59,7 +59,8 @@ impl Execution {
             Some(path) => {
                 let saved = Saved::read(&path).map_err(|error| format!("LAB_RUN: {error}"))?;
                 if !saved.belongs_to(case) {
-                    report::to_stderr(&format!("skipped {case}: LAB_RUN is a saved run of {}\n", saved.file.test));
+                    let owner = saved.file.test.replace(" --only ", ", scenario ");
+                    report::to_stderr(&format!("skipped {}: LAB_RUN is a saved run of {owner}\n", self.test.name));
                 }
                 (vec![Ok(saved)], SeedRange { first: 0, end: 0 }, VariationBudget::for_named_file(shrinks))
             }
@@ -87,7 +88,7 @@ impl Execution {
             }
             closing::add_pass(&report);
             if self.is_in_process() && report.run.process.is_thread_abandoned() {
-                break; // The thread may still spin.
+                break; // The abandoned thread may still be using a processor.
             }
         }
         Ok(None)
@@ -101,15 +102,13 @@ impl Execution {
             return report;
         }
         self.worker = None;
-        label_output(&job.to_string());
+        label_output(&report::run_name(job, Runs::Seed));
         let Ok(report) = once::until_known(|| Ok::<_, Infallible>(Run::once(job, Mode::Simulated).into()));
         if !report.run.process.must_exit() {
-            // If the lock on the output is never free again, the test harness would wait for it too, and print nothing.
+            // If the run never releases the lock on standard output, the test harness would wait for it too, and print nothing.
             if !once::printing_works(PRINT_TIMEOUT) {
-                end_process(&format!(
-                    "test {} seed {} never released the lock on standard output\n",
-                    job.case, job.seed
-                ));
+                let name = report::run_name(job, Runs::Seed);
+                end_process(&format!("{name} never released the lock on standard output\n"));
             }
             print!("{}", report::remarks(&report.run));
         }
@@ -125,7 +124,7 @@ impl Execution {
         let is_final = |report: &Report| report.run.has_ended_cleanly() || !self.is_in_process();
         let replayed = in_worker.filter(is_final).unwrap_or_else(|| {
             self.worker = None;
-            label_output(&saved.path);
+            label_output(&report::run_name(job, Runs::Saved(&saved.path)));
             worker::execute(job, Mode::Simulated, &Task::Replay(saved))
         });
         if is_watched {
@@ -140,23 +139,23 @@ pub(super) fn own_pool(test: &'static LabTest) -> Option<Pool> {
     Some(pool_of(&options::test_function()?, test))
 }
 
-/// Returns a pool whose worker is the `#[test]` called `function`. The output of its runs is not shown, they stop at no
-/// breakpoint, and a run that dies harms no other test.
+/// Returns a pool whose worker is the `#[test]` called `function`. Its runs show no output, do not stop at breakpoints,
+/// and cannot end this process.
 pub(super) fn pool_of(function: &str, test: &'static LabTest) -> Pool {
-    // This process has no limit on output, so a run that can end here must also be able to end there.
+    // This process does not limit output, so the worker must allow much more than a graded run may print.
     let limits = Limits { output_kib: WORKER_OUTPUT_KIB, ..Limits::default() };
     Pool::of_test(&Setting { limits, ..Setting::of(1) }, function, test.name)
 }
 
-/// Prints a line that names the `run` which begins now in this process, so that its output can be told from that of others.
+/// Prints the name of the run that is about to start in this process, to separate its output from that of other runs.
 fn label_output(run: &str) {
-    if options::is_uncaptured() {
+    if report::is_uncaptured() {
         introduce_uncaptured_output();
     }
     println!("-- run {run}");
 }
 
-/// Has notes and log records printed too, and says once what the output will lack or mix.
+/// Turns on the printing of notes and log records. Warns once if records will be missing or tests will mix their output.
 fn introduce_uncaptured_output() {
     static INTRODUCED: Once = Once::new();
     INTRODUCED.call_once(|| {
@@ -166,15 +165,15 @@ fn introduce_uncaptured_output() {
         }
     });
     static WARNED: Once = Once::new();
-    if closing::running_tests() > 1 && options::is_live() {
+    if closing::running_tests() > 1 && report::is_live() {
         WARNED.call_once(|| println!("note: parallel tests mix their output; run one test, or add --test-threads=1"));
     }
 }
 
 /// Prints `why` to standard error, past the harness's output capture, and exits the process.
 pub(super) fn end_process(why: &str) -> ! {
-    closing::list_earlier_failures();
-    let lost = if options::is_live() { "" } else { "  any captured output is lost; use --nocapture to see it\n" };
+    failure_list::print_now();
+    let lost = if report::is_live() { "" } else { "  any captured output is lost; use --nocapture to see it\n" };
     report::to_stderr(&format!(
         "{why}{lost}  this failure ended the test process, so the remaining tests did not run\n"
     ));

@@ -1,12 +1,15 @@
-//! Prepares the report for one failed `#[test]`.
+//! Prepares the report for one failed `#[test]`, or for a warning of one that has passed.
 
 use std::sync::OnceLock;
+
+use grading::check::{CodeDefinition, Finding};
+use grading::watch::Strictness;
 
 use super::execution::own_pool;
 use super::{options, stub_notice};
 use crate::debug::latest_failure;
 use crate::report::{self, Style};
-use crate::run::{Report, Setting};
+use crate::run::{Job, Report, Setting};
 use crate::worker;
 
 /// A test with its first failing run.
@@ -16,39 +19,39 @@ pub(super) struct FailedTest {
     pub(super) is_in_process: bool,
     /// The name of the `#[test]`, if the harness has named its thread.
     pub(super) function: Option<String>,
-    text: OnceLock<String>,
+    prepared: OnceLock<Prepared>,
+}
+
+/// The full report of a failure.
+pub(super) struct Prepared {
+    pub(super) text: String,
+    /// The warning with which the report begins, because it may be the cause.
+    pub(super) leading: Option<CodeDefinition>,
 }
 
 impl FailedTest {
     /// Creates the failure of the current `#[test]`.
     pub(super) fn new(report: Report, is_in_process: bool) -> Self {
-        Self { report, is_in_process, function: options::test_function(), text: OnceLock::new() }
+        Self { report, is_in_process, function: options::test_function(), prepared: OnceLock::new() }
     }
 
     /// Returns the full report. The first call prepares it, which can take seconds, and may come after the test has ended.
-    pub(super) fn text(&self) -> &str {
-        self.text.get_or_init(|| {
-            let Some(function) = self.function.clone().filter(|_| self.function != options::test_function()) else {
-                return self.prepare();
-            };
-            // Workers and commands select the test by the name of the current thread.
-            std::thread::scope(|scope| {
-                let thread = std::thread::Builder::new().name(function).spawn_scoped(scope, || self.prepare());
-                let text = thread.ok().and_then(|thread| thread.join().ok());
-                text.unwrap_or_else(|| report::full_report(&self.report, Style::default()))
-            })
+    pub(super) fn prepared(&self) -> &Prepared {
+        self.prepared.get_or_init(|| {
+            let unexamined = || Prepared::of(&self.report, report::full_report(&self.report, Style::default()));
+            as_test(self.function.as_deref(), || self.prepare()).unwrap_or_else(unexamined)
         })
     }
 
-    fn prepare(&self) -> String {
+    fn prepare(&self) -> Prepared {
+        let run = &self.report.run;
         let mut style = Style::for_stdout(options::is_verbose()).under_cargo_test();
-        let ends_process = self.is_in_process && self.report.run.process.must_exit();
-        if let Some(notice) =
-            (!style.is_verbose && !ends_process).then(|| stub_notice::notice(&self.report.run)).flatten()
-        {
-            return notice;
+        let ends_process = self.is_in_process && run.process.must_exit();
+        if let Some(notice) = (!style.is_verbose && !ends_process).then(|| stub_notice::notice(run)).flatten() {
+            return Prepared { text: notice, leading: None };
         }
-        report::to_stderr(&report::preparation_notice(&self.report.run));
+        let name = report::run_name(run.job, report::runs_of(&self.report));
+        report::to_stderr(&report::preparation_notice(run, &name));
         let reported = self.investigated(style.is_verbose);
         latest_failure::record(&reported);
 
@@ -56,8 +59,9 @@ impl FailedTest {
         style.follows_output = transcript.is_some();
         let output = transcript.map_or(String::new(), |lines| format!("-- output of the reported run:\n{lines}\n"));
         // A run in this process has printed its remarks already.
-        let remarks = if self.is_in_process { String::new() } else { report::remarks(&self.report.run) };
-        remarks + &report::std_use_reminder() + &output + &report::full_report(&reported, style)
+        let remarks = if self.is_in_process { String::new() } else { report::remarks(run) };
+        let text = remarks + &report::std_use_reminder() + &output + &report::full_report(&reported, style);
+        Prepared::of(&reported, text)
     }
 
     /// Returns the report of a shrunk or recorded version of the failed run.
@@ -74,4 +78,63 @@ impl FailedTest {
         let replayed = pool.filter(|_| is_incomplete).and_then(|mut pool| pool.replay(failed.run.job, saved));
         replayed.filter(|replayed| replayed.run.is_same_as(&failed.run)).unwrap_or_else(|| failed.clone())
     }
+}
+
+impl Prepared {
+    fn of(report: &Report, text: String) -> Self {
+        Self { text, leading: report::explanation(&report.run).map(Finding::definition) }
+    }
+}
+
+/// A test that has passed, with its first run that has a certain warning.
+pub(super) struct WarnedTest {
+    passed: Report,
+    pub(super) code: CodeDefinition,
+    function: Option<String>,
+    /// The report that needs no further run.
+    pub(super) short_text: String,
+}
+
+impl WarnedTest {
+    /// Creates a warning of the current `#[test]`.
+    pub(super) fn new(passed: &Report, code: CodeDefinition) -> Self {
+        let style = Style::for_stderr(false).under_cargo_test();
+        let short_text = report::warnings(passed, style, |warning| warning.definition() == code);
+        Self { passed: passed.clone(), code, function: options::test_function(), short_text }
+    }
+
+    /// Returns the job that fails at this warning.
+    pub(super) fn strict_job(&self) -> Job {
+        Job { strictness: Strictness::only(self.code), ..self.passed.run.job }
+    }
+
+    /// Returns the full report, for which the run is repeated and recorded.
+    pub(super) fn text(&self) -> String {
+        as_test(self.function.as_deref(), || self.prepare()).flatten().unwrap_or_else(|| self.short_text.clone())
+    }
+
+    fn prepare(&self) -> Option<String> {
+        let job = self.strict_job();
+        let mut pool = own_pool(job.case.test)?;
+        let stopped = match &self.passed.saved {
+            Some(saved) => pool.replay(job, saved)?,
+            None => pool
+                .run_seed(job)
+                .filter(|strict| strict.run.failure().is_some())
+                .map(|strict| pool.explain(strict.run))?,
+        };
+        let is_same = stopped.run.finding()?.definition() == self.code;
+        let style = Style::for_stderr(options::is_verbose()).under_cargo_test();
+        is_same.then(|| report::warning_report(&stopped, style) + "\n")
+    }
+}
+
+/// Calls `work` on a thread that has the name of the `#[test]` called `function`, because workers and commands select the
+/// test by that name. Returns `None` if that thread fails.
+fn as_test<T: Send>(function: Option<&str>, work: impl FnOnce() -> T + Send) -> Option<T> {
+    let Some(function) = function.filter(|_| function != options::test_function().as_deref()) else {
+        return Some(work());
+    };
+    let thread = std::thread::Builder::new().name(function.to_owned());
+    std::thread::scope(|scope| thread.spawn_scoped(scope, work).ok()?.join().ok())
 }

@@ -2,16 +2,18 @@
 //! few seeds.
 //!
 //! A failing test prints nothing by itself. When the test program ends, it prints the report for the problem to fix
-//! first, and one line for each other problem.
+//! first, and one line for each other problem. Windows cannot run code then, so tests report earlier there.
 //!
 //! | File | Purpose |
 //! |---|---|
 //! | `options.rs` | Reads the `LAB_` variables and the flags of the test harness |
 //! | `execution.rs` | Runs one test, in a worker process or in this one |
 //! | `crash_reporter.rs` | Names the current run if this process dies |
+//! | `failure_list.rs` | Lists the failures so far if this process ends before its report |
 //! | `results.rs` | Collects the results of all tests, and ranks their problems |
 //! | `closing.rs`, `exit_hook.rs` | Print those results when the test program ends |
-//! | `failure_report.rs`, `stub_notice.rs` | Prepare the text for one failed test |
+//! | `running_reports.rs` | Prints them while the tests run, where the end of the program has no hook |
+//! | `failure_report.rs`, `stub_notice.rs` | Prepare the text for one failed test or one warning |
 //!
 //! Boundary: This module relies on `run` to execute tests and on `report` to format their results.
 
@@ -19,9 +21,11 @@ mod closing;
 mod crash_reporter;
 mod execution;
 mod exit_hook;
+mod failure_list;
 mod failure_report;
 mod options;
 mod results;
+mod running_reports;
 mod stub_notice;
 
 use std::sync::{LazyLock, Once};
@@ -44,7 +48,7 @@ pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
 /// Runs a lab test as a `#[test]`, with a few seeds.
 ///
 /// `LAB_SEED` chooses one seed, `LAB_SEEDS` several (`20`, or `100..200`), and `LAB_ONLY` one
-/// scenario of an adversary. `LAB_RUN` chooses the run of a file instead, and `LAB_SHRINK=0` reports a run as it is.
+/// scenario of an adversary test. `LAB_RUN` selects a `.run` file instead, and `LAB_SHRINK=0` turns off shrinking.
 /// Warnings are printed, and fail the test only with `LAB_STRICT=1`. `LAB_VERBOSE=1` asks for a report of each failing
 /// test, with all notes.
 ///
@@ -116,7 +120,7 @@ fn run_test(test: &'static LabTest) {
 
     let failed = FailedTest::new(report, execution.is_in_process());
     if failed.is_in_process && failed.report.run.process.must_exit() {
-        execution::end_process(failed.text());
+        execution::end_process(&failed.prepared().text);
     }
     drop(execution);
     closing::add_failure(failed);
@@ -127,7 +131,7 @@ fn run_test(test: &'static LabTest) {
 /// Panics if the tests cannot run in this workspace, and prints the warnings about its sources once.
 fn check_workspace() {
     suites::check_course().unwrap_or_else(|error| panic!("{error}"));
-    // Files that were saved after cargo checked them are built next time; files that cargo missed are not.
+    // A file that was saved during the build is compiled next time. An edit that cargo did not notice never is.
     static MISSED: LazyLock<Option<Difference>> =
         LazyLock::new(|| sources::difference().filter(Difference::is_missed_by_cargo));
     if let Some(missed) = &*MISSED {

@@ -1,6 +1,6 @@
 //! Reads the `LAB_` environment variables, and the flags of Rust's test harness.
 
-use std::sync::{LazyLock, Once};
+use std::sync::Once;
 
 use grading::suites::LabTest;
 use plumbing::process_status::ProcessStatus;
@@ -9,7 +9,7 @@ use super::CARGO_TEST_SEEDS;
 use crate::report;
 use crate::run::{SeedRange, TestCase, parse_seed, variable};
 
-/// Returns the name of the current `#[test]`, after which Rust's test harness names the thread.
+/// Returns the name of the current `#[test]`. Rust's test harness gives the thread that name.
 pub(super) fn test_function() -> Option<String> {
     std::thread::current().name().filter(|name| *name != "main").map(str::to_owned)
 }
@@ -42,22 +42,9 @@ pub(super) fn is_verbose() -> bool {
     variable("LAB_VERBOSE").is_some_and(|value| value != "0")
 }
 
-/// Returns true if the harness shows output as it is printed.
-pub(super) fn is_live() -> bool {
-    has_flag("--nocapture")
-        || has_flag("--no-capture")
-        || variable("RUST_TEST_NOCAPTURE").is_some_and(|value| value != "0")
-}
-
-/// Returns true if the user has asked to see the output of all tests, either live or at the end.
-pub(super) fn is_uncaptured() -> bool {
-    static IS_UNCAPTURED: LazyLock<bool> = LazyLock::new(|| is_live() || has_flag("--show-output"));
-    *IS_UNCAPTURED
-}
-
-/// Returns true if the user follows the runs, in their output or in a debugger.
+/// Returns true if the user is watching the runs, through their output or in a debugger.
 pub(super) fn is_watched() -> bool {
-    is_uncaptured() || ProcessStatus::own().is_traced
+    report::is_uncaptured() || ProcessStatus::own().is_traced
 }
 
 /// Returns true if the test program measures code coverage. A worker is killed before it can write its counts.
@@ -65,7 +52,7 @@ pub(super) fn measures_coverage() -> bool {
     variable("LLVM_PROFILE_FILE").is_some()
 }
 
-/// Returns false if the user has turned off the limits on real time, which a worker would still have.
+/// Returns false if the user has turned off the limits on wall-clock time. A worker would still enforce its own.
 pub(super) fn has_watchdog() -> bool {
     variable("LAB_WATCHDOG").is_none_or(|value| value != "off")
 }
@@ -74,8 +61,4 @@ pub(super) fn has_watchdog() -> bool {
 pub(super) fn is_read_by_program() -> bool {
     let line = Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned())).join("=");
     line.contains("--format=json") || line.contains("--format=junit")
-}
-
-fn has_flag(flag: &str) -> bool {
-    std::env::args_os().any(|word| word == flag)
 }

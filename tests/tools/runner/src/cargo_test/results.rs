@@ -4,14 +4,14 @@
 
 use std::sync::Arc;
 
-use grading::check::{Class, Code, Finding};
+use grading::check::{Class, Code, CodeDefinition, Finding};
 use grading::suites::{self, LabTest, Registry};
-use grading::watch::{Goal, Strictness};
+use grading::watch::Goal;
 
-use super::failure_report::FailedTest;
+use super::failure_report::{FailedTest, WarnedTest};
 use super::{is_of_course, stub_notice};
-use crate::report::{self, Style};
-use crate::run::{Job, Report, SeedRange};
+use crate::report;
+use crate::run::{Report, SeedRange};
 
 /// The most tests that the line for a problem names.
 const TESTS_SHOWN: usize = 4;
@@ -19,6 +19,9 @@ const TESTS_SHOWN: usize = 4;
 /// The order in which to fix problems. The fields are compared from top to bottom.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
+    /// False for a warning about a wait under a lock. It comes first, because it delays its server's other threads, and so
+    /// causes many other warnings.
+    is_ordinary: bool,
     part: usize,
     /// A part's graded tests come after all of its tasks.
     task: u32,
@@ -33,6 +36,7 @@ impl Rank {
         let part = suites::course().parts.iter().position(|part| part.name == test.part.name);
         let position = Registry::labs().with_steps().position(|known| std::ptr::eq(known, test));
         Self {
+            is_ordinary: finding.code != Code::WaitUnderLock,
             part: part.unwrap_or(usize::MAX),
             task: test.handout_step().map_or(u32::MAX, |step| step.task),
             class: finding.class(),
@@ -47,7 +51,7 @@ impl Rank {
 struct Name {
     /// The words that begin the problem's line, such as `error[two-leaders]`.
     title: String,
-    /// What a test has expected. All missed expectations have one code, although they are unrelated.
+    /// The text of a missed expectation. All of those share one code, although they are unrelated.
     expectation: Option<String>,
 }
 
@@ -64,7 +68,7 @@ struct Problem<T> {
     tests: Vec<Rank>,
     /// The command that shows the problem in the first of those tests.
     command: String,
-    /// What that test has found.
+    /// The result of that first test.
     first: T,
 }
 
@@ -107,8 +111,7 @@ fn add<T>(problems: &mut Vec<Problem<T>>, name: Name, rank: Rank, details: impl 
 #[derive(Default)]
 pub(super) struct Results {
     errors: Vec<Problem<Arc<FailedTest>>>,
-    /// Each warning with its short report.
-    warnings: Vec<Problem<String>>,
+    warnings: Vec<Problem<Arc<WarnedTest>>>,
     /// The parts of the course that have a passing run.
     parts: Vec<&'static str>,
     /// True if a passing run of a course's test had Raft servers.
@@ -117,10 +120,10 @@ pub(super) struct Results {
 }
 
 impl Results {
-    /// Adds the failure of the current `#[test]`.
-    pub(super) fn add_failure(&mut self, failed: &Arc<FailedTest>) {
+    /// Adds the failure of the current `#[test]`, and returns a line with its code and its command.
+    pub(super) fn add_failure(&mut self, failed: &Arc<FailedTest>) -> String {
         let run = &failed.report.run;
-        let Some(finding) = run.finding() else { return };
+        let Some(finding) = run.finding() else { return String::new() };
         let title = match (stub_notice::stub_of(run), &finding.place) {
             (Some(stub), _) => format!("a stub of part {}", stub.part),
             // One rule may be broken at several lines for one reason, but each line panics for a reason of its own.
@@ -129,7 +132,9 @@ impl Results {
         };
         let command = report::test_command(run.job, report::runs_of(&failed.report), false);
         let rank = Rank::of(run.job.case.test, finding);
+        let line = format!("  {title} in {}: {command}\n", rank.test);
         add(&mut self.errors, Name::of(title, finding), rank, || (command, Arc::clone(failed)));
+        line
     }
 
     /// Adds a passing run of the current `#[test]`.
@@ -139,10 +144,8 @@ impl Results {
         for warning in &run.warnings {
             let code = warning.definition();
             add(&mut self.warnings, Name::of(format!("warning[{code}]"), warning), Rank::of(test, warning), || {
-                let strict = Job { strictness: Strictness::only(code), ..run.job };
-                let style = Style::for_stderr(false).under_cargo_test();
-                let text = report::warnings(passed, style, |other| other.definition() == code);
-                (report::test_command(strict, report::runs_of(passed), false), text)
+                let warned = WarnedTest::new(passed, code);
+                (report::test_command(warned.strict_job(), report::runs_of(passed), false), Arc::new(warned))
             });
         }
         if is_of_course(test) {
@@ -159,36 +162,55 @@ impl Results {
         self.errors.first().map(|problem| &problem.first)
     }
 
-    pub(super) fn error_lines(&self) -> String {
-        self.errors.iter().map(Problem::line).collect()
+    pub(super) fn is_first(&self, failed: &Arc<FailedTest>) -> bool {
+        self.first_failure().is_some_and(|first| Arc::ptr_eq(first, failed))
     }
 
-    /// Returns the lines that precede the report of the first failure: one for each other problem, and a heading.
-    pub(super) fn before_report(&self) -> String {
+    /// Returns the warnings, in the order in which to fix them, each with its line.
+    pub(super) fn warned_tests(&self) -> impl Iterator<Item = (&Arc<WarnedTest>, String)> {
+        self.warnings.iter().map(|problem| (&problem.first, problem.line()))
+    }
+
+    /// Returns the lines that precede the report of the first failure: one for each other problem, and a heading. `leading`
+    /// is the warning with which that report begins.
+    pub(super) fn before_report(&self, leading: Option<CodeDefinition>) -> String {
         let Some((first, others)) = self.errors.split_first() else { return String::new() };
-        let lines = String::from_iter(others.iter().map(Problem::line).chain(self.warnings.iter().map(Problem::line)));
+        let warnings = self.warnings.iter().filter(|warning| Some(warning.first.code) != leading);
+        let mut lines = Vec::from_iter(others.iter().map(|error| (error.tests[0].is_ordinary, error.line())));
+        lines.extend(warnings.map(|warning| (warning.tests[0].is_ordinary, warning.line())));
         if lines.is_empty() {
-            return lines;
+            return String::new();
         }
-        format!(
-            "Later problems, with the commands that show them:\n{lines}\nFix this error first. It appears in {}:\n",
-            first.test_names()
-        )
+        lines.sort_by_key(|(is_ordinary, _)| *is_ordinary);
+        let lines = String::from_iter(lines.into_iter().map(|(_, line)| line));
+        let heading = match leading {
+            Some(_) => "Fix this warning first. The error below it appears in",
+            None => "Fix this error first. It appears in",
+        };
+        format!("Later problems, with the commands that show them:\n{lines}\n{heading} {}:\n", first.test_names())
     }
 
-    /// Returns the short report of the first warning, after one line for each other warning. With `shows_all`, every
-    /// warning has its report.
-    pub(super) fn warnings(&self, shows_all: bool) -> String {
-        match self.warnings.split_first() {
-            Some((first, others)) if !shows_all && !others.is_empty() => {
-                let lines = String::from_iter(others.iter().map(Problem::line));
-                format!(
-                    "Later warnings, with the commands that show them:\n{lines}\nFix this warning first:\n{}",
-                    first.first
-                )
-            }
-            _ => self.warnings.iter().map(|warning| &*warning.first).collect(),
-        }
+    /// Returns the full report of the first warning, after one line for each other warning.
+    pub(super) fn warning_report(&self) -> String {
+        let Some((first, others)) = self.warnings.split_first() else { return String::new() };
+        let lines = String::from_iter(others.iter().map(Problem::line));
+        let heading = format!("Later warnings, with the commands that show them:\n{lines}\nFix this warning first:\n");
+        if lines.is_empty() { first.first.text() } else { heading + &first.first.text() }
+    }
+
+    /// Returns the full report of each warning. The one to fix first comes last.
+    pub(super) fn all_warning_reports(&self) -> String {
+        self.warnings.iter().rev().map(|warning| warning.first.text()).collect()
+    }
+
+    /// Returns the short report of each warning.
+    pub(super) fn short_warnings(&self) -> String {
+        self.warnings.iter().map(|warning| &*warning.first.short_text).collect()
+    }
+
+    /// Returns true if a test of this part has a passing run.
+    pub(super) fn has_pass_in(&self, part: &str) -> bool {
+        self.parts.contains(&part)
     }
 
     /// Says that the course's tests have passed with only these `seeds`, and how to get the grade.
@@ -198,9 +220,13 @@ impl Results {
         if parts.is_empty() {
             return String::new();
         }
-        let seeds = if seeds.len() == 1 { "1 seed".to_owned() } else { format!("{} seeds", seeds.len()) };
         let views = if self.has_raft && !self.has_views { format!("{}\n", report::NO_VIEWS) } else { String::new() };
-        format!("{views}note: each lab test ran with {seeds}; to get your grade, run `cargo lab run {parts}`\n")
+        views + &Self::grading_note(seeds, &parts)
+    }
+
+    pub(super) fn grading_note(seeds: SeedRange, parts: &str) -> String {
+        let seeds = if seeds.len() == 1 { "1 seed".to_owned() } else { format!("{} seeds", seeds.len()) };
+        format!("note: each lab test runs with {seeds}; to get your grade, run `cargo lab run {parts}`\n")
     }
 }
 
@@ -226,6 +252,17 @@ mod tests {
         Run { warnings: warnings.iter().copied().map(Finding::new).collect(), ..Run::sample(test, 0, None) }.into()
     }
 
+    /// Collects passing runs on a thread without a name, so that no report tries to repeat them in a worker.
+    fn results_of_passes(passes: &[(&str, Code)]) -> (Results, String) {
+        let collect = || {
+            let mut results = Results::default();
+            passes.iter().for_each(|(test, warning)| results.add_pass(&passed_with(test, &[*warning])));
+            let text = results.warning_report();
+            (results, text)
+        };
+        std::thread::scope(|scope| scope.spawn(collect).join().unwrap())
+    }
+
     #[test]
     fn problems_are_ranked_by_task_then_by_class_then_in_the_courses_order() {
         let [safety, other] = [Code::TwoLeaders, Code::NoLeader];
@@ -245,7 +282,7 @@ mod tests {
             ("rejoin_2b", Code::CommitPastLog),
             ("swarm_2b", Code::NoProgress),
         ];
-        let text = results_of(&failures).before_report();
+        let text = results_of(&failures).before_report(None);
         assert!(text.contains("\n  error[commit-past-log] in rejoin_2b, count_2b: LAB_SEED=0 cargo test "), "{text}");
         assert!(text.ends_with("Fix this error first. It appears in step_commits_2b, backup_2b:\n"), "{text}");
         assert_eq!(text.lines().count(), 5, "{text}");
@@ -254,7 +291,10 @@ mod tests {
                 failures.reverse();
             }
             failures.rotate_left(1);
-            assert_eq!((results_of(&failures).before_report(), chosen(&failures)), (text.clone(), "step_commits_2b"));
+            assert_eq!(
+                (results_of(&failures).before_report(None), chosen(&failures)),
+                (text.clone(), "step_commits_2b")
+            );
         }
     }
 
@@ -266,25 +306,34 @@ mod tests {
             let report = Run::sample(test, 0, Some(Finding::quoting(Code::ExpectationMissed, words))).into();
             results.add_failure(&Arc::new(FailedTest::new(report, false)));
         }
-        let text = results.before_report();
+        let text = results.before_report(None);
         assert!(text.contains("] in step_kill_2a: ") && text.ends_with("in step_leads_2a, reelection_2a:\n"), "{text}");
     }
 
     #[test]
     fn a_warning_has_one_line_unless_it_is_the_first_problem() {
-        let mut results = Results::default();
-        for test in ["reelection_2a", "reelection_2a", "step_leads_2a"] {
-            results.add_pass(&passed_with(test, &[Code::HeartbeatLate]));
-        }
-        results.add_pass(&passed_with("count_2b", &[Code::Thrift]));
-        let text = results.warnings(false);
+        let late = ["reelection_2a", "reelection_2a", "step_leads_2a"].map(|test| (test, Code::HeartbeatLate));
+        let (mut results, text) = results_of_passes(&[&late[..], &[("count_2b", Code::Thrift)]].concat());
         assert!(text.contains("  warning[thrift] in count_2b: ") && text.matches("= why: ").count() == 1, "{text}");
-        assert_eq!(results.warnings(true).matches("= why: ").count(), 2);
+        assert_eq!(results.short_warnings().matches("= why: ").count(), 2);
 
         results.errors = results_of(&[("backup_2b", Code::EntriesRemoved)]).errors;
-        let text = results.before_report();
+        let text = results.before_report(None);
         assert!(text.contains("  warning[heartbeat-late] in step_leads_2a, reelection_2a: LAB_SEED=0 "), "{text}");
         assert!(!text.contains("= why: "), "{text}");
+    }
+
+    #[test]
+    fn a_wait_under_a_lock_comes_before_other_problems_and_is_named_once() {
+        let (mut results, text) =
+            results_of_passes(&[("step_leads_2a", Code::NoElection), ("reelection_2a", Code::WaitUnderLock)]);
+        assert!(text.contains("Fix this warning first:\nwarning[wait-under-lock]"), "{text}");
+
+        results.errors = results_of(&[("step_follows_2a", Code::NoLeader), ("backup_2b", Code::NoProgress)]).errors;
+        let text = results.before_report(None);
+        assert!(text.lines().nth(1).unwrap().contains("warning[wait-under-lock]"), "{text}");
+        let text = results.before_report(Some(Finding::new(Code::WaitUnderLock).definition()));
+        assert!(!text.contains("wait-under-lock") && text.contains("Fix this warning first."), "{text}");
     }
 
     #[test]
@@ -298,7 +347,7 @@ mod tests {
         let mut with_view = passed_with("reelection_2a", &[]);
         with_view.run.stats.goals.insert(Goal::View);
         results.add_pass(&with_view);
-        let note = "note: each lab test ran with 3 seeds; to get your grade, run `cargo lab run 2a 2b`\n";
+        let note = "note: each lab test runs with 3 seeds; to get your grade, run `cargo lab run 2a 2b`\n";
         assert_eq!(results.passing_notes(seeds), note);
     }
 }

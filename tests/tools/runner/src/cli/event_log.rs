@@ -66,7 +66,7 @@ impl Log {
 }
 
 /// Lets `write` print a run's events to standard output. A closed pipe is not an error.
-pub(super) fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Result<(), String> {
+fn print_record(write: impl FnOnce(&mut dyn Write) -> std::io::Result<()>) -> Result<(), String> {
     let mut out = BufWriter::new(std::io::stdout().lock());
     match write(&mut out).and_then(|()| out.flush()) {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(format!("could not print the events: {error}")),

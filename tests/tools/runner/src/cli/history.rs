@@ -14,7 +14,7 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use plumbing::output_file::OutputFile;
 use serde::Serialize;
 
-use super::{outputs, print, processors};
+use super::{outputs, processors};
 use crate::report;
 use crate::run::sources::quoted;
 use crate::units::micros;
@@ -171,11 +171,14 @@ impl History {
                 outputs::show(html);
             }
         }
-        print(&if self.json {
-            serde_json::to_string(&line).expect("it has no maps with other keys than texts") + "\n"
-        } else {
-            line.text(&input::name(file), wall, history.by_pairs)
-        });
+        outputs::print_beside(
+            page,
+            &if self.json {
+                serde_json::to_string(&line).expect("it has no maps with other keys than texts") + "\n"
+            } else {
+                line.text(&input::name(file), wall, history.by_pairs)
+            },
+        );
         Ok(code)
     }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use labsim::text::decode_lossy;
 use plumbing::output_file::{FileKind, OutputFile};
 
-use super::workspace;
+use super::{print, workspace};
 use crate::run::paths::page_of;
 
 pub(super) const EVENTS: FileKind = FileKind::new("an event file", |head| {
@@ -41,7 +41,27 @@ pub(super) fn page(
             path
         }
     };
-    OutputFile::new(path, PAGE, other_files).map(Some)
+    let page = OutputFile::new(path, PAGE, other_files)?;
+    if is_opened && page.is_standard_output() {
+        return Err("--open cannot show a page that goes to standard output; use --html FILE".to_owned());
+    }
+    Ok(Some(page))
+}
+
+/// Returns true if one of the `files` is standard output, or if the command prints a log there. Its other text must then go
+/// to standard error.
+pub(super) fn is_stdout_taken(files: &[&Option<OutputFile>], prints_log: bool) -> Result<bool, String> {
+    let files = files.iter().copied().flatten().filter(|file| file.is_standard_output());
+    match files.count() + usize::from(prints_log) {
+        0 => Ok(false),
+        1 => Ok(true),
+        _ => Err("only one of --log, --ndjson and --html can write to standard output; name a file instead".to_owned()),
+    }
+}
+
+/// Prints a command's verdict, on standard error if its output `file` takes standard output.
+pub(super) fn print_beside(file: Option<&OutputFile>, verdict: &str) {
+    if file.is_some_and(OutputFile::is_standard_output) { eprint!("{verdict}") } else { print(verdict) }
 }
 
 pub(super) fn show(page: &OutputFile) {

@@ -12,9 +12,10 @@ use guide::stub::Stub;
 use labsim::node::NodeId;
 use labsim::record::Record;
 use plumbing::output_file::OutputFile;
+use serde_json::Value;
 
-use super::event_log::{Log, LogOptions, print_record};
-use super::outputs::{EVENTS, page, show};
+use super::event_log::{Log, LogOptions};
+use super::outputs::{EVENTS, is_stdout_taken, page, show};
 use super::run_selector::RunSelector;
 use super::{exit_code, print};
 use crate::report::{self, Style};
@@ -31,7 +32,7 @@ pub(super) struct Replay {
     /// Write the run's events to this file as JSON: a header line, then one event per line. Use - for standard output
     #[arg(long, value_name = "FILE")]
     ndjson: Option<PathBuf>,
-    /// Write the run page, an HTML visualization of the run, to this file
+    /// Write the run page, an HTML visualization of the run, to this file. Use - for standard output
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
     /// Open the run page in a browser. It is saved in target/lab unless you pass --html
@@ -67,35 +68,26 @@ impl Replay {
             return self.draw();
         }
         let selected = self.run.choose(registry)?;
-        let prints_ndjson = self.ndjson.as_ref().is_some_and(|path| path.as_os_str() == "-");
-        if self.log.is_requested() && prints_ndjson {
-            return Err("`--log` and `--ndjson -` cannot both write to standard output; use --ndjson FILE".to_owned());
-        }
         let input = Path::new(&self.run.what);
-        let ndjson = self.ndjson.filter(|_| !prints_ndjson).map(|path| OutputFile::new(path, EVENTS, &[input]));
-        let ndjson = ndjson.transpose()?;
+        let ndjson = self.ndjson.map(|path| OutputFile::new(path, EVENTS, &[input])).transpose()?;
         let other_files = Vec::from_iter(ndjson.iter().map(OutputFile::path).chain([input]));
-        let html = page(self.html, self.open, &selected.job.case.to_string(), &other_files)?;
+        let html = page(self.html, self.open, &selected.page_name(), &other_files)?;
+        let is_stdout_taken = is_stdout_taken(&[&ndjson, &html], self.log.is_requested())?;
         let (result, record) = selected.recorded();
-        let Some(record) = record else { return Ok(without_record(&result, self.verbose)) };
+        let Some(record) = record else { return Ok(without_record(&result, self.verbose, is_stdout_taken)) };
         let written = [
             ndjson.map(|file| file.write(|to| report::write_run_record(&result, &record, to))),
             html.as_ref().map(|file| file.write(|to| report::write_run_page(&result, &record, to))),
         ];
-        // If the record goes to standard output, the report goes to standard error.
-        if prints_ndjson || self.log.is_requested() {
-            let done = if prints_ndjson {
-                print_record(|out| report::write_run_record(&result, &record, out))
-            } else {
-                self.log.print(&record)
-            };
+        if is_stdout_taken {
+            let done = self.log.print(&record);
             eprint!("{}", describe(&result, &record, Style::for_stderr(self.verbose)));
             done?;
         } else {
             Log::Short.print(&own_output(&record), &LogFilter::default())?;
             print(&describe(&result, &record, Style::for_stdout(self.verbose)));
         }
-        note_dropped_events(&record);
+        note_dropped_events(&record, record.dropped);
         if let (Logging::OwnLogger(logger), Some(_)) = (logger::install(), variable("RUST_LOG")) {
             eprintln!("note: `log` messages are not recorded as notes because {logger} may install its own logger");
         }
@@ -112,7 +104,9 @@ impl Replay {
         let name = path.file_stem().unwrap_or_default().to_string_lossy();
         // Never overwrite an existing file with an error page.
         let html = page(self.html, self.open, &name, &[path])?;
-        if let Some(html) = html.filter(|html| recorded.is_ok() || !html.path().exists()) {
+        is_stdout_taken(&[&html], self.log.is_requested())?;
+        if let Some(html) = html.filter(|html| recorded.is_ok() || !html.is_standard_output() && !html.path().exists())
+        {
             html.write(|to| match &recorded {
                 Ok(recorded) => report::write_page_of(recorded, to),
                 Err(error) => report::write_page_of_error(&name, error, to),
@@ -139,14 +133,14 @@ impl Why {
             return Ok(exit_code(recorded.broken().map(|broken| broken.kind)));
         }
         let (result, record) = self.run.choose(registry)?.recorded();
-        let Some(record) = record else { return Ok(without_record(&result, false)) };
+        let Some(record) = record else { return Ok(without_record(&result, false, false)) };
         let text = match (self.call, self.server.zip(self.field)) {
             (Some(call), _) => story::explain_call(&record, call)?,
             (None, Some((server, field))) => field_changes(&record, result.run.stats.servers, &server, &field)?,
             (None, None) => unreachable!("clap requires a server and a field together"),
         };
         print(&text);
-        note_dropped_events(&record);
+        note_dropped_events(&record, record.dropped);
         Ok(exit(&result))
     }
 }
@@ -159,6 +153,8 @@ fn read_record(path: &Path) -> Result<Recorded, String> {
     if let Some(why) = &recorded.ends_at {
         eprintln!("note: {shown} is shown only up to {why}");
     }
+    // The record also counts the events that are missing from the end of the file.
+    note_dropped_events(&recorded.record, recorded.header.get("dropped").and_then(Value::as_u64).unwrap_or_default());
     Ok(recorded)
 }
 
@@ -171,7 +167,8 @@ fn field_changes(record: &Record, servers: usize, server: &str, field: &str) -> 
     }
     let lines = why(record, record.nodes.len(), node, field)?;
     if lines.is_empty() {
-        return Ok(format!("{server}'s {field} did not change in this run\n"));
+        let scope = if record.dropped == 0 { "this run" } else { "the recorded part of this run" };
+        return Ok(format!("{server}'s {field} did not change in {scope}\n"));
     }
     Ok(lines.iter().map(|line| format!("{line}\n")).collect())
 }
@@ -184,17 +181,23 @@ fn own_output(record: &Record) -> Record {
     own
 }
 
-fn without_record(result: &Report, is_verbose: bool) -> ExitCode {
-    print(&report::full_report(result, Style::for_stdout(is_verbose)));
+fn without_record(result: &Report, is_verbose: bool, is_stdout_taken: bool) -> ExitCode {
+    if is_stdout_taken {
+        eprint!("{}", report::full_report(result, Style::for_stderr(is_verbose)));
+    } else {
+        print(&report::full_report(result, Style::for_stdout(is_verbose)));
+    }
     eprintln!("note: no events were recorded because the run did not terminate normally");
     exit(result)
 }
 
 /// Prints a note if the run had too many events to record, so that old ones were dropped.
-fn note_dropped_events(record: &Record) {
-    if record.dropped > 0 {
-        let (kept, dropped) = (record.events.len(), record.dropped);
-        eprintln!("note: kept {kept} events; dropped {dropped} older, minor events to limit the size of the recording");
+fn note_dropped_events(record: &Record, dropped: u64) {
+    if dropped > 0 {
+        let kept = record.events.len();
+        eprintln!(
+            "note: the record is incomplete: to limit its size, it kept {kept} events and dropped {dropped} minor ones"
+        );
     }
 }
 

@@ -12,6 +12,7 @@ use labsim::shrink::RunFile;
 use super::strict_flag::StrictFlag;
 use super::test_selector::select_cases;
 use crate::debug::latest_failure;
+use crate::run::paths::page_name_of_run;
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::sources::digest;
 use crate::run::{Job, Pool, Report, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
@@ -92,6 +93,10 @@ impl RunSelector {
 }
 
 impl SelectedRun {
+    pub(super) fn page_name(&self) -> String {
+        page_name_of_run(self.job, self.saved.as_ref())
+    }
+
     /// Executes the run in this process, and records its events.
     pub(super) fn record_here(&self) -> (Report, Record) {
         self.saved.as_ref().map_or_else(|| once::record(self.job, None), |saved| saved.record(self.job))
@@ -100,13 +105,9 @@ impl SelectedRun {
     /// Executes the run, and returns its report and, if it ended normally, its recorded events. A run that hangs or
     /// kills its process leaves no record, so it is tried in a worker process first, and then repeated in this one.
     pub(super) fn recorded(&self) -> (Report, Option<Record>) {
-        let (job, mut pool) = (self.job, Pool::new(&Setting::of(1)));
-        let isolated = match &self.saved {
-            // The grader monitors this process and does not allow it to start another one.
-            _ if crate::run::submission::is_graded() => None,
-            Some(saved) => pool.replay(job, saved),
-            None => pool.rerun(job),
-        };
+        // The grader monitors this process and does not allow it to start another one.
+        let pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)));
+        let isolated = pool.and_then(|mut pool| pool.examine(self.job, self.saved.clone()));
         isolated.iter().for_each(latest_failure::record);
         match isolated {
             Some(report) if !report.run.can_be_recorded() => (report, None),

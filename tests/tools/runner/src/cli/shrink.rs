@@ -10,7 +10,7 @@ use labsim::shrink::{RunFile, TrialResult};
 use plumbing::output_file::OutputFile;
 use serde_json::json;
 
-use super::outputs::SAVED_RUN;
+use super::outputs::{SAVED_RUN, print_beside};
 use super::run_selector::{RunSelector, SelectedRun};
 use super::{exit_code, print, processors, progress_bar};
 use crate::debug::latest_failure;
@@ -112,7 +112,7 @@ impl Shrink {
             return Err(format!("{error}; its contents are printed above"));
         }
         latest_failure::record(&shrunk.report);
-        print(&if self.json { line(shrunk, &name) } else { self.text(shrunk, &saved.file) });
+        print_beside(Some(&output), &if self.json { line(shrunk, &name) } else { self.text(shrunk, &saved.file) });
         Ok(shrunk.signal.map_or(exit_code(shrunk.report.run.kind()), ExitCode::from))
     }
 

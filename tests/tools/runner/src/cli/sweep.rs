@@ -69,7 +69,7 @@ impl SweepOptions {
         }
         // A run that reached a stub gets only a short notice, so do not announce a report.
         if !reached_stub(&failed) {
-            bar.suspend(|| eprint!("{}", report::preparation_notice(&failed.run)));
+            bar.suspend(|| eprint!("{}", report::preparation_notice(&failed.run, &failed.run.job.to_string())));
         }
         self.rerun_pool().investigate(failed.run, self.shrinks, self.style.is_verbose)
     }

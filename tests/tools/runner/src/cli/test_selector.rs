@@ -1,6 +1,8 @@
 //! Selects tests from command-line arguments. Each argument can be a lab part such as `2a`, a full or partial test
 //! name, a group of handout steps such as `steps` or `steps_2a`, or a scenario file.
 
+use std::path::Path;
+
 use super::{mit_name_hints, workspace};
 use crate::run::own_test::{self, OwnTest};
 use crate::run::{ScenarioFile, TestCase};
@@ -100,6 +102,10 @@ fn unknown(registry: &Registry, word: &str, lower: &str) -> String {
     let of_crate = Vec::from_iter(parts.iter().copied().filter(is_of_crate));
     if !of_crate.is_empty() {
         return format!("`{word}` is a crate; name its parts instead: cargo lab run {}", of_crate.join(" "));
+    }
+    // No test's name has a dot or a slash.
+    if word.contains(['.', '/', '\\']) && !Path::new(word).exists() {
+        return format!("{word} does not exist; check the path, or name a test that `cargo lab list` shows");
     }
     if !word.is_empty() && own_test::targets().iter().any(|target| target.has_added_test && target.may_match(word)) {
         return format!(

@@ -108,7 +108,7 @@ pub(crate) fn harm_line(search: &HarmSearch) -> String {
         "violation": first.map(fields),
         "harm": search.harm(),
         "finding": harmful.and_then(|report| report.run.finding()).map(fields),
-        "again": harmful.map(|report| run_facts::command(report, Style::default())),
+        "again": harmful.map(|report| run_facts::command(report, false, Style::default())),
         "page": harmful.and_then(|report| report.page.as_ref()),
         "runs": search.runs,
         "aimed_runs": search.aimed_runs,

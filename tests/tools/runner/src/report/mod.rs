@@ -70,11 +70,11 @@ pub(crate) use self::run_facts::runs_of;
 pub use self::run_json::{RunLine, RunSummary, Verdict};
 pub use self::run_page::write_page_of;
 pub(crate) use self::run_page::{store_page, write_page_of_error, write_run_page, write_run_record};
-pub(crate) use self::run_report::{full_report, guided_report};
+pub(crate) use self::run_report::{full_report, guided_report, warning_report};
 pub(crate) use self::saved_run::{file_verdict, file_verdict_in, recurrence};
 pub(crate) use self::scenario::command as scenario_command;
 pub(crate) use self::std_use_warnings::{std_use_reminder, std_use_warnings};
-pub(crate) use self::test_command::{Runs, is_shrinking_wanted, test_command};
+pub(crate) use self::test_command::{Runs, is_live, is_shrinking_wanted, is_uncaptured, run_name, test_command};
 use crate::run::Run;
 
 /// Prints the test and seed to standard error before a run, so that they are known even if the process is killed.
@@ -84,12 +84,12 @@ pub fn announce(test: &str, seed: u64) {
 
 /// Formats the line that announces a failure while its report is being prepared. Returns an empty string if the run did
 /// not end cleanly, because such a run is not shrunk and its report follows quickly.
-pub(crate) fn preparation_notice(run: &Run) -> String {
+pub(crate) fn preparation_notice(run: &Run, name: &str) -> String {
     if !run.has_ended_cleanly() {
         return String::new();
     }
     let code = run.finding().map_or("", |finding| finding.definition().name());
-    format!("{} failed with error[{code}]; preparing the report\n", run.job)
+    format!("{name} failed with error[{code}]; preparing the report\n")
 }
 
 /// Prints to standard error in a single write. On Unix, this bypasses the test harness's output capture and std's

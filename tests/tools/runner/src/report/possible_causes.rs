@@ -39,7 +39,19 @@ pub(crate) fn explanation(run: &Run) -> Option<&Finding> {
     let failure = run.finding().filter(|failure| failure.class() != Class::Safety && failure.code != Code::Panic)?;
     let is_step = run.job.case.test.handout_step().is_some();
     let blocking = run.warnings.iter().find(|warning| is_step && blocks_test(run, warning));
-    blocking.or_else(|| run.warnings.iter().find(|warning| disrupts(run, failure, warning)))
+    let disruption = run.warnings.iter().find(|warning| disrupts(run, failure, warning));
+    // A run records a wait under a lock only the first time, so the same line may also have caused a later delay.
+    let delay = disruption.filter(|disruption| may_follow_wait(disruption));
+    let explains = |wait: &&Finding| may_cause(run, wait) || delay.is_some_and(|delay| wait.at <= delay.at);
+    let wait = run.warnings.iter().filter(|warning| warning.code == Code::WaitUnderLock).find(explains);
+    wait.or(blocking).or(disruption)
+}
+
+/// Returns true if a disruption may mean only that a thread could not get the lock in time.
+fn may_follow_wait(disruption: &Finding) -> bool {
+    use Code::*;
+    matches!(disruption.code, ElectionTooEarly | NoElection | NoNewElection | MajorityNotUsed | HigherTermIgnored)
+        || matches!(disruption.code, CandidateIgnoresLeader | LostRequestNotResent)
 }
 
 /// Formats the warnings that may have caused a failure: the first and the latest ones, with no code repeated.
@@ -259,5 +271,18 @@ mod tests {
             }
         }
         assert!(is_offered(&of(Code::TwoLeaders, Some(1), 9), of(Code::RoleKeptInNewTerm, Some(1), 1)));
+    }
+
+    #[test]
+    fn a_wait_under_a_lock_comes_before_a_delay_but_not_before_a_wrong_answer() {
+        for test in ["step_follows_2a", "reelection_2a"] {
+            let first = |code| {
+                let mut failure = of(Code::NoLeader, None, 9);
+                failure.waited_since = Some(Duration::from_secs(5));
+                let warnings = vec![of(Code::WaitUnderLock, Some(2), 1), of(code, Some(1), 6)];
+                explanation(&Run { warnings, ..Run::sample(test, 0, Some(failure)) }).unwrap().code
+            };
+            assert_eq!([Code::NoElection, Code::VoteRefused].map(first), [Code::WaitUnderLock, Code::VoteRefused]);
+        }
     }
 }

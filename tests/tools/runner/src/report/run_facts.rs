@@ -110,16 +110,20 @@ pub(super) fn page(report: &Report) -> Option<String> {
     report.page.clone().or_else(command)
 }
 
-pub(super) fn command(report: &Report, style: Style) -> String {
+/// Returns the command that repeats the run. If `is_whole` is true, the command does not shrink a seed's run.
+pub(super) fn command(report: &Report, is_whole: bool, style: Style) -> String {
+    let is_whole = is_whole && report.saved.is_none();
     if style.is_cargo_test {
         // If the transcript lacks the printed lines, only `--nocapture` shows them all. Omit the flag for a saved run,
         // because it would prevent variations of the run from being tried after an edit.
         let has_transcript = report.transcript.as_ref().is_some_and(|transcript| transcript.includes_prints);
-        return test_command(report.run.job, runs_of(report), !has_transcript && report.saved.is_none());
+        let runs = if is_whole { Runs::WholeSeed } else { runs_of(report) };
+        return test_command(report.run.job, runs, !has_transcript && report.saved.is_none());
     }
     // Nondeterminism shows only when two runs are compared.
     let twice = if report.run.kind() == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
-    format!("cargo lab run {}{twice}", report.command_arguments())
+    let whole = if is_whole { " --no-shrink" } else { "" };
+    format!("cargo lab run {}{twice}{whole}", report.command_arguments())
 }
 
 /// Returns what a `cargo test` command selects in order to repeat the run.

@@ -3,7 +3,6 @@
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
-use std::path::Path;
 
 use grading::suites::page_scripts;
 use grading::topology::GroupLayout;
@@ -17,7 +16,7 @@ use super::run_json::{FindingFields, WarningLine};
 use super::run_report::report_for_page;
 use super::scenario::WhatIf;
 use super::source_excerpt::Excerpt;
-use crate::run::paths::{DEFAULT_FOLDER, lab_folder, page_of};
+use crate::run::paths::{lab_folder, page_of};
 use crate::run::sources::{digest, root};
 use crate::run::{Report, ScenarioFile, strictness};
 use crate::units::micros;
@@ -84,16 +83,12 @@ pub(crate) fn write_run_page(report: &Report, record: &Record, to: &mut dyn Writ
     page::write(&serde_json::to_value(header)?, &record, &Vec::from_iter(page_scripts()), to)
 }
 
-/// Saves the HTML page of a failed run over the test's previous page, and returns its path relative to the workspace.
-/// Returns `None` if the run passed, there is no workspace, or writing fails.
-pub(crate) fn store_page(report: &Report, record: &Record) -> Option<String> {
+/// Saves the HTML page of a failed run under `name`, and returns its path relative to the workspace. Returns `None` if the
+/// run passed, there is no workspace, or writing fails.
+pub(crate) fn store_page(name: &str, report: &Report, record: &Record) -> Option<String> {
     report.run.failure()?;
-    // Name the page after a student's own `.run` file, so that it does not overwrite the page of the test's seed.
-    let is_own = |path: &&Path| !path.starts_with(DEFAULT_FOLDER) && !path.starts_with(lab_folder());
-    let own = report.saved.as_ref().map(|saved| Path::new(&saved.path)).filter(is_own);
-    let name = own.and_then(Path::file_stem).map(|stem| format!("run-{}", stem.display()));
-    let name = name.unwrap_or_else(|| report.run.job.case.to_string()) + strictness::suffix(report.run.job.strictness);
-    let (root, path) = (root()?, page_of(&name));
+    let root = root()?;
+    let path = page_of(name);
     // Write to a temporary file and rename it, because another process or a browser may be using the page.
     let new = root.join(format!("{path}.{}", std::process::id()));
     let written = fs::create_dir_all(root.join(lab_folder())).and_then(|()| {

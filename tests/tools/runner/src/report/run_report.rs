@@ -10,7 +10,7 @@ use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suit
 use super::own_output::Excerpts;
 use super::possible_causes::{blocks_test, explanation, further_causes};
 use super::{extra_notes, handout_step, run_facts, shrink};
-use crate::run::Report;
+use crate::run::{Job, Report};
 
 /// The maximum number of lines in the note that gives a finding's details, such as the blocked threads.
 const DETAIL_LINES_MAX: usize = 12;
@@ -23,6 +23,12 @@ const CALLERS_MAX: usize = 3;
 pub(crate) fn full_report(report: &Report, style: Style) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     report_of(report, finding, false, Vec::new(), style)
+}
+
+/// Formats the full report of a warning, from a strict run that has stopped at it.
+pub(crate) fn warning_report(report: &Report, style: Style) -> String {
+    let Some(finding) = report.run.finding() else { return String::new() };
+    report_of(report, finding, true, Vec::new(), style)
 }
 
 /// Formats a brief report for a run that has failed with the same bug as the test `earlier`, whose report is above.
@@ -156,7 +162,7 @@ fn render(
     if style.is_verbose {
         notes.extend(extra_notes::about_run(report, finding, story, leading));
     }
-    notes.push(Note::of("run", [origin(report, finding)], 0));
+    notes.push(Note::of("run", [origin(report, finding, style)], 0));
     notes.extend(elsewhere);
     notes.push(Note::of("note", run_facts::caveats(report), 0));
     notes.extend(next_steps(report, is_warning, style));
@@ -208,8 +214,7 @@ fn next_steps(report: &Report, is_warning: bool, style: Style) -> Vec<Note> {
     }
     notes.push(Note::verbatim("page", run_facts::page(report)));
     // A warning's run is reported without shrinking, so the command must not shrink it either.
-    let whole = if is_warning && report.saved.is_none() { " --no-shrink" } else { "" };
-    notes.push(Note::verbatim("again", [run_facts::command(report, style) + whole]));
+    notes.push(Note::verbatim("again", [run_facts::command(report, is_warning, style)]));
     notes
 }
 
@@ -221,12 +226,15 @@ fn rule_of(finding: &Finding) -> Option<String> {
 }
 
 /// Formats the test and the seed of a run, and the thread at fault if one is known.
-fn origin(report: &Report, finding: &Finding) -> String {
+fn origin(report: &Report, finding: &Finding, style: Style) -> String {
     let smaller = match &report.original {
-        _ if shrink::has_shrunk(report) => ", shrunk",
-        Some(original) if original.decisions.counts != report.run.decisions.counts => ", changed by shrinking",
-        None if report.saved.is_some() => ", saved",
-        _ => "",
+        Some(original) if original.decisions.counts != report.run.decisions.counts => {
+            let change = if shrink::has_shrunk(report) { "shrunk" } else { "changed by shrinking" };
+            let other = if original.elapsed > report.run.stats.elapsed { "longer" } else { "different" };
+            format!(", {change} (the seed alone gives a {other} run)")
+        }
+        None if report.saved.is_some() => ", saved".to_owned(),
+        _ => String::new(),
     };
     // For these findings, the thread that happened to be running is not at fault.
     let is_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable || finding.code == Code::TimeLimit;
@@ -238,7 +246,11 @@ fn origin(report: &Report, finding: &Finding) -> String {
     let thread = by.map_or(String::new(), |by| {
         format!("; thread `{}` of {}", by.thread, by.node.as_deref().unwrap_or("the test"))
     });
-    format!("{}, seed {}{smaller}{thread}", report.run.job.case, report.run.job.seed)
+    let Job { case, seed, .. } = report.run.job;
+    // `cargo test` has no flag `--only`.
+    let scenario = case.scenario.filter(|_| style.is_cargo_test);
+    let test = scenario.map_or(case.to_string(), |number| format!("{}, scenario {number}", case.test.name));
+    format!("{test}, seed {seed}{smaller}{thread}")
 }
 
 #[cfg(test)]

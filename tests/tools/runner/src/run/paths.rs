@@ -1,9 +1,11 @@
 //! Builds the paths of HTML pages, shrunk runs and stored results, relative to the workspace root.
 
 use std::env;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::job::Job;
+use super::saved::Saved;
+use super::strictness;
 
 /// The folder for HTML pages, shrunk runs and stored results, unless `CARGO_TARGET_DIR` is set.
 pub(crate) const DEFAULT_FOLDER: &str = "target/lab";
@@ -23,6 +25,25 @@ pub(crate) fn lab_folder() -> PathBuf {
 /// Returns the path of the HTML page that shows a test's failed run, relative to the workspace root.
 pub fn page_of(test: &str) -> String {
     format!("{}.html", stem(test))
+}
+
+/// Returns the name of a report's page. It is the test's name, so that a student can reload the page after the next report.
+pub(crate) fn page_name_of_report(job: Job, saved: Option<&Saved>) -> String {
+    // A student's own file may be reported beside a seed of its test.
+    let is_own = |path: &Path| !path.starts_with(DEFAULT_FOLDER) && !path.starts_with(lab_folder());
+    if saved.is_some_and(|saved| is_own(Path::new(&saved.path))) {
+        return page_name_of_run(job, saved);
+    }
+    format!("{}{}", job.case, strictness::suffix(job.strictness))
+}
+
+/// Returns a name for a page that shows only this seed or this saved run.
+pub(crate) fn page_name_of_run(job: Job, saved: Option<&Saved>) -> String {
+    let suffix = strictness::suffix(job.strictness);
+    match saved.and_then(|saved| Path::new(&saved.path).file_stem()) {
+        Some(stem) => format!("run-{}{suffix}", stem.display()),
+        None => format!("{job}{suffix}"),
+    }
 }
 
 /// Returns the path of the `.run` file in which the shrunk run of `job` is saved. `suffix` is added to the file's name

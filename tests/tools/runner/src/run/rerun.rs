@@ -13,12 +13,18 @@ use super::pool::Pool;
 use super::pool::protocol::Task;
 use super::record_budget::RecordSize;
 use super::result::{Report, Run};
+use super::saved::Saved;
 
 impl Pool {
     /// Runs a job in a new process and records its events. Returns `None` if no process starts, or the host machine
     /// does not let the run finish.
     pub fn rerun(&mut self, job: Job) -> Option<Report> {
         self.run_isolated(job, Task::Recorded)
+    }
+
+    /// Like [`rerun`](Self::rerun), but also accepts a saved run, and gives the run a page of its own.
+    pub(crate) fn examine(&mut self, job: Job, saved: Option<Saved>) -> Option<Report> {
+        Some(Report { saved: saved.clone(), ..self.run_isolated(job, Task::Examine(saved))? })
     }
 
     /// Repeats a failed simulated run with recording, to add the events that led to the failure and an HTML page.

@@ -63,7 +63,7 @@ fn the_output_beside_a_report_is_from_the_reported_run_or_is_labeled() {
     let failed = Shell::new().test("LAB_VERBOSE=1", "").exits(101);
     let label = "-- output of the reported run:\n";
     let (above, below) = failed.stdout.split_once(label).unwrap_or_else(|| panic!("{failed}"));
-    let runs = Vec::from_iter(above.split("-- run shrinks_1a --seed "));
+    let runs = Vec::from_iter(above.split("-- run shrinks_1a with LAB_SEED="));
     let [before, first, second] = runs[..] else { panic!("two seeds should have labels: {failed}") };
     assert!(!before.contains(" prints ") && above.contains("a copy starts"), "{failed}");
     assert!(first.starts_with("0\n") && first.contains("seed 0 prints") && !first.contains("seed 1"), "{failed}");
@@ -73,10 +73,38 @@ fn the_output_beside_a_report_is_from_the_reported_run_or_is_labeled() {
 
 #[test]
 fn a_short_report_follows_the_verdict_and_quotes_the_shrunk_run() {
-    let failed = Shell::new().test("", "").exits(101).warns(&["seed 1 failed with error[panic]; preparing the report"]);
+    let failed =
+        Shell::new().test("", "").exits(101).warns(&["shrinks_1a with LAB_SEED=1 failed with error[panic]; preparing"]);
+    assert!(!failed.to_string().contains("--seed"), "`cargo test` would reject that flag: {failed}");
+    assert!(failed.stdout.contains("seed 1, shrunk (the seed alone gives a "), "{failed}");
     let (_, report) = failed.stdout.split_once("test result: FAILED").unwrap_or_else(|| panic!("{failed}"));
     assert!(report.contains("= printed: 0.001 S0 seed 1 prints fault 2\n"), "{failed}");
     assert!(!report.contains("fault 0") && !report.contains("seed 0"), "{failed}");
+}
+
+#[test]
+fn with_visible_output_the_report_is_about_the_run_that_was_printed() {
+    let shell = Shell::new();
+    for flag in ["--nocapture", "--show-output"] {
+        let failed = shell.test("LAB_SEED=1", flag).exits(101);
+        let repeated = shell.run(command(&failed, "again")).exits(101);
+        for finished in [&failed, &repeated] {
+            let (_, report) = finished.stdout.split_once("error[panic]").unwrap_or_else(|| panic!("{finished}"));
+            assert!(report.contains("prints fault 0") && !report.contains("shrunk"), "{finished}");
+        }
+    }
+}
+
+#[test]
+fn examining_a_seed_leaves_the_page_of_its_report_alone() {
+    let lab = workspace("", "");
+    let lab = lab.with("CARGO_TARGET_DIR", lab.folder.join("target"));
+    lab.run("run shrinks_1a --seed 1").exits(13).prints(&["shrunk", "shrinks_1a.html"]);
+    let page = lab.read("target/lab/shrinks_1a.html");
+    lab.run("replay shrinks_1a --seed 1").exits(13).prints(&["shrinks_1a-seed-1.html"]);
+    lab.run("why shrinks_1a --seed 2 --call 1").rejects("no calls");
+    assert!(lab.read("target/lab/shrinks_1a.html") == page);
+    assert!(lab.read("target/lab/shrinks_1a-seed-1.html").contains("prints fault 0"));
 }
 
 #[test]

@@ -276,6 +276,12 @@ pub(super) fn read(path: &Path, registry: &Registry, results: &mut SweepResults)
             break;
         }
         position += length as u64;
+        if file.end == 0 && story::events::read_ndjson_header(&line[..]).is_ok_and(|it| it.header.contains_key("rerun"))
+        {
+            return Err(format!(
+                "{name} contains the events of one run, not the results of a sweep; view it with `cargo lab replay FILE --open`"
+            ));
+        }
         if let Ok(mut run) = serde_json::from_slice::<RunSummary>(&line) {
             mark_untimed(&mut run.line);
             if run.verdict == Verdict::Fail {

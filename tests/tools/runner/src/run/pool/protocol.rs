@@ -87,12 +87,25 @@ pub(crate) enum Task {
     Describe(Saved),
     /// Replays a `.run` file, and stores the HTML page if the run fails.
     Replay(Saved),
+    /// Like `Recorded` or `Replay`, for a command that examines one run. The page is named after that run, so that it does
+    /// not replace the page of the test's latest report.
+    Examine(Option<Saved>),
     /// Performs the inner task, which stores an HTML page, and adds the run's printed lines to that page.
     WithPrintedLines(Box<Task>),
     /// Repeats the inner task's run to find the statement that makes the given change.
     Probe(Change, Box<Task>),
     /// Performs the inner task, and marks the given statement in its report and on its HTML page.
     Marking(Statement, Box<Task>),
+}
+
+impl Task {
+    /// Returns the saved run that this task records, if any.
+    pub(crate) fn saved(&self) -> Option<&Saved> {
+        match self {
+            Self::Replay(saved) | Self::Examine(Some(saved)) => Some(saved),
+            _ => None,
+        }
+    }
 }
 
 /// A message from a worker to its pool.
