@@ -42,6 +42,14 @@ jobs:
         with:
           name: ${{ matrix.os }}
           path: hashes.txt
+      - name: Plant a bug, and look for its report
+        run: |
+          perl -pi -e 's|len\(\) / 2 \+ 1|len() / 2|' raft/src/quorum.rs
+          if cargo test --locked 2a >report.txt; then exit 1; fi
+          git checkout raft/src/quorum.rs
+          cat report.txt
+          grep -q '^error.too-few-votes.' report.txt
+          grep -q '= again: .*cargo test ' report.txt
       - name: Make a starter, whose tests say where to begin
         run: |
           cargo lab starter ../starter --parts 2a

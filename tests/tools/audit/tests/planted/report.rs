@@ -162,7 +162,7 @@ impl Drop for Report {
         }
         let path = own_folder().join(format!("snapshots/{}.txt", self.name));
         let report = masked(&self.text.replace(&self.output_folder(), "target")) + "\n";
-        if std::env::var_os("LAB_UPDATE").is_some() {
+        if std::env::var_os("LAB_UPDATE").is_some_and(|value| value == "1") {
             return fs::write(path, report).unwrap();
         }
         let stored = fs::read_to_string(&path).unwrap_or_default().replace("\r\n", "\n");

@@ -111,12 +111,11 @@ fn a_write_in_two_sessions_shows_both_requests_and_the_reply_between_them() {
 #[test]
 #[ignore = "builds the workspace with bugs"]
 fn a_rejection_that_is_repeated_is_traced_to_the_call() {
-    Report::of("refusal-remembered", "concurrent_3_4a --seed 0")
+    Report::of("refusal-remembered", "concurrent_3_4a --seed 0 --no-shrink")
         .marks(".call")
         .says("first refused a request that was sent before it answered the Install")
+        .says("has served it to other clerks")
         .omits("may have lost");
-    // Shrinking removes the calls of the other clerks.
-    Report::of("refusal-remembered", "concurrent_3_4a --seed 0 --no-shrink").says("has served it to other clerks");
 }
 
 #[test]
