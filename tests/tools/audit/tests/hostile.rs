@@ -340,7 +340,7 @@ fn a_report_says_if_its_seed_fails_only_after_other_runs() {
     let [leftover, alone] = ["panicking_dice", "thread_panics"].map(|test| report_of(&output.stdout, test));
     let caveat = "the seed alone does not reproduce this failure: in a fresh process, it passed";
     assert!(leftover.contains("panicking_dice, seed 3") && leftover.contains(caveat), "{output}");
-    assert!(!alone.is_empty() && !alone.contains("the seed alone"), "{output}");
+    assert!(!alone.is_empty() && !alone.contains("the seed alone does not"), "{output}");
 }
 
 /// The runner kills a hung program's worker process at the wall-time limit, even if labsim's watchdog in that process
@@ -419,7 +419,13 @@ fn a_run_whose_record_dies_with_its_process_is_still_reported() {
     let cli = cli();
     for flags in ["", "--log short", "--ndjson lost.ndjson"] {
         let output = cli.run(&format!("replay exit_endings --seed 3 --verbose {flags}"));
-        hostile::find("exit_endings").assert_reported(&output.exits(13).warns(&["no events were recorded"]).stdout);
+        let output = output.exits(13).warns(&["no events were recorded"]);
+        // Standard output is reserved for a log.
+        hostile::find("exit_endings").assert_reported(if flags.contains("--log") {
+            &output.stderr
+        } else {
+            &output.stdout
+        });
     }
     assert!(!cli.folder.join("lost.ndjson").exists(), "an empty record is left");
 }
@@ -436,7 +442,7 @@ fn a_seed_has_one_report_alone_in_a_sweep_and_replayed() {
             before.to_owned() + after.split_once(' ').expect("more notes follow").1
         });
     assert!(alone.contains("= page: target/lab/across_call_locks.html"), "{alone}");
-    assert_eq!([in_sweep, replayed], [alone.as_str(); 2]);
+    assert_eq!([in_sweep, replayed.replace("locks-seed-1.html", "locks.html")], [alone.as_str(); 2]);
 }
 
 #[test]

@@ -286,8 +286,12 @@ fn an_interrupted_process_lists_its_failures() {
 
     // A terminal signals the whole process group. SIGINT is ignored in a background job, so SIGTERM stands in for it.
     std::process::Command::new("sh").args(["-c", &format!("kill -TERM -{}", child.id())]).status().unwrap();
-    let line = |test| format!("  error[panic] in {test}: LAB_SEED=0 cargo test -p course {test} -- --exact\n");
-    Finished::new("", child.wait_with_output().unwrap()).warns(&[&line("crash_panics"), &line("drop_panics")]);
+    let line = |test| format!(" in {test}: LAB_SEED=0 cargo test -p course {test} -- --exact\n");
+    Finished::new("", child.wait_with_output().unwrap()).warns(&[
+        "  error[panic] ",
+        &line("crash_panics"),
+        &line("drop_panics"),
+    ]);
 }
 
 #[test]

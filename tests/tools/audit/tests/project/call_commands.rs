@@ -53,16 +53,18 @@ fn the_list_has_one_line_for_each_call_and_leads_to_its_explanation() {
 #[test]
 fn an_incomplete_record_proves_no_absence_and_every_log_says_that_it_is_incomplete() {
     let lab = solution();
-    let whole = lab.run("replay step_asks_for_votes_2a --seed 0 --ndjson -").exits(0).stdout;
+    let whole = lab.run("replay initial_election_2a --seed 0 --ndjson -").exits(0).stdout;
     let lines = Vec::from_iter(whole.split_inclusive('\n'));
     let first = |kind: &str| lines.iter().position(|line| line.contains(&format!(r#""kind":"{kind}""#))).unwrap();
     let without_replies =
         lines.iter().enumerate().filter(|(at, line)| *at <= first("deliver") || !line.contains(r#""call":"#));
-    let with_gaps =
-        String::from_iter(without_replies.map(|(_, line)| *line)).replacen(r#""dropped":0"#, r#""dropped":9"#, 1);
+    let filtered = String::from_iter(without_replies.map(|(_, line)| *line));
+    let with_drops = filtered.replacen(r#""dropped":0"#, r#""dropped":999"#, 1);
 
     let truncated = ["send", "deliver"].map(|kind| (lines[..=first(kind)].concat(), "is shown only up to"));
-    for (record, note) in truncated.into_iter().chain([(with_gaps, "dropped 9 ")]) {
+    for (record, note) in
+        truncated.into_iter().chain([(filtered, "the record is incomplete"), (with_drops, "the record is incomplete")])
+    {
         lab.write("part.ndjson", record);
         let life = lab.run("why part.ndjson --call 1").prints(&["is incomplete"]).stdout;
         let list = lab.run("replay part.ndjson --log calls").warns(&[note]).stdout;

@@ -175,7 +175,7 @@ fn a_dash_stands_for_standard_output() {
     let replay = "replay initial_election_2a --seed 3 --ndjson -";
     let lines = solution().run(replay).exits(0).warns(&["passed initial_election_2a"]).json();
     assert_eq!(lines[0]["events"], lines.len() - 1);
-    solution().run(&format!("{replay} --log short")).rejects("use --ndjson FILE");
+    solution().run(&format!("{replay} --log short")).rejects("name a file instead");
 }
 
 #[cfg(target_os = "linux")]
@@ -262,7 +262,7 @@ fn why_tells_each_change_and_its_cause() {
         ("replay basic_agree_2b", "pass --seed"),
         ("replay 2b --seed 1", "is ambiguous"),
         ("replay basic_agree_2b --seed 1 --ndjson no/such/folder", "cannot be written"),
-        ("replay Cargo.toml --seed 1", "unknown part or test"),
+        ("replay gone.ndjson --seed 1", "gone.ndjson does not exist"),
     ] {
         solution().run(arguments).rejects(part);
     }

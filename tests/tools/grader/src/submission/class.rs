@@ -146,7 +146,7 @@ impl Search<'_> {
         }
     }
 
-    /// Returns true if `upload` is named like the first component of a student crate's path, such as `kvraft`.
+    /// Returns true if `upload` is named like the first component of a student crate's path.
     fn is_crate(&self, upload: &Upload) -> bool {
         self.crates.iter().any(|name| name.split('/').next() == Some(&upload.name))
     }

@@ -3,7 +3,6 @@
 use std::sync::Once;
 
 use grading::suites::LabTest;
-use plumbing::process_status::ProcessStatus;
 
 use super::CARGO_TEST_SEEDS;
 use crate::report;
@@ -40,11 +39,6 @@ pub(super) fn case(test: &'static LabTest) -> Result<TestCase, String> {
 
 pub(super) fn is_verbose() -> bool {
     variable("LAB_VERBOSE").is_some_and(|value| value != "0")
-}
-
-/// Returns true if the user is watching the runs, through their output or in a debugger.
-pub(super) fn is_watched() -> bool {
-    report::is_uncaptured() || ProcessStatus::own().is_traced
 }
 
 /// Returns true if the test program measures code coverage. A worker is killed before it can write its counts.

@@ -19,10 +19,10 @@ const TESTS_SHOWN: usize = 4;
 /// The order in which to fix problems. The fields are compared from top to bottom.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
-    /// False for a warning about a wait under a lock. It comes first, because it delays its server's other threads, and so
-    /// causes many other warnings.
-    is_ordinary: bool,
     part: usize,
+    /// False for a warning about a wait under a lock. It comes first in its part, because it delays its server's other
+    /// threads, and so causes many other warnings.
+    is_ordinary: bool,
     /// A part's graded tests come after all of its tasks.
     task: u32,
     class: Class,
@@ -131,7 +131,8 @@ impl Results {
             _ => format!("error[{}]", finding.definition()),
         };
         let command = report::test_command(run.job, report::runs_of(&failed.report), false);
-        let rank = Rank::of(run.job.case.test, finding);
+        // A strict run fails at a warning, but errors keep the order of the tasks.
+        let rank = Rank { is_ordinary: true, ..Rank::of(run.job.case.test, finding) };
         let line = format!("  {title} in {}: {command}\n", rank.test);
         add(&mut self.errors, Name::of(title, finding), rank, || (command, Arc::clone(failed)));
         line

@@ -35,9 +35,9 @@ pub(super) fn report_if_first(
 
 /// Adds a passing run to `results`, and returns the text about its new warnings. The first run of a part also says how to get
 /// the part's grade.
-pub(super) fn add_pass(results: &Mutex<Results>, passed: &Report) -> String {
+pub(super) fn add_pass(shared: &Mutex<Results>, passed: &Report) -> String {
     let test = passed.run.job.case.test;
-    let mut results = results.lock();
+    let mut results = shared.lock();
     let is_new_part = is_of_course(test) && !results.has_pass_in(test.part.name);
     let known = Vec::from_iter(results.warned_tests().map(|(warned, _)| warned.code));
     results.add_pass(passed);
@@ -52,13 +52,17 @@ pub(super) fn add_pass(results: &Mutex<Results>, passed: &Report) -> String {
             continue;
         }
         if position == 0 && results.first_failure().is_none() {
-            first = Some(Arc::clone(warned));
+            first = Some((Arc::clone(warned), line));
         } else {
             text += &line;
         }
     }
     drop(results); // The full report repeats the run.
-    text + &first.map_or(String::new(), |warned| warned.text())
+    let Some((warned, line)) = first else { return text };
+    let report = warned.text();
+    let is_still_first = shared.lock().warned_tests().next().is_some_and(|(other, _)| other.code == warned.code);
+    let heading = if known.is_empty() { "" } else { "Fix this warning before those above:\n" };
+    text + &if is_still_first { format!("{heading}{report}") } else { line }
 }
 
 #[cfg(test)]

@@ -127,12 +127,11 @@ impl Side {
             eprintln!("note: {word} is compared only up to {why}");
         }
         let test = recorded.header.get("test").and_then(|test| test.as_str()).unwrap_or_default().to_owned();
-        Ok(Self {
-            test,
-            title: title(word, recorded.broken().as_ref()),
-            is_cut: recorded.ends_at.is_some(),
-            record: recorded.record,
-        })
+        let title = title(word, recorded.broken().as_ref());
+        let mut record = recorded.record;
+        // Both sides are cut to the same length, so only the events that are missing before the end count as dropped.
+        record.dropped = record.events.last().map_or(0, |last| last.number - record.events.len() as u64);
+        Ok(Self { test, title, is_cut: recorded.ends_at.is_some(), record })
     }
 
     fn execute(run: &SelectedRun, remark: &str) -> Result<Self, String> {

@@ -12,7 +12,6 @@ use guide::stub::Stub;
 use labsim::node::NodeId;
 use labsim::record::Record;
 use plumbing::output_file::OutputFile;
-use serde_json::Value;
 
 use super::event_log::{Log, LogOptions};
 use super::outputs::{EVENTS, is_stdout_taken, page, show};
@@ -87,7 +86,7 @@ impl Replay {
             Log::Short.print(&own_output(&record), &LogFilter::default())?;
             print(&describe(&result, &record, Style::for_stdout(self.verbose)));
         }
-        note_dropped_events(&record, record.dropped);
+        note_dropped_events(&record);
         if let (Logging::OwnLogger(logger), Some(_)) = (logger::install(), variable("RUST_LOG")) {
             eprintln!("note: `log` messages are not recorded as notes because {logger} may install its own logger");
         }
@@ -140,7 +139,7 @@ impl Why {
             (None, None) => unreachable!("clap requires a server and a field together"),
         };
         print(&text);
-        note_dropped_events(&record, record.dropped);
+        note_dropped_events(&record);
         Ok(exit(&result))
     }
 }
@@ -153,8 +152,7 @@ fn read_record(path: &Path) -> Result<Recorded, String> {
     if let Some(why) = &recorded.ends_at {
         eprintln!("note: {shown} is shown only up to {why}");
     }
-    // The record also counts the events that are missing from the end of the file.
-    note_dropped_events(&recorded.record, recorded.header.get("dropped").and_then(Value::as_u64).unwrap_or_default());
+    note_dropped_events(&recorded.record);
     Ok(recorded)
 }
 
@@ -191,13 +189,12 @@ fn without_record(result: &Report, is_verbose: bool, is_stdout_taken: bool) -> E
     exit(result)
 }
 
-/// Prints a note if the run had too many events to record, so that old ones were dropped.
-fn note_dropped_events(record: &Record, dropped: u64) {
-    if dropped > 0 {
-        let kept = record.events.len();
-        eprintln!(
-            "note: the record is incomplete: to limit its size, it kept {kept} events and dropped {dropped} minor ones"
-        );
+/// Prints a note if events before the last one are missing. The recorder drops minor events from a very long run.
+fn note_dropped_events(record: &Record) {
+    let kept = record.events.len() as u64;
+    let missing = record.events.last().map_or(0, |last| last.number - kept);
+    if missing > 0 {
+        eprintln!("note: the record is incomplete: it has {kept} events, and lacks {missing} that were dropped");
     }
 }
 

@@ -10,12 +10,13 @@ use labsim::shrink::{RunFile, TrialResult};
 use plumbing::output_file::OutputFile;
 use serde_json::json;
 
-use super::outputs::{SAVED_RUN, print_beside};
+use super::outputs::SAVED_RUN;
 use super::run_selector::{RunSelector, SelectedRun};
 use super::{exit_code, print, processors, progress_bar};
 use crate::debug::latest_failure;
 use crate::report::{self, Style};
 use crate::run::paths::run_file_of;
+use crate::run::pool::protocol::draw_token;
 use crate::run::{Pool, Search, Setting, ShrinkBudget, ShrinkResult, interrupted, note_signals, sources};
 use crate::units::{micros, seconds};
 use grading::suites::Registry;
@@ -111,8 +112,12 @@ impl Shrink {
             print(&saved.file.to_string());
             return Err(format!("{error}; its contents are printed above"));
         }
-        latest_failure::record(&shrunk.report);
-        print_beside(Some(&output), &if self.json { line(shrunk, &name) } else { self.text(shrunk, &saved.file) });
+        if !output.is_standard_output() {
+            latest_failure::record(&shrunk.report);
+            print(&if self.json { line(shrunk, &name) } else { self.text(shrunk, &saved.file) });
+        } else if self.json {
+            eprint!("{}", line(shrunk, &name));
+        }
         Ok(shrunk.signal.map_or(exit_code(shrunk.report.run.kind()), ExitCode::from))
     }
 
@@ -172,7 +177,9 @@ fn keep_former(path: &Path, new: &RunFile) -> std::io::Result<()> {
     if is_filled && !RunFile::read(path).is_ok_and(|former| former.hash == new.hash) {
         let mut names = (1..).map(|number| path.with_extension(format!("old{number}")));
         let kept = names.find(|name| !name.exists()).expect("there is no last number");
-        std::fs::copy(path, &kept)?;
+        // The file's own folder may be read-only.
+        let spare = std::env::temp_dir().join(format!("lab-{}-previous.run", draw_token()));
+        let kept = std::fs::copy(path, &kept).map(|_| kept).or_else(|_| std::fs::copy(path, &spare).map(|_| spare))?;
         eprintln!("note: the previous saved run was moved to {}", kept.display());
     }
     Ok(())

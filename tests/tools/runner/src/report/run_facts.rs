@@ -2,12 +2,13 @@
 //! stack traces, and the commands that reproduce the run and open its HTML page.
 
 use grading::check::{Class, Code, Finding, Kind};
+use grading::watch::Strictness;
 use labsim::ThreadStack;
 use story::{Origin, Step, Story};
 
 use super::diagnostic::Style;
 use super::test_command::{Runs, test_command};
-use crate::run::{Report, Run};
+use crate::run::{Job, Report, Run, strictness};
 use crate::units::{seconds, timestamp};
 
 const STACK_THREADS_SHOWN: usize = 4;
@@ -124,6 +125,15 @@ pub(super) fn command(report: &Report, is_whole: bool, style: Style) -> String {
     let twice = if report.run.kind() == Some(Kind::NotDeterministic) { " --check-determinism" } else { "" };
     let whole = if is_whole { " --no-shrink" } else { "" };
     format!("cargo lab run {}{twice}{whole}", report.command_arguments())
+}
+
+/// Returns the command that stops the run at `warning`, and prints the full report of that warning.
+pub(super) fn warning_command(report: &Report, warning: &Finding, style: Style) -> String {
+    let job = Job { strictness: Strictness::only(warning.definition()), ..report.run.job };
+    if style.is_cargo_test {
+        return test_command(job, runs_of(report), false);
+    }
+    format!("cargo lab run {}{}", report.arguments(), strictness::flag(job.strictness))
 }
 
 /// Returns what a `cargo test` command selects in order to repeat the run.

@@ -46,7 +46,8 @@ pub(crate) fn guided_report(report: &Report) -> String {
     let Some(finding) = report.run.finding() else { return String::new() };
     let is_explained = finding.class() == Class::Safety || finding.code == Code::Panic;
     let blocking = report.run.warnings.iter().find(|warning| !is_explained && blocks_test(&report.run, warning));
-    let leading = blocking.or_else(|| explanation(&report.run));
+    let leading = explanation(&report.run).filter(|warning| warning.code == Code::WaitUnderLock);
+    let leading = leading.or(blocking).or_else(|| explanation(&report.run));
     let is_shown = |note: &Note| !["step", "hints", "more"].contains(&note.name);
     leading_warning(report, leading, Style::default())
         + &render(report, finding, Context { leading, ..Context::default() }, &is_shown, Style::default())
@@ -70,8 +71,10 @@ fn leading_warning(report: &Report, warning: Option<&Finding>, style: Style) -> 
     let facts = is_moved.then_some(&*sentence).into_iter().chain(warning.further_lines());
     let notes = vec![
         Note::of("note", facts.map(str::trim), 2).at_most(WARNING_LINES_MAX),
+        Note::of("why", [warning.definition().reason()], 0),
         Note::of("guess", &warning.guess, 0),
         Note::of("help", ["fix this warning first: it may cause the error below"], 0),
+        Note::verbatim("report", [run_facts::warning_command(report, warning, style)]),
     ];
     let statement = report.statement.as_ref().filter(|statement| warning.place.as_ref() == Some(&statement.section));
     let diagnostic = Diagnostic {

@@ -124,10 +124,10 @@ fn read_lines(mut lines: impl Iterator<Item = (io::Result<String>, u64)>) -> Res
     if let Some(all) = header.get("events").and_then(Json::as_u64).filter(|all| *all > last) {
         ends_at.get_or_insert(format!("event {}: the file ends there, but the run had {all} events", last + 1));
     }
-    if ends_at.is_some() {
-        // At least one event after the last one is missing. `Trace::complete_from` finds that out from this count.
-        record.dropped = record.dropped.max(last.saturating_add(1) - record.events.len() as u64);
-    }
+    // Count the events that are missing from the file. If it is damaged, one of them comes after its last event, which
+    // `Trace::complete_from` finds out from this count.
+    let emitted = last.saturating_add(ends_at.is_some().into());
+    record.dropped = record.dropped.max(emitted - record.events.len() as u64);
     complete(&mut record, servers as usize);
     Ok(Recorded { header, record, ends_at })
 }

@@ -77,7 +77,7 @@ fn a_damaged_record_is_read_up_to_there() {
     for (text, expected) in [
         ("", "line 1: not an event file"),
         ("{\"version\":99}\n", "the file uses format version 99, but this program supports only versions up to"),
-        ("{}", "line 1: missing field `version`"),
+        ("{}", "line 1: not an event file written by --ndjson: it has no `version`"),
         ("{\"version\":1,\"servers\":9000000000}", "line 1: the header lists 9000000000 servers but only 0 nodes"),
     ] {
         let error = read_ndjson(text.as_bytes()).expect_err(text);
