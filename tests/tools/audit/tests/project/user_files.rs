@@ -3,7 +3,6 @@
 use std::fs;
 use std::process::Stdio;
 
-use course::cli_testing::Finished;
 use labsim::shrink::RunFile;
 use plumbing::output_file::{FileKind, OutputFile};
 use proptest::prelude::*;
@@ -87,7 +86,7 @@ fn an_output_that_is_standard_output_contains_nothing_else() {
         for name in ["-", "/dev/stdout", "redirected"] {
             let file = fs::File::create(lab.folder.join("redirected")).unwrap();
             let output = lab.command(&format!("{command} {name}")).stdout(file).output().unwrap();
-            Finished::new(&command, output).exits(0).warns(&[verdict]);
+            course::cli_testing::Finished::new(&command, output).exits(0).warns(&[verdict]);
             assert!(lab.read("redirected") == lab.read("expected"), "{command} {name}");
         }
         fs::remove_file(lab.folder.join("expected")).unwrap();

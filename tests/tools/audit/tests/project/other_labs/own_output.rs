@@ -150,7 +150,8 @@ fn the_page_of_a_report_has_the_printed_lines() {
 fn a_record_keeps_the_end_of_a_flood() {
     // The flood performs no operation, so on a slow machine it would look like an endless loop.
     let patient = workspace("", "").with("LAB_STALL_LIMIT_MS", "3600000").with("LAB_CPU_LIMIT_MS", "3600000");
-    let replay = patient.run("replay prints_much_1a --seed 0 --log short").exits(0).warns(&["older, minor events"]);
+    let replay =
+        patient.run("replay prints_much_1a --seed 0 --log short").exits(0).warns(&["the record is incomplete"]);
     assert!(replay.stdout.lines().count() < 800_010 && replay.stdout.contains("the last line"));
     assert!(replay.stdout.contains("before the flood"), "the flood has displaced an ordinary event");
 }
