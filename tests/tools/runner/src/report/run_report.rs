@@ -347,7 +347,7 @@ mod tests {
         let report = Report::from(run);
         for text in [full_report(&report, Style::default()), guided_report(&report)] {
             assert!(text.starts_with("warning[election-too-early]"), "{text}");
-            assert_eq!(text.matches("election-too-early").count(), 1, "{text}");
+            assert_eq!(text.matches("[election-too-early]").count(), 1, "{text}");
             assert!(text.contains("error[expectation-missed]") && !text.contains("warning[first-"), "{text}");
         }
     }
