@@ -89,6 +89,19 @@ impl Student for Own {
         Some(Arc::new(EncodedVoteRequest(labrpc::encode(template.downcast_ref::<raft::RequestVoteArgs>()?))))
     }
 
+    fn has_extra_vote_fields(&self, request: &dyn Message) -> bool {
+        let (Some(own), Some(Contents::RequestVoteArgs(known))) =
+            (request.downcast_ref::<raft::RequestVoteArgs>(), self.read(request))
+        else {
+            return false;
+        };
+        // Unlike `encode`, this function adds no event to a record.
+        let [mut own_bytes, mut known_bytes] = [Vec::new(), Vec::new()];
+        labrpc::encode_into(own, &mut own_bytes);
+        labrpc::encode_into(&known, &mut known_bytes);
+        own_bytes.len() > known_bytes.len()
+    }
+
     fn read(&self, message: &dyn Message) -> Option<Contents> {
         let message: &dyn Any = message;
         Some(if let Some(args) = message.downcast_ref::<raft::AppendEntriesArgs>() {

@@ -72,6 +72,12 @@ pub trait Student: Sync {
         None
     }
 
+    /// Returns true if `request` is a RequestVote that has more fields than the paper's.
+    #[doc(hidden)]
+    fn has_extra_vote_fields(&self, _request: &dyn Message) -> bool {
+        false
+    }
+
     /// Returns the list of the source files that this program was built from, as `tests/build` writes it.
     fn sources(&self) -> &'static str;
 }

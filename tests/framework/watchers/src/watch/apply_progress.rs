@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use raft_interface::{Index, ServerId, View};
 
+use super::findings::time_limit;
 use super::server_map::ServerMap;
 use super::watcher::Watcher;
 use super::{ClusterModel, ViewDiff, threads};
@@ -74,13 +75,18 @@ impl ApplyProgress {
             handed.waits = Some((moment, last_applied, commit_index));
             return Ok(());
         };
-        if moment < since + PATIENCE + 10 * model.slack() + AN_ENTRY * handed.entries {
+        let limit = PATIENCE + 10 * model.slack() + AN_ENTRY * handed.entries;
+        if moment < since + limit {
             return Ok(());
         }
         handed.waits = None;
         let finding =
             Finding::of(Code::ApplyLate, me, moment).index(commit_index).actual(last_applied).expected(committed);
-        let finding = finding.since(since).place(model.server(me).sections.commit).evidence([since, moment]);
+        let finding = finding
+            .subject(time_limit(limit))
+            .since(since)
+            .place(model.server(me).sections.commit)
+            .evidence([since, moment]);
         Err(finding.notes(threads::notes(model.group.node(me))).by_omission())
     }
 }

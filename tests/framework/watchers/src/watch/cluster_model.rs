@@ -40,6 +40,8 @@ pub struct ClusterModel {
     /// True once a RequestVote in this run has turned out to be a pre-vote. The program is then known to use pre-votes,
     /// so ambiguous requests may be treated as pre-votes too.
     pub(super) has_pre_votes: bool,
+    /// Whether the program's RequestVote has fields that the tests cannot read. It is `None` until the first request.
+    pub(super) has_extra_vote_fields: Option<bool>,
     /// A summary of each RPC's request and the time when it was sent, indexed by call number (starting at 1).
     calls: Vec<Option<(RequestSummary, Duration)>>,
     /// Every log entry that a leader's view has shown it to append in its own term, by term and index.
@@ -422,6 +424,7 @@ impl ClusterModel {
         let asked =
             if matches!(asked, RequestSummary::Vote { .. }) { self.asked(event.call).unwrap_or(asked) } else { asked };
         let known = &mut self.servers[event.to.0 as usize];
+        known.handlers.push((event.call, labsim::thread::current().id()));
         if let Some(open) = known.open.iter_mut().find(|open| open.call == event.call) {
             open.count += 1;
             return;
@@ -499,6 +502,12 @@ impl ClusterModel {
         RequestSummary::Vote { term, candidate, last: if is_present { last.max(server.log.last()) } else { last } }
     }
 
+    /// Makes the calling thread the handler of only this `call`. In a unit test, all requests arrive on one thread.
+    #[cfg(test)]
+    pub(super) fn keep_handler_of(&mut self, server: ServerId, call: Option<u64>) {
+        self.servers[server.0 as usize].handlers.retain(|(handled, _)| Some(*handled) == call);
+    }
+
     /// Returns the request with this call number, if it has reached `server` and is not answered yet.
     pub fn open(&self, server: ServerId, call: u64) -> Option<&PendingRequest> {
         self.server(server).open.iter().find(|open| open.call == call)
@@ -510,13 +519,14 @@ impl ClusterModel {
         if !event.leaves || RequestSummary::read(&event.payload).is_some() {
             return;
         }
-        let Server { open, refused, last_view, log, .. } = &mut self.servers[event.from.0 as usize];
+        let Server { open, handlers, refused, last_view, log, .. } = &mut self.servers[event.from.0 as usize];
         let Some(at) = open.iter().position(|open| open.call == event.call) else { return };
         open[at].count -= 1;
         if open[at].count > 0 {
             return;
         }
         let open = open.remove(at);
+        handlers.retain(|(call, _)| *call != open.call);
         let is_of_its_term = last_view.is_some_and(|last_view| last_view.term == open.asked.term());
         if matches!(event.payload, RaftMessage::Appended(reply) if !reply.success)
             && is_of_its_term

@@ -36,7 +36,7 @@ impl Watcher for Committed {
                     let has_risen = diff.before.is_some_and(|before| before.commit_index < commit_index);
                     let is_append = |asked| matches!(asked, RequestSummary::Append { .. });
                     finding.guess_if(
-                        has_risen && model.server(me).open.iter().any(|open| is_append(open.asked)),
+                        has_risen && model.server(me).suspects().any(|open| is_append(open.asked)),
                         "the follower adopts `leader_commit` without limiting it to the last new entry",
                     )
                 }
@@ -83,24 +83,26 @@ fn differs(
     finding.actual(own.term).expected(committed.term).detail(why).evidence([first.at, moment])
 }
 
-/// Explains why a follower committed a wrong entry, based on the AppendEntries requests that it is handling. Returns
-/// the most specific finding code, and the explanation.
+/// Explains why a follower committed a wrong entry, based on the AppendEntries requests that may have caused that. Returns a
+/// specific code only if it fits all of them.
 fn why_a_follower(model: &ClusterModel, view: &View) -> (Code, String) {
     let server = model.server(view.server);
-    for open in server.open.iter().rev().filter(|open| open.asked.term() == view.term) {
-        let RequestSummary::Append { prev, last, .. } = open.asked else { continue };
-        let (code, what, lacks) = if !open.could_accept {
-            (Code::CommitAfterGap, "follows", prev)
-        } else if open.had_last.is_none() {
-            (Code::CommitOfConflict, "contains", open.lacks(&server.log).unwrap_or(last))
+    let mut faults = server.suspects().rev().filter(|open| open.asked.term() == view.term).filter_map(|open| {
+        let RequestSummary::Append { prev, last, .. } = open.asked else { return None };
+        let conflict = || (Code::CommitOfConflict, "contains", open.lacks(&server.log).unwrap_or(last));
+        Some(if open.could_accept {
+            open.had_last.is_none().then(conflict)
         } else {
-            continue;
-        };
-        let lacks = of_term(lacks);
-        let why = format!("; an AppendEntries that it was handling {what} entry {lacks}, which is not in its log");
-        return (code, why);
+            Some((Code::CommitAfterGap, "follows", prev))
+        })
+    });
+    match faults.next().flatten() {
+        Some((code, what, lacks)) if faults.all(|other| other.is_some_and(|(other, ..)| other == code)) => {
+            let lacks = of_term(lacks);
+            (code, format!("; an AppendEntries that it was handling {what} entry {lacks}, which is not in its log"))
+        }
+        _ => (Code::CommitOfOtherEntry, String::new()),
     }
-    (Code::CommitOfOtherEntry, String::new())
 }
 
 /// Checks that server `me`, the first to commit the entries up to `index`, has the right to do so: it is the leader,

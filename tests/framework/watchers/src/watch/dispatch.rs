@@ -17,13 +17,14 @@ use scenario_file::Change as StateChange;
 
 use super::deferred_events::DeferredEvent;
 use super::outside_witness::OutsideWitness;
-use super::pre_vote_detection::PreVotes;
+use super::pre_vote_detection::{self, PreVotes};
 use super::startup_views::StartupViews;
 use super::timeout_diagnosis::Diagnosis;
 use super::view_repair::{Repair, repair};
 use super::watcher::{AllWatchers, Watcher, for_each_watcher};
 use super::{
-    ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, Reason, configuration_tracker, end_run, panic_diagnosis,
+    ClusterModel, Coverage, FindingLog, Liveness, MessageEvent, RaftMessage, Reason, configuration_tracker, end_run,
+    panic_diagnosis,
 };
 use crate::events::{self, Recorder};
 use crate::student::{Contents, student};
@@ -519,7 +520,15 @@ pub fn install(
         let contents = student().read(observed.value);
         record_and_check(observed, contents.as_ref());
         if let Some(event) = contents.as_ref().and_then(|contents| MessageEvent::read(observed, from, to, contents)) {
-            let judged = messages.lock().judge_message(&event);
+            let mut watchers = messages.lock();
+            if matches!(event.payload, RaftMessage::RequestVote(_)) {
+                watchers
+                    .model
+                    .has_extra_vote_fields
+                    .get_or_insert_with(|| student().has_extra_vote_fields(observed.value));
+            }
+            let judged = watchers.judge_message(&event);
+            drop(watchers);
             end_if(judged);
             then(&event);
         } else {
@@ -565,6 +574,7 @@ fn admit(log: Option<&FindingLog>, model: &ClusterModel, finding: Finding) -> Re
     }
     let mut finding = finding.located().seen_from_outside(!model.has_views);
     finding.group.clone_from(&model.group.name);
+    finding.notes.extend(pre_vote_detection::hint(model, &finding));
     let (Some(log), class) = (log, finding.class()) else { return Err(finding) };
     log.admit(finding)?;
     model.has_violation.fetch_or(class != Class::Warning, Ordering::Relaxed);

@@ -20,3 +20,8 @@ impl AboutEntry for Finding {
         self.index(id.index).actual(id.term)
     }
 }
+
+/// Returns the end of a sentence about something that a server did not do within `limit`.
+pub(super) fn time_limit(limit: std::time::Duration) -> String {
+    format!(" (the limit is {} ms)", limit.as_millis())
+}

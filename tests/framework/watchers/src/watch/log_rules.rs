@@ -12,7 +12,7 @@ use raft_interface::{EntryId, Index, RoleName, ServerId, Shown, Term, View};
 
 use super::AboutEntry;
 use super::watcher::Watcher;
-use super::{ClusterModel, PendingRequest, RequestSummary, ViewDiff};
+use super::{ClusterModel, PendingRequest, RequestSummary, Server, ViewDiff};
 use crate::model::item_after;
 use testbed::check::{Code, Finding};
 
@@ -36,23 +36,26 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
     let (Some((first, removed)), Some(before)) = (&diff.removed, diff.before) else { return Ok(()) };
     let View { server: me, role, term, base, .. } = *view;
     let (first, last) = (*first, *first + removed.len() as Index - 1);
-    let open = || model.server(me).open.iter();
+    let server = model.server(me);
     let (code, why) = if role == RoleName::Leader && before.role != RoleName::Follower && term == before.term {
         (Code::LeaderRemovesEntries, format!("it was the leader of term {term}"))
     } else if !model.has_heard() || sent(model, me).any(|open| allows(open, term, first, removed)) {
         return Ok(());
     } else if base.index > diff.base_before.index {
         // Entries directly after a new snapshot may be removed only if the log lacked the snapshot's last entry.
-        let was_here = |open: &PendingRequest| {
-            matches!(open.asked, RequestSummary::Install { last, .. } if last == base)
-                && open.had_last.is_some_and(|had| had < model.server(me).views)
-        };
-        if base.index + 1 == first && diff.was_at_base != Some(base.term) && !open().any(was_here) {
+        let is_its_request =
+            |open: &&PendingRequest| matches!(open.asked, RequestSummary::Install { last, .. } if last == base);
+        let was_here = |open: &PendingRequest| open.had_last.is_some_and(|had| had < server.views);
+        let mut requests = server.suspects().filter(is_its_request).peekable();
+        let had_entry = requests.peek().is_some() && requests.all(was_here);
+        if base.index + 1 == first && diff.was_at_base != Some(base.term) && !had_entry {
             return Ok(());
         }
         (Code::SuffixDropped, format!("the log contained the snapshot's last entry, {}", base.index))
+    } else if let Some(verdict) = cut_after_conflict(model, view, first, moment) {
+        return verdict;
     } else {
-        (Code::EntriesRemoved, why_not_removable(&model.server(me).open, term, first, removed))
+        (Code::EntriesRemoved, why_not_removable(server, term, first, removed))
     };
     let entries = if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") };
     Err(Finding::of(code, me, moment)
@@ -63,14 +66,46 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
         .evidence([moment]))
 }
 
-/// Explains why the last AppendEntries in `open` does not allow a server in `term` to remove the entries `removed`,
-/// which begin at index `first`.
-fn why_not_removable(open: &[PendingRequest], term: Term, first: Index, removed: &[Shown]) -> String {
-    let request = open.iter().rev().find_map(|open| match open.asked {
+/// Judges a truncation at `first` if an AppendEntries conflicts with an earlier entry, which is still in the log. The removed
+/// entries were invalid, so the bug is at most that the server has kept the conflicting one. Returns `None` if no request has
+/// such a conflict.
+fn cut_after_conflict(
+    model: &ClusterModel,
+    view: &View,
+    first: Index,
+    moment: Duration,
+) -> Option<Result<(), Finding>> {
+    let server = model.server(view.server);
+    let own_term = |id: EntryId| server.log.term_at(id.index).filter(|own| id.index < first && *own != id.term);
+    let mut kept = None;
+    for open in server.suspects() {
+        let RequestSummary::Append { term, prev, .. } = open.asked else { continue };
+        if term != view.term {
+            continue;
+        }
+        // The server must reject this request, and may keep `prev` until the leader sends its replacement.
+        if own_term(prev).is_some() {
+            return Some(Ok(()));
+        }
+        kept = kept.or(open.brought().find_map(|id| Some((id, own_term(id)?))));
+    }
+    let (entry, own) = kept?;
+    let finding =
+        Finding::of(Code::ConflictKept, view.server, moment).peer(model.leader_of(view.term)?).term(view.term);
+    let detail = format!("; it truncated its log only from index {first}");
+    Some(Err(finding.due_entry(entry).actual(own).detail(detail).evidence([moment])))
+}
+
+/// Explains why no AppendEntries allows a server in `term` to remove the entries `removed`, which begin at index `first`.
+fn why_not_removable(server: &Server, term: Term, first: Index, removed: &[Shown]) -> String {
+    let mut requests = server.suspects().filter_map(|open| match open.asked {
         RequestSummary::Append { term, prev, .. } => Some((open, term, prev)),
         _ => None,
     });
-    let Some((open, asked, prev)) = request else { return "it was not handling an AppendEntries".to_owned() };
+    let Some((open, asked, prev)) = requests.next() else { return "it was not handling an AppendEntries".to_owned() };
+    if requests.next().is_some() {
+        return format!("none of its pending AppendEntries requests from term {term} conflicted with entry {first}");
+    }
     let conflicts = |id: &EntryId| item_after(removed, first - 1, id.index).is_some_and(|entry| entry.term != id.term);
     let request = "the AppendEntries it was handling";
     match std::iter::once(prev).chain(open.brought()).find(conflicts) {
@@ -103,17 +138,18 @@ fn adds(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration) ->
     };
     // `terms` is non-empty only for an AppendEntries that carries entries.
     let of_leader = |open: &&PendingRequest| open.asked.term() == term && !open.terms.is_empty();
-    let (code, why) = match (role, model.server(me).open.iter().rfind(of_leader)) {
-        (RoleName::Leader, _) => {
+    let mut requests = model.server(me).suspects().filter(of_leader);
+    let (code, why) = match (role, requests.next(), requests.next()) {
+        (RoleName::Leader, ..) => {
             (Code::EntryNotOfLeader, "a leader may append only entries from its own term".to_owned())
         }
-        (_, Some(open)) => {
+        (_, Some(open), None) => {
             let first = open.brought().next().map_or(0, |id| id.index);
             let last = first + open.terms.len() as Index - 1;
             let why = format!("that entry was not in the AppendEntries it was handling (entries {first} to {last})");
             (Code::EntryNotSent, why)
         }
-        _ if entry.term == term => {
+        (_, None, _) if entry.term == term => {
             (Code::EntryNotOfLeader, "only the leader of the term may append client commands".to_owned())
         }
         _ => (Code::EntryNotSent, "that entry was not in any AppendEntries it was handling".to_owned()),

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use raft_interface::{RoleName, Term};
 
 use super::{ClusterModel, LastView, MessageEvent, RaftMessage};
-use testbed::check::{Code, Finding};
+use testbed::check::{Code, Finding, Rule};
 
 /// Tracks which RequestVote calls are pre-votes, and which cannot be classified yet.
 #[derive(Debug, Default)]
@@ -37,6 +37,20 @@ pub(super) enum MessageKind {
     /// The message is a pre-vote request or its reply. The field holds a warning for a request whose sender is
     /// certainly not a candidate.
     PreVote(Option<Box<Finding>>),
+}
+
+/// Returns a note about the rule on pre-votes, if an undetected one would explain `finding`. Without a view, a pre-vote looks
+/// like a real request.
+pub(super) fn hint(model: &ClusterModel, finding: &Finding) -> Option<String> {
+    use Rule::*;
+    let is_about_log = finding.index.is_some();
+    let is_about_votes =
+        matches!(finding.rule, Some(OneVotePerTerm | PersistedBeforePromised | Persistent | Monotone | AllServers2));
+    (model.has_extra_vote_fields == Some(true) && !model.has_views && is_about_votes && !is_about_log).then(|| {
+        "the tests cannot read the fields that you added to `RequestVoteArgs`; if one marks a pre-vote, send pre-votes as a \
+         separate RPC instead (raft/docs/interface.md)"
+            .to_owned()
+    })
 }
 
 impl PreVotes {

@@ -11,6 +11,7 @@ use std::time::Duration;
 use labsim::sync::last_section;
 use raft_interface::{Index, RoleName, ServerId, Term, View};
 
+use super::findings::time_limit;
 use super::late_replies::is_late;
 use super::server_map::{PairMap, ServerMap};
 use super::state_change_locations::Section;
@@ -25,6 +26,10 @@ const PROMPT: Duration = Duration::from_millis(50);
 const THREADS_IN_A_ROW: u32 = 4;
 /// After this time, a call without a reply counts as lost.
 const CALL: Duration = Duration::from_secs(8);
+
+fn allowed_delay(model: &ClusterModel) -> Duration {
+    PROMPT + THREADS_IN_A_ROW * model.slack()
+}
 
 /// The watcher that reports a leader that is late in sending its first heartbeats or new entries.
 #[derive(Debug, Default)]
@@ -125,7 +130,7 @@ impl Watcher for SendDeadline {
 impl SendDeadline {
     #[cold]
     fn judge_overdue(&mut self, model: &ClusterModel, moment: Duration) -> Result<(), Finding> {
-        let allowed = PROMPT + THREADS_IN_A_ROW * model.slack();
+        let allowed = allowed_delay(model);
         while let Some(at) = self.due.iter().position(|news| news.grown + allowed < moment) {
             let news = self.due.remove(at);
             let has_sent = |peer: &ServerId| {
@@ -220,6 +225,7 @@ impl SendDeadline {
         let finding = |code, since| {
             Finding::of(code, leader, moment).peer(peer).term(term).since(since).evidence([since]).by_omission()
         };
+        let late = |code, since| finding(code, since).subject(time_limit(allowed_delay(model)));
         let Some(entry) = entry else {
             // Suspect that the leader is waiting for a pending call only if it has sent a heartbeat to another peer.
             let has_begun = self.sent.iter().any(|((from, _), sent)| from == leader && sent.term == term);
@@ -230,12 +236,12 @@ impl SendDeadline {
                         at(*when)
                     )
                 });
-            let finding = finding(Code::FirstHeartbeatLate, since).place(section);
+            let finding = late(Code::FirstHeartbeatLate, since).place(section);
             return finding.detail(format!(": a new leader must send heartbeats immediately{open}"));
         };
         // A reply to a snapshot does not count as a rejection, even if an earlier request was rejected.
         if sent.may_be_rejection && model.server(leader).answers.get(&peer) == Some(&(term, false)) {
-            let finding = finding(Code::RetryLate, sent.heard).place(sent.section);
+            let finding = late(Code::RetryLate, sent.heard).place(sent.section);
             return finding.detail(": a leader must retry with an earlier entry immediately");
         }
         let confirmed = model.server(leader).confirmed(term, peer);
@@ -243,7 +249,7 @@ impl SendDeadline {
         if let Some(&(_, first, left)) = lost.min_by_key(|(_, first, _)| *first) {
             return finding(Code::LostRequestNotResent, left).index(first).place(sent.section);
         }
-        finding(Code::CommandSentLate, since)
+        late(Code::CommandSentLate, since)
             .index(entry)
             .place(section)
             .detail(format!(", although no call to {peer} was pending: a leader must send new commands immediately"))

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use labsim::thread::{self, ThreadId};
 use labsim::time::Instant;
 use raft_config::Configuration;
 use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
@@ -48,6 +49,8 @@ pub struct Server {
     pub snapshots: Vec<EntryId>,
     /// The requests that the server has received and not yet replied to.
     pub open: Vec<PendingRequest>,
+    /// The call number of each request in `open`, with the thread on which it arrived. A duplicate has two threads.
+    pub(super) handlers: Vec<(u64, ThreadId)>,
     /// The latest AppendEntries requests that the server has rejected in its term. They are remembered because a
     /// follower may buffer such entries, and append them once they fit its log.
     pub refused: VecDeque<PendingRequest>,
@@ -138,6 +141,21 @@ impl Server {
             agrees_to: self.log.last().index,
             tail: Vec::new(),
         };
+    }
+
+    /// Returns the pending request that the calling thread is handling. It is `None` in an event loop, or in any other thread
+    /// that is not an RPC handler.
+    pub(super) fn own_request(&self) -> Option<&PendingRequest> {
+        let thread = thread::current().id();
+        let mut own = self.open.iter().filter(|open| self.handlers.contains(&(open.call, thread)));
+        own.next().filter(|_| own.next().is_none())
+    }
+
+    /// Returns the pending requests that may have made the calling thread change the server's state. If that thread is a
+    /// request's handler, the other requests are only waiting for the lock, and are omitted.
+    pub(super) fn suspects(&self) -> impl DoubleEndedIterator<Item = &PendingRequest> + Clone {
+        let own = self.own_request().map(|own| own.call);
+        self.open.iter().filter(move |open| own.is_none_or(|own| own == open.call))
     }
 
     /// True if the server's disk may have exactly this entry.

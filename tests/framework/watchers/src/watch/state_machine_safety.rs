@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use raft_interface::{Bytes, Index, ServerId};
+use raft_interface::{Bytes, Index, ServerId, Term};
 
 use super::at;
 use crate::model::item_after;
@@ -28,6 +28,8 @@ pub struct Applies {
     encoded_ends: Vec<usize>,
     /// The log indexes at which leaders have accepted clients' commands.
     offered: BTreeSet<Index>,
+    /// The highest term of any applied entry.
+    highest_term: Term,
     /// The last indexes of the snapshots that services have made.
     snapshots: BTreeSet<Index>,
     /// The servers whose service was restored from its own snapshot, and has received nothing since.
@@ -51,8 +53,9 @@ impl Applies {
         self.offered.insert(index);
     }
 
-    /// The likely cause to report when a service skips an index that `start` never returned.
-    pub const NO_OP_GUESS: &str = "a new leader appends a no-op entry, which these labs do not allow";
+    /// The likely cause to report when an index that `start` never returned is skipped, or has a command.
+    pub const NO_OP_GUESS: &str =
+        "a new leader appends a no-op; give it an empty command, and apply it like any other entry";
 
     /// Returns a clause to append to a failure message if `start` has never returned `index`, and otherwise an empty
     /// string. [`NO_OP_GUESS`](Self::NO_OP_GUESS) is the usual cause.
@@ -202,7 +205,17 @@ impl Applies {
         self.agreed.len() as Index
     }
 
-    /// All commands that any server has applied, in order.
+    /// Notes the term of an applied entry.
+    pub fn note_term(&mut self, term: Term) {
+        self.highest_term = self.highest_term.max(term);
+    }
+
+    /// Returns the highest term of any applied entry.
+    pub fn highest_term(&self) -> Term {
+        self.highest_term
+    }
+
+    /// All commands that any server has applied, in order. A no-op's command is empty.
     pub fn agreed(&self) -> impl Iterator<Item = &Bytes> {
         self.agreed.iter().map(|(command, ..)| command)
     }
@@ -220,7 +233,8 @@ pub fn show(command: &Bytes) -> String {
         return configuration.to_string();
     }
     match std::str::from_utf8(command) {
-        Ok(text) if text.len() <= CHARS_MAX && !text.is_empty() => format!("`{text}`"),
+        Ok("") => "an empty command".to_owned(),
+        Ok(text) if text.len() <= CHARS_MAX => format!("`{text}`"),
         _ => format!("{} bytes {:02x?}", command.len(), &command[..command.len().min(BYTES_MAX)]),
     }
 }

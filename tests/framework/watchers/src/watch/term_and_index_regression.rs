@@ -7,10 +7,10 @@
 
 use std::time::Duration;
 
-use raft_interface::View;
+use raft_interface::{Index, View};
 
 use super::watcher::Watcher;
-use super::{ClusterModel, RequestSummary, ViewDiff};
+use super::{ClusterModel, PendingRequest, RequestSummary, Server, ViewDiff};
 use testbed::check::{Class, Code, Finding, Rule};
 
 /// Reports a server whose term or indexes decrease, or whose applied index exceeds its commit index.
@@ -38,12 +38,9 @@ impl Watcher for Monotone {
         }
         let fall = pairs.into_iter().find(|(_, _, was, is)| is < was).map(|(code, what, was, is)| {
             let known_already = before.commit_index.max(before.last_applied);
-            let old = server.open.iter().filter_map(|open| match open.asked {
-                RequestSummary::Install { last, .. } if last.index <= known_already => Some(last.index),
-                _ => None,
-            });
+            let old = old_snapshot(server, diff, view, code, is).filter(|index| *index <= known_already);
             let finding = |code| Finding::of(code, me, moment).term(view.term).figure(what).expected(was).actual(is);
-            let Some(index) = old.max().filter(|_| code != Code::TermFalls) else {
+            let Some(index) = old.filter(|_| code != Code::TermFalls) else {
                 return finding(code).evidence([before.at, moment]);
             };
             // An old snapshot at or after the applied index rolls back only the commit index, not the service's state.
@@ -63,12 +60,29 @@ impl Watcher for Monotone {
     }
 }
 
+/// Returns the last index of the received snapshot that has lowered one of the server's indexes to `new`, if it is certain that
+/// a snapshot did so. `code` tells which index has decreased.
+fn old_snapshot(server: &Server, diff: &ViewDiff, view: &View, code: Code, new: Index) -> Option<Index> {
+    let snapshot_of = |open: &PendingRequest| match open.asked {
+        RequestSummary::Install { last, .. } => Some(last.index),
+        _ => None,
+    };
+    // Even a snapshot's handler may lower an index for another reason, so the new state must show the snapshot.
+    let mut pending = server.suspects().filter_map(snapshot_of);
+    if view.base != diff.base_before {
+        return pending.find(|index| *index == view.base.index);
+    }
+    let is_append = |open: &PendingRequest| matches!(open.asked, RequestSummary::Append { .. });
+    let has_milder_cause = code == Code::CommitIndexFalls && server.suspects().any(is_append);
+    pending.find(|index| *index == new && !has_milder_cause)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::watch::Watcher;
     use crate::watch::message_event::RaftMessage;
-    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, id, install, view};
+    use crate::watch::test_fixtures::{Cluster, S0, S1, ViewExt, append, id, install, view};
 
     fn judged(asked: Option<u64>, before: &View, after: &View) -> Option<&'static str> {
         let mut cluster = Cluster::new(2);
@@ -100,5 +114,28 @@ mod tests {
         let back = now.clone().applied(2);
         assert_eq!(judged(Some(2), &now, &back), Some("InstallSnapshot.5"));
         assert_eq!(judged(Some(9), &now, &back), Some("Monotone"), "it is a newer one");
+        assert_eq!(judged(Some(1), &now, &now.clone().commits(3)), Some("Monotone"), "it was ignored");
+    }
+
+    #[test]
+    fn a_snapshot_that_only_waits_for_the_lock_is_not_blamed_2d() {
+        let now = view(S1, 5, &[1, 1, 1, 1]).commits(4).applied(4);
+        let back = now.clone().commits(2);
+        // The changing thread is the handler of the first request, of the second, or an event loop.
+        for (handler, expected) in [(Some(0), "Monotone"), (Some(1), "InstallSnapshot.5"), (None, "Monotone")] {
+            let mut cluster = Cluster::new(2);
+            cluster.publish(&now);
+            let calls = [
+                cluster.ask(S0, S1, RaftMessage::AppendEntries(&append(5, S0, id(1, 2), &[]))),
+                cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(5, S0, id(1, 2)))),
+            ];
+            cluster.model.keep_handler_of(S1, handler.map(|position: usize| calls[position]));
+            let diff = cluster.publish(&back);
+            let judged =
+                crate::watch::watcher::Watcher::observe(&mut Monotone, &cluster.model, &diff, &back, cluster.moment);
+            let finding = judged.unwrap_err();
+            assert_eq!(finding.rule_id().unwrap().as_str(), expected, "{handler:?}");
+            assert_eq!(finding.class() == Class::Safety, handler == Some(1));
+        }
     }
 }

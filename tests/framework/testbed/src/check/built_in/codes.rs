@@ -208,7 +208,8 @@ codes! {
     ElectionTooEarly = "election-too-early", Some(Rule::Followers2), Warning, Liveness,
         "[at {at}, ]{node} started the election for term {term} too early, {actual} ms after {subject}";
     ElectionTooLate = "election-too-late", Some(Rule::Followers2), Warning, Liveness,
-        "[at {at}, ]{node} started the election for term {term} too late, {actual} ms after {subject}";
+        "[at {at}, ]{node} started the election for term {term} too late, {actual} ms after {subject}< (the limit is \
+         {expected} ms)>";
     NoElection = "no-election", Some(Rule::Followers2), Warning, Liveness,
         "{node}, a follower in term {term}, did not start an election[ by {at}; its timer should have been running \
          since {subject} at {since}]";
@@ -242,7 +243,7 @@ codes! {
          term since it last started";
     FirstHeartbeatLate = "first-heartbeat-late", Some(Rule::Leaders1), Warning, Liveness,
         "{node} became the leader of term {term}[ at {since}]|, but [by {at} ]|it had sent no AppendEntries to \
-         {peer}";
+         {peer}{subject}";
     HeartbeatLate = "heartbeat-late", Some(Rule::Leaders1), Warning, Liveness,
         "{node} was the leader of term {term}|, but |it sent no AppendEntries to {peer}[ from {since} to {at}]< for \
          an election timeout>";
@@ -376,7 +377,7 @@ codes! {
         "thread `{thread}` was not notified when its condition became true";
     ApplyLate = "apply-late", Some(Rule::Stuck), Warning, Stuck,
         "{node} knew[ at {since}] that index {expected} was committed|, but [by {at} ]|its service had not \
-         received it";
+         received it{subject}";
     ThreadLeftAfterKill = "thread-left-after-kill", Some(Rule::Stuck), Warning, Stuck,
         "{node} was killed[ at {since}], but its thread `{thread}` is still waiting";
     BusyLoop = "busy-loop", Some(Rule::BusyLoop), Failure, Stuck,
@@ -404,9 +405,9 @@ codes! {
     SoftLimitExceeded = "soft-limit-exceeded", Some(Rule::Economy), Warning, Limit,
         "{actual} {figure}|, but |the limit is {expected}";
     CommandSentLate = "command-sent-late", Some(Rule::Economy), Warning, Limit,
-        "{node} appended entry {index}[ at {since}]|, but [by {at} ]|it had sent nothing to {peer}";
+        "{node} appended entry {index}[ at {since}]|, but [by {at} ]|it had sent nothing to {peer}{subject}";
     RetryLate = "retry-late", Some(Rule::Economy), Warning, Limit,
-        "{peer} rejected an AppendEntries from {node}[ at {since}]|, but [by {at} ]|{node} had not retried";
+        "{peer} rejected an AppendEntries from {node}[ at {since}]|, but [by {at} ]|{node} had not retried{subject}";
     BatchTooLong = "batch-too-long", Some(Rule::Economy), Warning, Limit,
         "{node} sent {actual} entries to {peer} in one AppendEntries[ at {at}]|, but |`Settings::batch_entries` is \
          {expected}";
