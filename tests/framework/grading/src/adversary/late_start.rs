@@ -1,4 +1,4 @@
-//! Stalls a call to `start` after an unlock until its leader has been deposed. This round follows all other scenarios.
+//! Stalls a call to `start` after an unlock until its leader has been deposed. This round follows the recovery check.
 //!
 //! If `start` checks the role in one critical section and appends in another, it then appends as a follower. Random
 //! faults almost never depose a leader between the two sections. The round works without a view.
@@ -9,8 +9,7 @@ use labsim::thread;
 use labsim::time::Duration;
 use parking_lot::Mutex;
 
-use super::director::{Director, LAST_SCENARIO, LEADER_LIMIT_MS, NEXT_LIMIT_MS};
-use super::heal::end_recovery;
+use super::director::{Director, LEADER_LIMIT_MS, NEXT_LIMIT_MS};
 use crate::check::{Code, Finding};
 use crate::harness::{START_THREAD, for_declared_timeouts, server_id};
 
@@ -21,26 +20,13 @@ const STALL_MAX: Duration = Duration::from_secs(30);
 /// How long the round waits for `start` to return, or for entries to be replicated, in milliseconds.
 const SETTLE_MS: u64 = 120;
 
-/// Runs the round as scenario `number`. The cluster must have passed the recovery check.
-pub(super) fn play_late_start(director: &mut Director<'_>, number: u64) {
+/// Returns `None` if a wait times out.
+pub(super) fn play(director: &mut Director<'_>) -> Option<()> {
     let lab = director.lab;
-    if lab.only().is_none_or(|only| only == number)
-        && labsim::elapsed() <= LAST_SCENARIO
-        && lab.plays(number, || format!("the test plays scenario {number}, {LATE_START}"))
-    {
-        end_recovery(lab);
-        lab.note_fault(format!(
-            "{:.3}s a call of `start` stalls while its leader is deposed",
-            labsim::elapsed().as_secs_f64()
-        ));
-        // A timeout ends the round but does not fail the test.
-        let _ = play(director);
-        director.repair();
-    }
-}
-
-fn play(director: &mut Director<'_>) -> Option<()> {
-    let lab = director.lab;
+    lab.note_fault(format!(
+        "{:.3}s a call of `start` stalls while its leader is deposed",
+        labsim::elapsed().as_secs_f64()
+    ));
     let old = director.leader_after(0, LEADER_LIMIT_MS)?;
     let (last_index, term) = lab.start(old.server, director.next_command())?;
     director.isolate(old.server);

@@ -15,7 +15,8 @@
 //! The watchers check the servers throughout the run. Before the last phase, a wait that times out ends the current
 //! scenario but does not fail the run. The exception is the `idle` scenario, which has its own recovery check.
 //!
-//! Part 2B then continues with the round in `late_start.rs`, and parts 3A and 3B with those in `history_rounds.rs`.
+//! Part 2B then continues with the rounds in `late_start.rs` and `idle_catch_up.rs`, and parts 3A and 3B with those in
+//! `history_rounds.rs`.
 //!
 //! Read `recipes.rs` first, and then a scenario such as `figure_8` in `scenarios/logs.rs`, which reproduces Figure 8 of
 //! the paper. `plan.rs` describes a run as data, and `play.rs` executes it.
@@ -38,6 +39,7 @@ mod down;
 mod fault_profile;
 mod heal;
 mod history_rounds;
+mod idle_catch_up;
 mod injector;
 mod late_start;
 mod plan;
@@ -58,10 +60,9 @@ pub use self::allowed::Allowed;
 pub use self::background_client::Client;
 pub use self::fault_profile::FaultProfile;
 pub(crate) use self::history_rounds::{HISTORY_ROUNDS, play_history_rounds};
-pub(crate) use self::late_start::LATE_START;
 pub use self::plan::{Episode, Plan};
 pub use self::play::run;
-pub(crate) use self::play::run_with_late_start;
+pub(crate) use self::play::{LAST_ROUNDS_2B, run_2b};
 pub use self::recipes::{RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B, Recipe};
 pub use self::scenarios::ScenarioKind;
 pub(crate) use self::swarm::generate;

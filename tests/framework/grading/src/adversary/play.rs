@@ -3,8 +3,9 @@
 
 use super::clients::Calls;
 use super::director::{Director, LAST_SCENARIO, LEADER_LIMIT_MS};
-use super::heal::{begin_recovery, heal_test};
-use super::late_start::play_late_start;
+use super::heal::{begin_recovery, end_recovery, heal_test};
+use super::idle_catch_up::{self, IDLE_CATCH_UP};
+use super::late_start::{self, LATE_START};
 use super::plan::{Episode, Plan};
 use super::recipes::Recipe;
 use super::rng::Rng;
@@ -19,9 +20,28 @@ pub fn run(lab: &Lab, recipe: &Recipe) {
     run_and_then(lab, recipe, |_| ());
 }
 
-/// Like [`run`], with the round of `late_start.rs` after the recovery check.
-pub(crate) fn run_with_late_start(lab: &Lab, recipe: &Recipe) {
-    run_and_then(lab, recipe, |director| play_late_start(director, recipe.scenarios().count() as u64));
+/// The rounds that follow the recovery check in part 2B, with their scenario names. They are numbered after the recipe's
+/// scenarios, so add a new round at the end.
+pub(crate) const LAST_ROUNDS_2B: [(&str, Round); 2] =
+    [(LATE_START, late_start::play), (IDLE_CATCH_UP, idle_catch_up::play)];
+
+type Round = fn(&mut Director<'_>) -> Option<()>;
+
+/// Like [`run`], but then plays the [`LAST_ROUNDS_2B`].
+pub(crate) fn run_2b(lab: &Lab, recipe: &Recipe) {
+    run_and_then(lab, recipe, |director| {
+        for (number, (name, play)) in (recipe.scenarios().count() as u64..).zip(LAST_ROUNDS_2B) {
+            if lab.only().is_none_or(|only| only == number)
+                && labsim::elapsed() <= LAST_SCENARIO
+                && lab.plays(number, || format!("the test plays scenario {number}, {name}"))
+            {
+                end_recovery(lab);
+                // A timeout ends the round but does not fail the test.
+                let _ = play(director);
+                director.repair();
+            }
+        }
+    });
 }
 
 /// Like [`run`], but calls `last_round` after the recovery check, unless the test uses the key-value service.

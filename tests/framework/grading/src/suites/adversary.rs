@@ -2,8 +2,8 @@
 
 use super::{LabTest, PART_2A, PART_2B, PART_2C, PART_2D, PART_2E, PART_3A, PART_3B, Service, Setup, test};
 use crate::adversary::{
-    HISTORY_ROUNDS, LATE_START, Plan, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B,
-    Recipe, play_history_rounds, run, run_with_late_start,
+    HISTORY_ROUNDS, LAST_ROUNDS_2B, Plan, RECIPE_2A, RECIPE_2B, RECIPE_2C, RECIPE_2D, RECIPE_2E, RECIPE_3A, RECIPE_3B,
+    Recipe, play_history_rounds, run, run_2b,
 };
 use crate::harness::Lab;
 use crate::watch::Goal;
@@ -15,7 +15,7 @@ pub(super) const TESTS: &[LabTest] = &[
     test(PART_2A, "adversary_2a", drawn(|seed| setup(&RECIPE_2A, seed)), |lab| run(lab, &RECIPE_2A))
         .shows("elections under targeted partitions and delays")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote]),
-    test(PART_2B, "adversary_2b", drawn(|seed| setup(&RECIPE_2B, seed)), |lab| run_with_late_start(lab, &RECIPE_2B))
+    test(PART_2B, "adversary_2b", drawn(|seed| setup(&RECIPE_2B, seed)), |lab| run_2b(lab, &RECIPE_2B))
         .shows("log replication under targeted partitions and delays")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote, Goal::Conflict]),
     test(PART_2C, "adversary_2c", drawn(|seed| setup(&RECIPE_2C, seed)), |lab| run(lab, &RECIPE_2C))
@@ -45,7 +45,9 @@ pub(super) fn scenarios(name: &str) -> Vec<&'static str> {
     if [PART_3A, PART_3B].contains(&test.part) {
         names.extend(HISTORY_ROUNDS);
     }
-    names.extend((test.part == PART_2B).then_some(LATE_START));
+    if test.part == PART_2B {
+        names.extend(LAST_ROUNDS_2B.map(|(name, _)| name));
+    }
     names
 }
 

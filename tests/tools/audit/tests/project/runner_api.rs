@@ -55,7 +55,7 @@ fn a_panic_after_a_kill_only_ends_its_thread() {
 fn a_single_scenario_is_played_as_in_the_whole_run() {
     let test = suites::find("adversary_2b").unwrap();
     let names = test.scenarios();
-    assert_eq!((names.len(), names[0], names[3]), (13, "figure 8", "stale reply"));
+    assert_eq!((names.len(), names[0], names[3]), (14, "figure 8", "stale reply"));
     let (whole, case) = (Job::new(test, 5), TestCase::new(test, Some(3)).unwrap());
     let [single, all] = [Job { case, ..whole }, whole].map(|job| Run::once(job, Mode::Simulated));
     assert_eq!(single.finding(), None);
