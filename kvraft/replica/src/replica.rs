@@ -32,6 +32,9 @@ const APPLY_BATCH_MAX: usize = 256;
 /// answers, wherever and whenever they are applied.
 pub trait Machine: Send + 'static {
     /// A command that the machine executes.
+    ///
+    /// A replica skips a leader's no-op (§8), which has no bytes. However, a command that encodes to no bytes, such as `()`,
+    /// looks like a no-op. Such a machine executes no-ops too, so use it only on a Raft that appends none.
     type Command: Serialize + DeserializeOwned;
     /// The result of a command.
     type Answer: Send;
@@ -241,8 +244,9 @@ impl<M: Machine> State<M> {
         match message {
             ApplyMsg::Command { index, term, command, .. } => {
                 let position = LogPosition { index, term };
-                // Membership changes (§6) are not state machine commands, so skip them.
-                if Configuration::from_command(&command).is_none() {
+                let is_no_op = command.is_empty() && labrpc::decode::<M::Command>(&command).is_err();
+                // No-ops (§8) and membership changes (§6) are not state machine commands, so skip them.
+                if !is_no_op && Configuration::from_command(&command).is_none() {
                     let decoded = labrpc::decode(&command).expect("a replica of the same machine has encoded it");
                     let answer = self.machine.apply(index, decoded);
                     self.pending.answer(position, answer);
@@ -260,3 +264,6 @@ impl<M: Machine> State<M> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

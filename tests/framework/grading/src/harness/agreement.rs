@@ -60,7 +60,21 @@ impl RaftGroup {
         })
     }
 
-    /// Every command that was ever applied, in order.
+    /// Returns the index of the clients' `count`-th command. That is `count`, plus one for each no-op (§8) that was applied
+    /// before it. If the command has not been applied yet, further no-ops may still raise its index.
+    pub fn index_of_command(&self, count: u64) -> Index {
+        let applies = self.shared.applies.lock();
+        let no_ops = (1..).zip(applies.agreed()).filter(|(_, command)| command.is_empty());
+        no_ops.fold(count, |due, (index, _): (Index, _)| due + Index::from(index <= due))
+    }
+
+    /// Returns the most no-ops that a leader of `term` can have in its log after all applied entries: one for each later term.
+    #[doc(hidden)]
+    pub fn unapplied_no_ops_max(&self, term: Term) -> u64 {
+        term.saturating_sub(self.shared.applies.lock().highest_term())
+    }
+
+    /// Every command that was ever applied, in order. A no-op's command is empty.
     pub fn all_committed(&self) -> Vec<Bytes> {
         self.shared.applies.lock().agreed().cloned().collect()
     }
@@ -126,11 +140,11 @@ impl RaftGroup {
         let applied: Vec<Index> = applied.collect();
         let has_it = |server: &usize| applied.first().is_some_and(|index| self.applied(*server) >= *index);
         let have: Vec<String> = (0..self.count()).filter(has_it).map(|server| format!("S{server}")).collect();
-        let have = who_has(&have, expected);
-        let mut message =
-            format!("{expected} servers should have applied {} in {waited:.1} s, but {have}", show(&command));
         // After a retry, the command may legitimately be at the index that any of the attempts returned.
         let unpromised = applied.iter().rfind(|index| !promised.contains(index));
+        let failure = shortfall(&have, expected, unpromised.is_some());
+        let mut message =
+            format!("{expected} servers should have applied {} in {waited:.1} s, but {failure}", show(&command));
         if let Some((index, promised)) = unpromised.zip(promised.last()) {
             message += &format!("; `start` returned index {promised}, but the command was applied at index {index}");
         }
@@ -178,13 +192,18 @@ impl RaftGroup {
     }
 }
 
-/// Returns the end of a timeout message, which states which `servers` have applied the command that the test was
-/// waiting for.
-fn who_has(servers: &[String], expected: usize) -> String {
+/// Returns the end of a timeout message. `servers` have applied the command that the test was waiting for, and `is_misplaced`
+/// is true if that happened at an index that `start` did not return.
+fn shortfall(servers: &[String], expected: usize, is_misplaced: bool) -> String {
+    let names = servers.join(", ");
     match servers {
         [] => "none did".to_owned(),
-        _ if servers.len() >= expected => format!("{} applied it too late or at another index", servers.join(", ")),
-        _ => format!("only {} did", servers.join(", ")),
+        _ if servers.len() < expected => format!("only {names} did"),
+        _ if is_misplaced => format!("{names} applied it at another index"),
+        _ => format!(
+            "no attempt was applied by that many within {} s of its call to `start`; {names} applied it later",
+            COMMIT_BUDGET.as_secs()
+        ),
     }
 }
 
@@ -235,7 +254,8 @@ mod tests {
     #[test]
     fn a_timeout_names_the_servers_that_have_applied_the_command_2b() {
         let servers = ["S0", "S2"].map(str::to_owned);
-        assert_eq!(who_has(&servers, 3), "only S0, S2 did");
-        assert!(who_has(&servers, 2).starts_with("S0, S2 applied it too late"));
+        assert_eq!(shortfall(&servers, 3, false), "only S0, S2 did");
+        assert_eq!(shortfall(&servers, 2, true), "S0, S2 applied it at another index");
+        assert!(shortfall(&servers, 2, false).starts_with("no attempt was applied by that many within 2 s"));
     }
 }

@@ -362,9 +362,13 @@ impl Client {
             Ok(answer) => answer,
             Err(_) if self.lab.shared.sessions_max.is_some() => T::default(),
             Err(error) => {
+                // The wording of `Why::SessionExpired` differs between releases of the skeleton.
+                let complaint = match error.contains("session") {
+                    true => "no session should expire here, so the service has lost it or the clerk sent a wrong id",
+                    false => "a clerk without a time limit must retry until it gets an answer",
+                };
                 let message = format!(
-                    "{} by client {} returned an error: {error}; a clerk without a time limit must retry until it \
-                     gets an answer",
+                    "{} by client {} returned an error: {error}; {complaint}",
                     history[index].call, self.number
                 );
                 let moment = history[index].called_at;

@@ -181,6 +181,7 @@ impl RaftGroup {
                 events::applies(*index, command);
                 let (is_first, judged) = {
                     let mut applies = self.shared.applies.lock();
+                    applies.note_term(*term);
                     (*index > applies.highest(), applies.receive(at, me, *index, command))
                 };
                 let id = EntryId { term: *term, index: *index };

@@ -1,12 +1,14 @@
 //! Tests lab part 2B: log replication and agreement (§5.3, §5.4.1).
 
 use super::part_2a::IDLE_CALLS_MAX;
+use std::ops::RangeInclusive;
+
 use grading::harness::{ELECTION_TIME, Lab, Retry, command};
 use grading::suites::{LabTest, PART_2B, Setup, test};
 use grading::watch::{Applies, Goal};
 use labsim::thread;
 use labsim::time::Duration;
-use raft_interface::Bytes;
+use raft_interface::{Bytes, Index};
 use testbed::check::{Code, Finding, Rule};
 
 const THREE: Setup = Setup::reliable(3).volatile();
@@ -33,14 +35,31 @@ pub(crate) const TESTS: &[LabTest] = &[
     test(PART_2B, "count_2b", THREE, count).shows("agreement does not take too many RPCs"),
 ];
 
-/// Fails the run unless a command was committed at the expected index `due`. `index` is where it was committed.
-fn expect_index(lab: &Lab, index: u64, due: u64) {
+/// Fails the run unless the clients' `count`-th command was committed at `index`, with only no-ops before it.
+fn expect_index(lab: &Lab, index: Index, count: u64) {
+    let due = lab.index_of_command(count);
     if index != due {
         let unoffered = lab.explain_index(due);
         let message =
             format!("a command was committed at index {index}, but the next index should be {due}{unoffered}");
         lab.end(wrong_index(message).guess_if(index > due && !unoffered.is_empty(), Applies::NO_OP_GUESS));
     }
+}
+
+/// Offers `command` to `leader`, and returns its index. Fails the run unless that index suits a command whose number among the
+/// clients' commands is in `counts`.
+fn start_as(lab: &Lab, leader: usize, command: Bytes, counts: RangeInclusive<u64>) -> Index {
+    let taken = lab.start(leader, command);
+    let [first, last] = [counts.start(), counts.end()].map(|count| lab.index_of_command(*count));
+    if let Some((index, _)) =
+        taken.filter(|(index, term)| (first..=last + lab.unapplied_no_ops_max(*term)).contains(index))
+    {
+        return index;
+    }
+    let due = if first == last { first.to_string() } else { format!("{first} or {last}") };
+    let message =
+        format!("the leader, S{leader}, should accept the next command at index {due}, but `start` returned {taken:?}");
+    lab.end(wrong_index(message))
 }
 
 fn wrong_index(message: String) -> Finding {
@@ -52,11 +71,10 @@ fn after(lab: &Lab, server: usize, steps: usize) -> usize {
     (server + steps) % lab.count()
 }
 
-/// 2B. Shows that three commands, submitted one after another, are committed at indexes 1, 2 and 3.
+/// 2B. Shows that three commands, submitted one after another, are committed at indexes 1, 2 and 3, apart from no-ops.
 fn basic_agree(lab: &Lab) {
-    for index in 1..=3 {
-        lab.check_not_committed(index);
-        expect_index(lab, lab.one(command(100 * index), 3, Retry::No), index);
+    for count in 1..=3 {
+        expect_index(lab, lab.one(command(100 * count), 3, Retry::No), count);
     }
 }
 
@@ -71,9 +89,9 @@ fn rpc_bytes(lab: &Lab) {
     lab.one(command(99), 3, Retry::No);
     let traffic = lab.network().traffic();
     let (begun, before) = (labsim::elapsed(), traffic.bytes());
-    for index in 2..2 + COMMANDS {
+    for count in 2..2 + COMMANDS {
         let random: Vec<u8> = (0..COMMAND_BYTES).map(|_| b'a' + (lab.below(26) as u8)).collect();
-        expect_index(lab, lab.one(random, 3, Retry::No), index);
+        expect_index(lab, lab.one(random, 3, Retry::No), count);
     }
     let bytes = traffic.bytes() - before;
     lab.economy_since(begun, bytes, BYTES_MAX, "bytes for ten commands of 5000");
@@ -91,12 +109,9 @@ fn follower_failure(lab: &Lab) {
     let leader = lab.check_one_leader();
     lab.disconnect(after(lab, leader, 1));
     lab.disconnect(after(lab, leader, 2));
-    let taken = lab.start(leader, command(104));
-    lab.expect(taken.is_some_and(|(index, _)| index == 4), "Leaders.2", || {
-        format!("the leader, S{leader}, should accept its fourth command at index 4, but `start` returned {taken:?}")
-    });
+    let index = start_as(lab, leader, command(104), 4..=4);
     lab.run_for(2 * ELECTION_TIME);
-    lab.check_not_committed(4);
+    lab.check_not_committed(index);
 }
 
 /// 2B. Shows that two of three servers keep committing without their leader, and that nothing is committed once all
@@ -113,7 +128,9 @@ fn leader_failure(lab: &Lab) {
         lab.start(server, command(104));
     }
     lab.run_for(2 * ELECTION_TIME);
-    lab.check_not_committed(4);
+    // The first leader may have accepted the command at an index that the others have since committed.
+    let applied = (1..).zip(lab.all_committed()).filter(|(_, applied)| *applied == command(104));
+    applied.for_each(|(index, _)| lab.check_not_committed(index));
 }
 
 /// 2B. Shows that a reconnected follower gets the commands that were committed without it.
@@ -144,22 +161,16 @@ fn fail_no_agree(lab: &Lab) {
     for server in away {
         lab.disconnect(server);
     }
-    let taken = lab.start(leader, command(20));
-    lab.expect(taken.is_some_and(|(index, _)| index == 2), "Leaders.2", || {
-        format!("the leader, S{leader}, should accept its second command at index 2, but `start` returned {taken:?}")
-    });
+    let index = start_as(lab, leader, command(20), 2..=2);
     lab.run_for(2 * ELECTION_TIME);
-    lab.check_not_committed(2);
+    lab.check_not_committed(index);
 
     for server in away {
         lab.connect(server);
     }
     // The disconnected servers may have elected another leader, which never received the command.
     let leader = lab.check_one_leader();
-    let taken = lab.start(leader, command(30));
-    lab.expect(taken.is_some_and(|(index, _)| (2..=3).contains(&index)), "Leaders.2", || {
-        format!("the leader, S{leader}, should accept the next command at index 2 or 3, but `start` returned {taken:?}")
-    });
+    start_as(lab, leader, command(30), 2..=3);
     lab.one(command(1000), 5, Retry::Yes);
 }
 

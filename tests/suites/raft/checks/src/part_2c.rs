@@ -60,7 +60,7 @@ fn persist1(lab: &Lab) {
     lab.restart(leader);
     lab.connect(leader);
     // Let the restarted server catch up before disconnecting another one.
-    lab.wait(4, 3, None);
+    lab.wait(lab.index_of_command(4), 3, None);
 
     let follower = (lab.check_one_leader() + 1) % lab.count();
     lab.disconnect(follower);

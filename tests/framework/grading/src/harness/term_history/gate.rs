@@ -50,6 +50,8 @@ pub(super) struct Progress {
     pub(super) is_leading: bool,
     /// The highest index that the server has mentioned.
     pub(super) last_index: Index,
+    /// True if the leader has sent a no-op of this term.
+    pub(super) has_no_op: bool,
     /// The servers to which the leader has tried to send a snapshot.
     pub(super) need_snapshot: BTreeSet<usize>,
     /// For each follower, the index up to which it has accepted the leader's log.
@@ -119,6 +121,9 @@ impl Gate {
         }
         self.progress.is_leading = true;
         self.progress.covered.insert(call, index);
+        if let Some(Contents::AppendEntriesArgs(args)) = contents {
+            self.progress.has_no_op |= args.entries.iter().any(|entry| entry.term == term && entry.command.is_empty());
+        }
         if matches!(contents, Some(Contents::InstallSnapshotArgs(_))) {
             self.progress.need_snapshot.insert(to);
         }

@@ -27,9 +27,9 @@ impl Logs {
         self.voters(candidate).count() >= self.entries.len() / 2
     }
 
-    /// Plays the next term, in which `leader` appends an entry for each call, and sends its log to `receivers`.
-    pub(super) fn play(&mut self, leader: usize, calls: usize, receivers: &[usize]) {
-        self.entries[leader].extend(std::iter::repeat_n(self.terms_played, calls));
+    /// Plays the next term, in which `leader` appends `count` entries and sends its log to `receivers`.
+    pub(super) fn play(&mut self, leader: usize, count: usize, receivers: &[usize]) {
+        self.entries[leader].extend(std::iter::repeat_n(self.terms_played, count));
         self.terms_played += 1;
         for receiver in receivers {
             // A follower deletes entries only if there is a conflict (AppendEntries.3).

@@ -116,10 +116,12 @@ impl<'a> Puppeteer<'a> {
             } else {
                 self.elect(&term)?;
             }
-            self.is_exact &= self.last_index() == common_index + self.logs.of(term.leader).len() as Index;
+            let predicted = common_index + self.logs.of(term.leader).len() as Index;
+            let has_no_op = self.last_index() == predicted + 1 && self.controls.lock().gate.progress.has_no_op;
+            self.is_exact &= self.last_index() == predicted || has_no_op;
             self.describe(&term);
             self.lead(&term)?;
-            self.logs.play(term.leader, term.calls, &term.receivers);
+            self.logs.play(term.leader, usize::from(has_no_op) + term.calls, &term.receivers);
             if let Some(server) = term.restarted {
                 self.make_postponed_calls(server);
                 self.group.crash(server);
