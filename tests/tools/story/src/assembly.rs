@@ -5,6 +5,7 @@ use labsim::record::Record;
 
 use crate::events::descriptions::seconds;
 use crate::events::sentences::entry;
+use crate::events::{Event, What};
 use crate::events::{GroupRecord, Trace, add_fields, server_id, topology};
 use crate::facts::Run;
 use crate::findings::headline;
@@ -61,7 +62,8 @@ impl Story {
         let isolated = group.nodes(&of_group.cluster.isolated()).into_iter().filter(|_| group.layout.is_raft);
         let explained = explain::story(&of_group).filter(|_| !is_narrated);
         let has_lock_cycle = explained.as_ref().is_some_and(|story| !story.lock_orders.is_empty());
-        let stall = Stall::of(&whole, isolated.map(server_id)).filter(|_| !has_lock_cycle);
+        let stall =
+            Stall::of(&whole, isolated.map(server_id)).filter(|_| !has_lock_cycle && !cites_timer_reset(finding));
         let origin = explain::origin(&whole).or_else(|| walk.find_origin()).or_else(|| stall.as_ref()?.origin());
         let is_traced = walk.has_path();
         let mut story = match explained {
@@ -113,12 +115,27 @@ impl Story {
     }
 }
 
-/// Returns a note about the run's first no-op entry. A no-op shifts every later index, so it can cause any failure.
+/// Returns true if an election is overdue because the server has reset its timer. Its threads are then idle, and not stalled.
+fn cites_timer_reset(finding: &Finding) -> bool {
+    let is_overdue = matches!(finding.code, Code::NoElection | Code::NoNewElection);
+    is_overdue && finding.moments.iter().any(|moment| Some(*moment) > finding.since && *moment < finding.at)
+}
+
+/// Returns a note about the run's first no-op if it has a command, or if the failure suggests that it was not applied.
 fn no_op(run: &Run<'_>) -> Option<String> {
     let (event, no_op) = run.first_no_op().filter(|_| run.finding.class() != Class::Warning)?;
+    let is_about_indexes = matches!(run.finding.code, Code::ApplyOutOfOrder | Code::AppliedWithOtherTerm);
+    let is_applied = |event: &Event<'_>| matches!(event.what, What::Apply { command: "", .. });
+    let requirement = match run.has_empty_command(no_op) {
+        Some(false) => "A no-op must have an empty command",
+        None if is_about_indexes => "A no-op must have an empty command, and the service must receive it",
+        Some(true) if is_about_indexes && !run.before.iter().any(|event| is_applied(&event)) => {
+            "The service must receive a no-op like any other entry, at its index in the log"
+        }
+        _ => return None,
+    };
     Some(format!(
-        "{} holds {} at {}s as that term's leader, but no client submitted that entry. These labs do not allow no-op \
-         entries, even hidden ones, because indexes must count only commands (raft/docs/2b.md)",
+        "{} holds {} at {}s as that term's leader, but no client submitted that entry. {requirement} (raft/docs/2b.md)",
         run.trace.actor(event),
         entry(no_op),
         seconds(event.at)

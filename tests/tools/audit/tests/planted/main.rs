@@ -8,7 +8,9 @@
 //! `LAB_UPDATE=1`, and read the diff of that folder as a student would read the reports.
 
 mod alternative {
+    mod blame;
     mod debugger;
+    mod no_ops;
     mod origins;
     mod sentences;
     mod stalls;

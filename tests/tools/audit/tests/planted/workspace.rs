@@ -24,6 +24,11 @@ static BUGS: LazyLock<BTreeMap<String, Vec<Edit>>> = LazyLock::new(|| {
         let bug = catalog.iter().find(|bug| bug.matches(number)).unwrap();
         bugs.insert(number.to_owned(), bug.edits.clone());
     }
+    let flaws = Edit::parse(include_str!("../../../../suites/raft/bugs/falling-indexes.edit"), 1).unwrap();
+    bugs.insert(
+        "falling-indexes".to_owned(),
+        flaws.into_iter().filter(|edit| edit.file.contains("/handout/")).collect(),
+    );
     for file in fs::read_dir(own_folder().join("bugs")).unwrap() {
         let path = file.unwrap().path();
         let edits = Edit::parse(&fs::read_to_string(&path).unwrap(), 1);

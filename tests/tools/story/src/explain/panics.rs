@@ -1,18 +1,27 @@
 //! Explains a panic by looking for inconsistencies in the state of the server that panicked.
 
 use grading::check::Kind;
-use raft_interface::{PeerProgress, ServerId};
+use raft_interface::{EntryId, PeerProgress, ServerId};
 
 use super::about;
 use crate::Story;
-use crate::events::ServerState;
 use crate::events::descriptions::span;
-use crate::facts::Run;
+use crate::events::{Action, Event, Key, ServerState};
+use crate::facts::{Run, is_empty_command};
 use crate::walk::Walk;
 
-/// Lists the inconsistent indexes in the server's state, and shows the changes that led to an invalid next index.
+/// Tells what was unusual about the state or the input of a server that panicked.
 pub(super) fn impossible<'a>(run: &'a Run<'a>) -> Option<Story> {
     let server = run.server().filter(|_| run.finding.kind == Kind::Panic && run.group.is_raft)?;
+    let story = inconsistencies(run, server);
+    let Some(line) = no_op_in_service(run, server) else { return story };
+    let mut story = story.unwrap_or_else(|| about(run, &[]));
+    story.beside.insert(0, line);
+    Some(story)
+}
+
+/// Lists the inconsistent indexes in the server's state, and shows the changes that led to an invalid next index.
+fn inconsistencies<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Story> {
     let Some(state) = run.now(server) else {
         let base = run.state_at_crash(server).map(|state| state.log.base.index).filter(|base| *base > 0)?;
         let line = format!(
@@ -33,6 +42,28 @@ pub(super) fn impossible<'a>(run: &'a Run<'a>) -> Option<Story> {
         walk.show_progress(server, *peer, "next index", |progress| progress.next);
     }
     Some(Story { beside, ..walk.with_subjects(&[]) })
+}
+
+/// Returns a note if the panicking thread had just decoded or received an empty command.
+fn no_op_in_service(run: &Run<'_>, server: ServerId) -> Option<String> {
+    let is_input = |event: &Event<'_>| event.does(Action::Decode) || event.received_index().is_some();
+    let last = run.events_of(server).rev().filter(|event| event.thread == run.end.thread).find(is_input)?;
+    let is_no_op = match last.received_index() {
+        Some(index) => {
+            run.has_empty_command(EntryId { term: last.get(Key::TERM)?, index })? && !last.is_snapshot_message()
+        }
+        // An empty snapshot is not a command.
+        None => {
+            is_empty_command(last.digest()?)
+                && run.received_before(last).next().is_some_and(|it| !it.is_snapshot_message())
+        }
+    };
+    is_no_op.then(|| {
+        format!(
+            "{server}'s service had just received an empty command. If your Raft appends no-ops, the service must skip \
+             such a command, but still count its index as applied (raft/docs/2b.md)"
+        )
+    })
 }
 
 fn oddities(server: ServerId, state: &ServerState) -> Vec<String> {

@@ -26,6 +26,7 @@ mod sections;
 mod snapshots;
 
 pub(crate) use self::calls::{ClientCall, Request};
+pub(crate) use self::no_ops::is_empty_command;
 pub(crate) use self::run::Run;
 pub(crate) use self::snapshots::incoming_snapshot;
 

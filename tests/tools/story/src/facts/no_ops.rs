@@ -1,18 +1,32 @@
-//! Detects no-op entries appended by a new leader (§8), which the handouts do not allow.
+//! Detects the no-ops that new leaders append (§8). A no-op must have an empty command, and must be applied like any entry.
 //!
-//! A no-op shifts the index of every later entry. If a Raft implementation hides the no-op from its service, the tests
-//! report incorrect terms or out-of-order commands, and none of those findings would reveal the real cause.
+//! Any other no-op makes the tests report wrong indexes, terms or commands, and none of those findings would reveal the cause.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raft_interface::{EntryId, Index, ServerId, Term};
+use grading::events::short_digest;
+use raft_interface::{Bytes, Entry, EntryId, Index, ServerId, Shown, Term};
 
 use super::Run;
 use crate::events::Event;
 use crate::events::What::{Append, Call, Invoke, Return};
 
+/// Returns true if `digest` is that of an empty command.
+pub(crate) fn is_empty_command(digest: u64) -> bool {
+    digest == short_digest(Shown::of(&Entry { term: 0, command: Bytes::new() }).digest)
+}
+
 impl<'a> Run<'a> {
-    /// Returns the first entry that a new leader appended without a call of `start`, and the event that shows it.
+    /// Returns whether the entry `id` has an empty command, or `None` if no message in the record contains it. A view cannot
+    /// tell, because it may use any hash function.
+    pub(crate) fn has_empty_command(&self, id: EntryId) -> Option<bool> {
+        let mut sent = self.before.iter().flat_map(|event| event.sent_entries());
+        let (_, entry) = sent.find(|(index, entry)| *index == id.index && entry.term == id.term)?;
+        Some(is_empty_command(entry.digest))
+    }
+
+    /// Returns the first entry that a new leader appended without a call of `start`, and the event that shows it. The entry's
+    /// command may be empty or not.
     pub(crate) fn first_no_op(&self) -> Option<(Event<'a>, EntryId)> {
         // A service's calls of `start` are not recorded, so no-ops cannot be detected in runs with clients.
         let has_clients = self.trace.events.iter().any(is!(Invoke { .. }));

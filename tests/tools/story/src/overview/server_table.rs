@@ -88,7 +88,7 @@ fn raft_table(run: &Run<'_>, is_late: bool) -> Vec<String> {
 /// Formats the line below the server table that lists the leader's match index and next index for each peer. Of several
 /// leaders, it takes the one with the highest term.
 fn progress(cluster: &ClusterState) -> Option<String> {
-    let leaders = cluster.states().filter(|(_, state)| !state.progress.is_empty());
+    let leaders = cluster.states().filter(|(_, state)| state.role == RoleName::Leader && !state.progress.is_empty());
     let (leader, state) = leaders.max_by_key(|(_, state)| state.term)?;
     let all: Vec<String> =
         state.progress.iter().map(|peer| format!("{} {} and {}", peer.server, peer.matched, peer.next)).collect();

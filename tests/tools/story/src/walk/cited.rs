@@ -4,7 +4,7 @@ use labsim::node::NodeId;
 use raft_interface::RoleName;
 
 use super::Walk;
-use super::Weight::{Cited, Context, Evidence};
+use super::Weight::{Cited, Context, Evidence, Path};
 use crate::events::What::{Crash, Loss, Role};
 use crate::events::descriptions::seconds;
 use crate::events::sentences::{entry, quote, says};
@@ -72,6 +72,14 @@ impl<'a> Walk<'a> {
             notable.push(last);
         }
         notable
+    }
+
+    /// Adds the request that arrives in `arrival`, and keeps its line if the story must omit other requests.
+    pub(super) fn keep_request_of(&mut self, arrival: Event<'a>) -> Option<()> {
+        let send = self.trace.sending_of(arrival.arrived()?)?;
+        self.show_request(send, None);
+        self.show(Path, send);
+        Some(())
     }
 
     /// Adds lines for a request and its first duplicate. A long request is shortened to where it differs from `other`.

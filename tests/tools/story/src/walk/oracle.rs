@@ -85,9 +85,9 @@ impl Judgments {
         }
     }
 
-    /// Checks that no no-op or misplaced entry is detected, since any report may include a note about these.
+    /// Checks that no forbidden no-op or misplaced entry is detected, since any report may include a note about these.
     fn judge_log(&mut self, run: &Run<'_>) {
-        if let Some((event, _)) = run.first_no_op() {
+        if let Some((event, _)) = run.first_no_op().filter(|(_, id)| run.has_empty_command(*id) == Some(false)) {
             self.note(run, "no-op", event, Verdict::Wrong(()));
         }
         if let Some((send, _)) = run.misplaced_entry(Index::MAX) {

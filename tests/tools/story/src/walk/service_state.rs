@@ -74,6 +74,11 @@ impl<'a> Walk<'a> {
     fn behind_execution(&mut self, state: &ServiceState<'a>) -> Option<Hop<'a>> {
         let first = state.effect.entry()?.index;
         let index = state.repeated.unwrap_or(state.effect).entry()?.index;
+        if let Some(receipt) = self.skipped_receipt(state.seen, index).filter(|_| state.repeated.is_none()) {
+            let handling = self.run.handling_of(receipt).unwrap_or(receipt);
+            self.pass(handling, format!("'s service receives entry {index}, but never decodes it"));
+            return self.mark(handling, format!("the service receives entry {index} here, and never decodes it"));
+        }
         let handling = self.show_handling(state.seen, index)?;
         if let Some(repeated) = state.repeated {
             self.story.beside.push(format!("entries {first} and {index} contain the same request"));
@@ -85,6 +90,14 @@ impl<'a> Walk<'a> {
             Some(handling) => self.mark(handling, format!("the service handles entry {index} here")),
             None => self.suspect(&format!("the code that executes commands, starting with entry {index}")),
         }
+    }
+
+    /// Returns the event in which the service of `seen` receives entry `index`, if it then decodes a later entry but not this one.
+    fn skipped_receipt(&self, seen: Event<'a>, index: Index) -> Option<Event<'a>> {
+        let is_decoded = |receipt: Event<'a>| self.trace.linked(receipt, Key::DECODED_IN).is_some();
+        let receipt = self.run.received_before(seen).find(|receipt| receipt.received_index() == Some(index))?;
+        let mut later = self.run.received_before(seen).take_while(|later| later.number > receipt.number);
+        (self.trace.is_complete() && !is_decoded(receipt) && later.any(is_decoded)).then_some(receipt)
     }
 
     /// Guesses why a service has executed two entries of one call, and shows any older call logged between them.
@@ -170,6 +183,8 @@ impl<'a> Walk<'a> {
             Some((*encodings.iter().find(|encoding| encoding.digest() == decoding.digest())?, decoding))
         });
         let (encoding, decoding) = transfers.last()?;
+        self.keep_request_of(effect);
+        self.keep_request_of(repeated);
         self.pass(encoding, "'s service encodes data");
         self.pass(decoding, format!("'s service decodes the data from {}", self.trace.actor(encoding)));
         self.guess("data that moves to another group does not record which calls were executed");

@@ -153,6 +153,22 @@ fn a_call_that_is_forgotten_in_a_move_is_traced_to_the_decoding() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
+fn the_story_of_a_move_keeps_the_request_that_the_new_group_executes() {
+    Report::of("129", "step_session_moves_4a --seed 1 --no-shrink")
+        .says("to g1/S2, which appends it as entry 25")
+        .says(" to g2/");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn an_expired_session_is_blamed_on_the_service() {
+    Report::of("old-terms-dropped", "persist_one_client_3a --seed 0 --no-shrink")
+        .says("the service has lost it")
+        .omits("must retry");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
 fn an_unfinished_file_is_traced_to_the_report() {
     Report::of("report-before-rename", "word_count_mr --seed 0 --strict").marks("REPORT");
 }

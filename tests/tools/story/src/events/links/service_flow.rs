@@ -210,13 +210,19 @@ impl<'a> Inference<'a> {
         self.number_commands_from(event)
     }
 
-    /// Matches a `decode` event with the oldest message that its thread has received and not yet decoded.
+    /// Matches a `decode` event with a message that its thread has received and not yet decoded.
     fn note_decoding(&mut self, event: Event<'a>) -> Option<()> {
         let server = self.servers.get(&event.node?)?;
         let thread = self.threads.get_mut(&event.thread)?;
         // A service may skip a message, and may decode other data while it executes a command.
         let is_command = self.commands.contains(&event.digest()?);
-        let position = thread.undecoded.iter().position(|received| received.is_snapshot_message() != is_command)?;
+        let is_of_kind = |received: &Event<'_>| received.is_snapshot_message() != is_command;
+        let has_digest = |received: &Event<'_>| {
+            let logged = self.fields.get(&(received.number, Key::INDEX)).and_then(|index| server.log.get(index));
+            is_command && is_of_kind(received) && logged.map(|entry| entry.digest) == event.digest()
+        };
+        let position =
+            thread.undecoded.iter().position(has_digest).or_else(|| thread.undecoded.iter().position(is_of_kind))?;
         let received = thread.undecoded[position];
         let index = self.fields.get(&(received.number, Key::INDEX)).copied();
         let mut snapshots = server.snapshots.iter().filter(|known| index.is_none() || known.index == index);
