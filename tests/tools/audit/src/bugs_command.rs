@@ -12,8 +12,8 @@ use tests::run::{Job, SeedRange, parse_seed};
 use tests::suites::{HandoutStep, LabTest, Registry};
 
 use course::catalog::{
-    self, Assertions, Bug, Edit, HEADING, Harm, MeasuredReport, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial,
-    TestYield, block_line, block_seeds, first_finding, run_block,
+    self, Assertions, Bug, HEADING, Harm, MeasuredReport, Row, ScratchCopy, ShownHarm, Shrunk, TestTrial, TestYield,
+    block_line, block_seeds, first_finding, run_block,
 };
 
 /// Inject known bugs into a copy of the solution, one at a time, and show which tests detect them
@@ -49,6 +49,13 @@ pub(crate) struct Bugs {
     /// Disable the solution's published view, so that the tests see only messages and disk contents
     #[arg(long)]
     no_view: bool,
+    /// Also apply the edits in tests/suites/raft/bugs/NAME.edit to each bug's Raft, such as no-op or falling-indexes
+    #[arg(long, value_name = "NAME")]
+    with: Vec<String>,
+    /// Run the bugs that violate no safety rule with N seeds of swarm_2d and adversary_2d, and fail if they are accused of
+    /// violating one
+    #[arg(long, value_name = "N", conflicts_with_all = ["steps", "by_test", "blocks", "from", "shrink", "harm", "search_harm"])]
+    safe: Option<u64>,
     /// Also shrink each failing run and replay the result 100 times to check that it fails reliably
     #[arg(long)]
     shrink: bool,
@@ -78,11 +85,13 @@ impl Bugs {
         } else {
             catalog::load(&root)?
         };
-        if self.no_view {
-            let edits = Edit::parse(include_str!("../../../suites/raft/bugs/no-view.edit"), 1)?;
-            catalog.iter_mut().for_each(|bug| bug.edits.extend_from_slice(&edits));
+        for name in self.with.iter().map(String::as_str).chain(self.no_view.then_some("no-view")) {
+            catalog::add_edits(&root, name, &mut catalog)?;
         }
         let bugs = self.choose(&catalog)?;
+        if let Some(seeds) = self.safe {
+            return self.check_safe_bugs(&root, bugs, seeds);
+        }
         if self.search_harm {
             return self.search_all(registry, &root, &bugs);
         }
@@ -110,6 +119,12 @@ impl Bugs {
             eprintln!("these bugs scored too high for their severity: {}", untrue.join(", "));
         }
         let mut are_stories_true = true;
+        for row in rows.iter().filter(|row| row.bug.is_safe()) {
+            if row.blocks.iter().flat_map(|block| &block.harm).any(Harm::has_safety_violation) {
+                eprintln!("{} violates no safety rule, but its grading reports a violation", row.bug.name);
+                are_stories_true = false;
+            }
+        }
         for row in &rows {
             for line in row.blocks.iter().flat_map(|block| &block.report).flat_map(|report| &report.false_lines) {
                 eprintln!("the story for {} contradicts the recorded run: {line}", row.bug.name);
@@ -137,6 +152,27 @@ impl Bugs {
         }
         let is_wanted = |bug: &&Bug| self.words.is_empty() || self.words.iter().any(|word| bug.matches(word));
         Ok(catalog.iter().filter(is_wanted).collect())
+    }
+
+    /// Implements `--safe`.
+    fn check_safe_bugs(&self, root: &Path, mut bugs: Vec<&Bug>, seeds: u64) -> Result<ExitCode, String> {
+        bugs.retain(|bug| bug.is_safe());
+        if bugs.is_empty() {
+            return Err("none of these bugs is listed in tests/suites/raft/bugs/safe.txt".to_owned());
+        }
+        let mut accused = 0;
+        ScratchCopy::open(root)?.build_each(&bugs, self.assertions(), |bug, program| {
+            let findings = catalog::safety_findings(program?, seeds, self.workers())?;
+            accused += usize::from(!findings.is_empty());
+            let line = match &findings[..] {
+                _ if self.json => serde_json::json!({ "bug": bug.name, "safety_findings": findings }).to_string(),
+                [] => format!("{:<48}no safety finding", bug.name),
+                [first, ..] => format!("{:<48}{} ACCUSED RUNS, such as {first}", bug.name, findings.len()),
+            };
+            print(&format!("{line}\n"));
+            Ok(())
+        })?;
+        Ok(if accused == 0 { ExitCode::SUCCESS } else { ExitCode::from(Kind::Harness.exit_code()) })
     }
 
     /// Implements `--search-harm`: searches for harm caused by each bug whose first finding is a safety violation.

@@ -19,6 +19,7 @@ use std::path::Path;
 
 use course_config::layout::BUGS;
 
+use super::alternative_solutions::alternatives_in;
 use super::edit::Edit;
 use super::header_parser;
 use ::tests::check::RuleId;
@@ -74,6 +75,24 @@ impl Bug {
         }
         self.name.contains(word) || self.part == word
     }
+}
+
+/// Adds the edits called `name` in Raft's `bugs` folder to each of the `bugs`. A bug gets only the edits of the solution that it is
+/// planted in.
+///
+/// # Errors
+///
+/// If that file is missing or malformed.
+pub fn add_edits(root: &Path, name: &str, bugs: &mut [Bug]) -> Result<(), String> {
+    let path = format!("tests/suites/raft/bugs/{name}.edit");
+    let text = std::fs::read_to_string(root.join(&path)).map_err(|error| format!("{path} cannot be read: {error}"))?;
+    let edits = Edit::parse(&text, 1).map_err(|error| format!("{path}: {error}"))?;
+    for bug in bugs {
+        let is_in_solution = |edit: &&Edit| alternatives_in(std::slice::from_ref(edit)) == alternatives_in(&bug.edits);
+        let own = Vec::from_iter(edits.iter().filter(is_in_solution).cloned());
+        bug.edits.extend(own);
+    }
+    Ok(())
 }
 
 /// Reads the bug files of all labs, in the order of their names.

@@ -129,6 +129,11 @@ impl Harm {
         Ok(harm)
     }
 
+    /// Returns true if grading has found a safety violation.
+    pub fn has_safety_violation(&self) -> bool {
+        self.class == Some(Class::Safety)
+    }
+
     /// Returns whether the score matches the bug's severity. A safety violation must incur the penalty for violations,
     /// and a capped part must not exceed its cap. If grading found no safety violation, the extra adversary runs must
     /// not have found one either.
