@@ -13,11 +13,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-const PAGES: [&str; 9] = [
+const PAGES: [&str; 10] = [
     "labsim/docs/inside.md",
     "labsim/docs/scheduler.md",
     "README.md",
     "labrpc/README.md",
+    "labrpc/docs/exercises.md",
     "labsim/README.md",
     "labsim/docs/debugger.md",
     "labsim/docs/failures.md",
