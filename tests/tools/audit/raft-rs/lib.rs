@@ -1,7 +1,7 @@
 //! Runs TiKV's unchanged `raft` crate (raft-rs 0.7) behind the interface of lab 2.
 //!
 //! `.ci/raft-rs` copies this folder to `raft/src` in a scratch workspace, and adds the skeleton's `interface.rs`, `publish.rs`,
-//! `read.rs` and `view.rs`. `tests/docs/test-a-library.md` explains the design.
+//! `read.rs` and `view.rs`. `README.md` explains the design.
 //!
 //! | File | Purpose |
 //! |---|---|
