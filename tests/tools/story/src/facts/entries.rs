@@ -134,7 +134,19 @@ impl<'a> Run<'a> {
         };
         let is_known = self.trace.is_complete() && !self.may_have_configurations() && self.records_starts();
         let is_right = is_known.then(|| last.index == 0 || self.trace.before(send).any(brings));
-        is_right.filter(|is_right| *is_right || !self.has_unfinished_start(from, last.term, send)).into()
+        let may_be_own = || self.has_unfinished_start(from, last.term, send) || self.may_be_no_op(from, last, send);
+        is_right.filter(|is_right| *is_right || !may_be_own()).into()
+    }
+
+    /// Returns true if `id` is where `server` would have put a no-op, had it won an election before `until`.
+    fn may_be_no_op(&self, server: ServerId, id: EntryId, until: Event<'a>) -> bool {
+        let is_earlier = until.sent().is_some_and(|sent| id.term < sent.term);
+        let mut requests = self.trace.before(until).filter_map(|event| event.sent());
+        is_earlier
+            && requests.any(|sent| {
+                let is_next = matches!(sent.body, Body::VoteRequest { last } if last.index + 1 == id.index);
+                sent.from == server && sent.term == id.term && is_next
+            })
     }
 
     /// Returns true if a call of `start` on `server`, made after its candidacy in `term`, was ended by a crash or is

@@ -11,7 +11,7 @@ use crate::Origin;
 use crate::events::What::{Apply, Deliver, Flow, Probe, Restart, Send, Timer};
 use crate::events::descriptions::seconds;
 use crate::events::{Action, Event, Key, Message, Promise};
-use crate::facts::Verdict;
+use crate::facts::{Verdict, is_empty_command};
 
 /// The longest time from a leader's commit until its service applies the entry, unless the applier is slow.
 const APPLY_DELAY: Duration = Duration::from_millis(20);
@@ -100,6 +100,10 @@ impl<'a> Walk<'a> {
         let Some((theirs, own)) = theirs.zip(apply.digest()) else { return Verdict::Unknown };
         if theirs == own {
             return self.check_commit(send, index);
+        }
+        // A no-op comes from no request or call, so the leader may have replaced the entry that was found.
+        if carrier.is_none() && is_empty_command(own) {
+            return Verdict::Unknown;
         }
         let confirming = of_leader.rfind(|(_, request)| request.end().index >= index).map(|(arrival, _)| *arrival);
         let arrival = carrier.or(confirming).unwrap_or(committing);
