@@ -14,11 +14,11 @@ use labsim::time::Instant;
 
 use crate::call_id::{CallId, Leg};
 use crate::cause::Cause::{
-    Abandoned, ArrivalFault, Corrupted, Cut, Diversion, Link, NoServer, RequestGone, ReturnCut, Rules, ServerGone,
-    Timeout,
+    Abandoned, ArrivalFault, Corrupted, Cut, NoServer, RequestGone, ReturnCut, Rules, ServerGone, Timeout,
 };
 use crate::deadline::Deadline;
 use crate::delivery::{Delivery, RequestStatus};
+use crate::diversion::Decision;
 use crate::network_state::{NetworkState, Server};
 use crate::no_reply::{NoReply, Wait};
 use crate::observe::CallPhase;
@@ -56,8 +56,7 @@ impl Call<'_> {
 
         // 3. The link, a diversion or the rules may drop the request. Their delays add up.
         let rules = network.unreliability.draw(id);
-        let (fate, diversion_delay) = network.diversions.apply(id, CallPhase::RequestLeaves, by_link);
-        let layer = if fate == by_link { Link } else { Diversion };
+        let Decision { fate, layer, diversion_delay } = network.diversions.apply(id, CallPhase::RequestLeaves, by_link);
         let Fate::Arrives { after, again_after } = fate else {
             return request.lose(layer, self.wait_after_loss());
         };
@@ -66,7 +65,7 @@ impl Call<'_> {
         if by_rules.is_lost {
             return request.lose(Rules, Wait::Delay(delay));
         }
-        request.trace.record_delays([(Link, after), (Rules, by_rules.delay), (Diversion, diversion_delay)]);
+        request.trace.record_delays(after, by_rules.delay, diversion_delay);
         let duplicate = again_after.map(|after| (layer, after));
 
         // 4. Other threads deliver the request, apply the arrival faults and run the handler.
@@ -117,13 +116,13 @@ impl Call<'_> {
             return reply.lose(Rules, Wait::None);
         }
         let by_link = id.fate_on_link(Leg::Reply);
-        let (fate, diversion_delay) = network.diversions.apply(id, CallPhase::ReplyLeaves, by_link);
+        let Decision { fate, layer, diversion_delay } = network.diversions.apply(id, CallPhase::ReplyLeaves, by_link);
         let Fate::Arrives { after, .. } = fate else {
-            return reply.lose(if fate == by_link { Link } else { Diversion }, self.wait_after_loss());
+            return reply.lose(layer, self.wait_after_loss());
         };
 
         // 7. The reply travels back, waiting if its link is held. The call may time out in the meantime.
-        reply.trace.record_delays([(Link, after), (Rules, by_rules.delay), (Diversion, diversion_delay)]);
+        reply.trace.record_delays(after, by_rules.delay, diversion_delay);
         let delay = after + by_rules.delay + diversion_delay;
         let is_in_time =
             deadline.wait_for_arrival(id.server, id.caller, delay, &|| reply.trace.record_hold(Leg::Reply));

@@ -85,8 +85,9 @@ impl CallTrace {
     /// Records how long each layer delays the message that has just been sent.
     #[inline]
     #[track_caller]
-    pub(crate) fn record_delays(&self, delays: [(Cause, Duration); 3]) {
+    pub(crate) fn record_delays(&self, by_link: Duration, by_rules: Duration, by_diversion: Duration) {
         let line = Location::caller();
+        let delays = [(Cause::Link, by_link), (Cause::Rules, by_rules), (Cause::Diversion, by_diversion)];
         if self.event() != 0 && delays.iter().any(|(_, delay)| !delay.is_zero()) {
             record::amend(self.event(), || vec![("delays", self.explain_delays(&delays, line))]);
         }
@@ -196,6 +197,8 @@ impl Phase {
     }
 
     /// Returns the stage in which `cause` loses a message. A caller may crash or give up in any stage.
+    ///
+    /// The stage is not passed in, because a trace that is dropped records its loss outside of `call.rs`.
     fn stage_of_loss(self, cause: Cause) -> Option<u32> {
         use Cause::{
             ArrivalFault, CallerCrashed, Corrupted, Cut, Diversion, Link, NoServer, Rules, Timeout, Unawaited,

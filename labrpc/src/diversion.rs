@@ -7,6 +7,7 @@ use labsim::links::Fate;
 use parking_lot::Mutex;
 
 use crate::call_id::CallId;
+use crate::cause::Cause;
 use crate::observe::CallPhase;
 
 /// A fault that affects a single message. An observer injects it with [`Network::divert`](crate::Network::divert).
@@ -21,6 +22,14 @@ pub enum Diversion {
     Duplicate(Duration),
 }
 
+/// What a message's link and its diversions do to it.
+pub(crate) struct Decision {
+    pub(crate) fate: Fate,
+    /// The layer that drops or duplicates the message, if either does.
+    pub(crate) layer: Cause,
+    pub(crate) diversion_delay: Duration,
+}
+
 /// The pending diversions, keyed by call number and by the phase in which the message is sent.
 #[derive(Default)]
 pub(crate) struct Diversions(Mutex<BTreeMap<(u64, CallPhase), Vec<Diversion>>>);
@@ -30,20 +39,23 @@ impl Diversions {
         self.0.lock().entry((call, phase)).or_default().push(diversion);
     }
 
-    /// Applies a message's diversions on top of the `fate` chosen by its link. Returns the resulting fate and any
-    /// additional delay.
-    pub(crate) fn apply(&self, call: CallId, phase: CallPhase, mut fate: Fate) -> (Fate, Duration) {
-        let mut extra = Duration::ZERO;
+    /// Applies a message's diversions on top of the `fate` chosen by its link.
+    pub(crate) fn apply(&self, call: CallId, phase: CallPhase, fate: Fate) -> Decision {
+        let mut decision = Decision { fate, layer: Cause::Link, diversion_delay: Duration::ZERO };
         for diversion in self.0.lock().remove(&(call.number, phase)).unwrap_or_default() {
-            match (diversion, &mut fate) {
+            match (diversion, &mut decision.fate) {
                 (_, Fate::Cut | Fate::Lost) => {}
-                (Diversion::Lose, _) => fate = Fate::Lost,
-                (Diversion::Delay(delay), _) => extra += delay,
+                (Diversion::Delay(delay), _) => decision.diversion_delay += delay,
+                (Diversion::Lose, fate) => {
+                    *fate = Fate::Lost;
+                    decision.layer = Cause::Diversion;
+                }
                 (Diversion::Duplicate(later), Fate::Arrives { after, again_after }) => {
-                    *again_after = Some(*after + later)
+                    *again_after = Some(*after + later);
+                    decision.layer = Cause::Diversion;
                 }
             }
         }
-        (fate, extra)
+        decision
     }
 }
