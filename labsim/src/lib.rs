@@ -229,6 +229,8 @@ pub use base::text;
 pub use base::tolerance_rules::{LeftBehind, Rules};
 #[doc(hidden)]
 pub use base::{load, shared_sort, test_command};
+#[doc(hidden)]
+pub use check::saved_run::is_watched;
 pub use check::{Check, check};
 pub use dispatch::{elapsed, is_simulated, seed};
 pub use run::{run_real, simulate};

@@ -3,7 +3,7 @@
 //! Boundary: this module chooses which seeds to run, and leaves their execution to `simulate`.
 
 mod failure_report;
-mod saved_run;
+pub(crate) mod saved_run;
 mod shrinking;
 
 use std::ops::{Range, RangeInclusive};

@@ -52,7 +52,7 @@ pub(super) fn check(program: &Program, file: &RunFile, path: &Path) -> Option<St
 }
 
 /// Returns true if the user is following the run's output or stepping through it, and so expects exactly one run.
-fn is_watched() -> bool {
+pub fn is_watched() -> bool {
     let shows_output = |word| ["--nocapture", "--no-capture", "--show-output"].iter().any(|flag| word == *flag);
     std::env::args_os().any(shows_output)
         || std::env::var_os("RUST_TEST_NOCAPTURE").is_some_and(|value| value != "0")

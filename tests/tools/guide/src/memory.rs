@@ -104,9 +104,8 @@ impl Memory {
     pub(crate) fn change(&mut self, part: &str, change: impl FnOnce(&mut PartMemory)) {
         change(self.parts.entry(part.to_owned()).or_default());
         let Some(path) = &self.path else { return };
-        let (new, json) = (path.with_extension("new"), serde_json::to_vec(self).expect("plain data is valid JSON"));
-        let _ = path.parent().map(fs::create_dir_all);
-        let _ = fs::write(&new, json).and_then(|()| fs::rename(&new, path));
+        let json = serde_json::to_vec(self).expect("plain data is valid JSON");
+        let _ = plumbing::output_file::replace(path, |to| to.write_all(&json));
     }
 }
 

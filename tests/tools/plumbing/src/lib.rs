@@ -6,7 +6,7 @@
 //! | [`build_output`] | Locates the files that cargo has built |
 //! | [`build_progress`] | Shows a build's progress on a single line |
 //! | [`commands`] | Lists the subcommands of `lab` and the binary that implements each one |
-//! | [`output_file`] | Writes a file that the user has named |
+//! | [`output_file`] | Replaces a file atomically, and checks a path that the user has named |
 //! | [`signals`] | Catches termination signals |
 //! | [`process_status`] | Reads a process's status on Linux |
 //! | [`run_json`] | Defines the types for deserializing the output of `lab run --json` |

@@ -1,8 +1,9 @@
-//! Writes output files that are named on the command line, and guards against overwriting unrelated files.
+//! Replaces files atomically. For a path from the command line, it also guards against overwriting an unrelated file.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
 /// How many bytes at the start of a file are used to recognize its kind.
 const HEAD_BYTES: u64 = 4096;
@@ -66,7 +67,7 @@ impl OutputFile {
                 ));
             }
         } else {
-            let draft = output.draft();
+            let draft = draft_of(&output.path);
             File::create(&draft).and_then(|_| fs::remove_file(&draft)).map_err(|error| output.failed(&error))?;
         }
         Ok(output)
@@ -96,26 +97,9 @@ impl OutputFile {
             None if self.is_special() => {
                 File::options().append(true).create(true).open(&self.path).and_then(|file| fill(file, write))
             }
-            None => self.replace(write),
+            None => replace(&self.path, write),
         };
         written.map_err(|error| self.failed(&error))
-    }
-
-    /// Writes a draft and renames it. If the folder does not allow that, overwrites the file with the complete contents.
-    fn replace(&self, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
-        let draft = self.draft();
-        let _ = fs::remove_file(&draft);
-        let Ok(file) = File::create_new(&draft) else {
-            let mut contents = Vec::new();
-            write(&mut contents)?;
-            return fs::write(&self.path, contents);
-        };
-        let replaced = fill(file, write).and_then(|()| {
-            self.path.metadata().map_or(Ok(()), |old| fs::set_permissions(&draft, old.permissions()))?;
-            fs::rename(&draft, resolved(&self.path)).or_else(|_| fs::write(&self.path, fs::read(&draft)?))
-        });
-        let _ = fs::remove_file(&draft);
-        replaced
     }
 
     /// Returns the standard stream that this path names, or that is redirected to it.
@@ -132,13 +116,40 @@ impl OutputFile {
         self.path.starts_with("/dev/fd") || self.path.metadata().map_or(self.path.is_symlink(), |file| !file.is_file())
     }
 
-    fn draft(&self) -> PathBuf {
-        resolved(&self.path).with_file_name(format!(".lab-{}.new", std::process::id()))
-    }
-
     fn failed(&self, error: &io::Error) -> String {
         format!("{} cannot be written: {error}", self.path.display())
     }
+}
+
+/// Replaces the file at `path` with what `write` produces, and creates its folder if necessary.
+///
+/// The contents go to a draft that is then renamed, so a reader never sees half of them. If the folder does not allow
+/// that, the file is overwritten once the contents are complete.
+///
+/// # Errors
+///
+/// If `write` or the file system fails.
+pub fn replace(path: &Path, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {
+    static TURN: Mutex<()> = Mutex::new(());
+    let _turn = TURN.lock(); // The threads of a process share the draft's name.
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    let draft = draft_of(path);
+    let _ = fs::remove_file(&draft);
+    let Ok(file) = File::create_new(&draft) else {
+        let mut contents = Vec::new();
+        write(&mut contents)?;
+        return fs::write(path, contents);
+    };
+    let replaced = fill(file, write).and_then(|()| {
+        path.metadata().map_or(Ok(()), |old| fs::set_permissions(&draft, old.permissions()))?;
+        fs::rename(&draft, resolved(path)).or_else(|_| fs::write(path, fs::read(&draft)?))
+    });
+    let _ = fs::remove_file(&draft);
+    replaced
+}
+
+fn draft_of(path: &Path) -> PathBuf {
+    resolved(path).with_file_name(format!(".lab-{}.new", std::process::id()))
 }
 
 fn fill(to: impl Write, write: impl FnOnce(&mut dyn Write) -> io::Result<()>) -> io::Result<()> {

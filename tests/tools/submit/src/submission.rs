@@ -50,14 +50,8 @@ impl Submission {
 
     /// Writes the archive into the workspace at `root`, atomically replacing any existing archive.
     pub(crate) fn write(&self, root: &Path) -> Result<(), String> {
-        let (file, failed) = (root.join(ZIP_FILE), |error| format!("cannot write {ZIP_FILE}: {error}"));
-        let unfinished = file.with_extension("part");
-        file.parent().map_or(Ok(()), fs::create_dir_all).map_err(failed)?;
-        self.zip()
-            .map_err(io::Error::other)
-            .and_then(|bytes| fs::write(&unfinished, bytes))
-            .and_then(|()| fs::rename(&unfinished, &file))
-            .map_err(failed)
+        plumbing::output_file::replace(&root.join(ZIP_FILE), |to| to.write_all(&self.zip().map_err(io::Error::other)?))
+            .map_err(|error| format!("cannot write {ZIP_FILE}: {error}"))
     }
 
     /// Builds the archive. The output is reproducible: it depends on neither the time nor the operating system.

@@ -39,7 +39,7 @@ pub(super) struct Execution {
 impl Execution {
     pub(super) fn start(test: &'static LabTest) -> Self {
         let may_use_worker =
-            is_of_course(test) && !report::is_watched() && !options::measures_coverage() && options::has_watchdog();
+            is_of_course(test) && !labsim::is_watched() && !options::measures_coverage() && options::has_watchdog();
         let worker = own_pool(test).filter(|_| may_use_worker);
         Self { test, worker, crash_reporter: CrashReporter::start() }
     }
@@ -119,7 +119,7 @@ impl Execution {
     /// so it is preferred. A user who watches this process gets exactly one run in it.
     fn replay(&mut self, job: Job, saved: Saved, budget: VariationBudget) -> Report {
         self.crash_reporter.begins(job, Some(&saved.path));
-        let is_watched = report::is_watched();
+        let is_watched = labsim::is_watched();
         let in_worker = own_pool(self.test).filter(|_| !is_watched).and_then(|mut pool| pool.replay(job, &saved));
         let is_final = |report: &Report| report.run.has_ended_cleanly() || !self.is_in_process();
         let replayed = in_worker.filter(is_final).unwrap_or_else(|| {

@@ -74,7 +74,7 @@ impl FailedTest {
             return pool.investigate(failed.run.clone(), shrinks, is_verbose);
         };
         // Only a worker finds the statement at fault, and labels the printed lines.
-        let is_incomplete = report::is_watched() && failed.run.has_ended_cleanly();
+        let is_incomplete = labsim::is_watched() && failed.run.has_ended_cleanly();
         let replayed = pool.filter(|_| is_incomplete).and_then(|mut pool| pool.replay(failed.run.job, saved));
         replayed.filter(|replayed| replayed.run.is_same_as(&failed.run)).unwrap_or_else(|| failed.clone())
     }

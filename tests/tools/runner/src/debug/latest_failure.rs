@@ -5,10 +5,10 @@
 //! The file normally contains the command-line arguments of one run. If a `cargo test` process dies, each run that was
 //! in progress is appended as a line of the form `TAG<tab>ARGUMENTS`, where the tag identifies the process.
 
-use std::path::{Path, PathBuf};
-use std::{fs, io, process};
+use std::fs;
+use std::path::PathBuf;
 
-use parking_lot::Mutex;
+use plumbing::output_file;
 
 use crate::run::paths::latest_failure_file;
 use crate::run::sources::root;
@@ -24,16 +24,7 @@ pub(crate) fn record(report: &Report) {
     }
     let Some(file) = prepared_file() else { return };
     // The report itself shows the full command, so a failed write is not worth a message.
-    let _ = replace(&file, &report.command_arguments());
-}
-
-/// Replaces the contents of `file` atomically, because parallel tests and processes may fail at the same time.
-fn replace(file: &Path, text: &str) -> io::Result<()> {
-    static TURN: Mutex<()> = Mutex::new(());
-    let _turn = TURN.lock();
-    let new = file.with_extension(process::id().to_string());
-    fs::write(&new, text)?;
-    fs::rename(new, file)
+    let _ = output_file::replace(&file, |to| to.write_all(report.command_arguments().as_bytes()));
 }
 
 /// Creates the folder of the file that contains the failure's command-line arguments, and returns the file's path.

@@ -2,8 +2,6 @@
 
 use std::sync::LazyLock;
 
-use plumbing::process_status::ProcessStatus;
-
 use crate::run::{Job, own_test, strictness, variable};
 
 /// The package that contains the lab tests. It needs no `-p` flag in any folder that students work in.
@@ -75,12 +73,7 @@ fn selection(package: &str, name: &str) -> String {
 /// Returns false if `LAB_SHRINK=0` is set, or if the user is watching the runs. The report must then be about the run that
 /// the user has seen.
 pub(crate) fn is_shrinking_wanted() -> bool {
-    variable("LAB_SHRINK").is_none_or(|value| value != "0") && !is_watched()
-}
-
-/// Returns true if the user is watching the runs, through their output or in a debugger.
-pub(crate) fn is_watched() -> bool {
-    is_uncaptured() || ProcessStatus::own().is_traced
+    variable("LAB_SHRINK").is_none_or(|value| value != "0") && !labsim::is_watched()
 }
 
 /// Returns true if Rust's test harness shows output as it is printed.
