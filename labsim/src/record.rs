@@ -16,7 +16,7 @@
 //! |---|---|---|
 //! | `thread`, `thread_end` | `name` | a thread starts running or returns |
 //! | `timer` | `waited_us`, `place` | a node's thread wakes up because its timer expired |
-//! | `lock_wait` | `lock`, `place`; `holder`, `holder_node`, `holder_place`; `until_us`, if it was woken | a thread begins to wait for a lock |
+//! | `lock_wait` | `lock`, `place`; `holder`, `holder_node`, `holder_place`; `until_us` and `woken_by`, if it was woken | a thread begins to wait for a lock |
 //! | `preempt` | `place`; `time_slice`, if the time slice expired | a thread is preempted |
 //! | `stall`, `stall_end` | `target`, `place` | a thread [stalls](crate::stall) in `target`'s code after the critical section at `place`, or resumes |
 //! | `decision` | `name`, `text` | an individually kept [decision](crate::decision) takes effect |
@@ -35,6 +35,8 @@
 //! is `lock` (with an additional `lock` field), `condvar`, `receive`, `send`, `thread` or `time`. The list is omitted
 //! if a thread had to be stopped forcibly. The `cycle` field uses the same format to list threads whose lock order can
 //! deadlock.
+//!
+//! `woken_by` is the number of the latest event of the thread that ended a wait.
 //!
 //! `thread`, `thread_end`, `lock_wait`, `preempt`, `stall` and `stall_end` events have a cause, but never cause other
 //! events.

@@ -193,6 +193,10 @@ pub(super) struct Slot {
     pub(super) waker_event: u64,
     /// The `flow` event for the thread's latest wait, or 0.
     pub(super) wait_event: u64,
+    /// The thread's latest event of any kind, or 0. Unlike `cause`, it is never an event of another thread.
+    pub(super) latest_event: u64,
+    /// The `latest_event` of the thread that has just ended this thread's wait, or 0.
+    pub(super) woken_by: u64,
 }
 
 impl Slot {
@@ -271,6 +275,8 @@ impl Slot {
             section_event: 0,
             waker_event: 0,
             wait_event: 0,
+            latest_event: 0,
+            woken_by: 0,
         }
     }
 }

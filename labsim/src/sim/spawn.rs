@@ -141,6 +141,7 @@ impl Core {
             thread.waker_section = section;
             thread.waker_event = event;
             thread.section_event = 0;
+            thread.latest_event = 0;
         }
         table.threads_spawned += 1;
         let serial = table.threads_spawned;

@@ -147,6 +147,8 @@ fn a_wait_for_a_lock_names_the_holder() {
     assert!(wait.number_of("lock").is_some() && wait.text_of("holder_place") != wait.text_of("place"));
     let Some(Value::Fraction(until_us)) = wait.field("until_us") else { panic!("it has no end: {wait:?}") };
     assert!(*until_us > wait.at.as_secs_f64() * 1e6);
+    let waker = record.event(wait.number_of("woken_by").unwrap()).unwrap();
+    assert_eq!(record.threads[waker.thread as usize].name, "main");
 }
 
 #[test]

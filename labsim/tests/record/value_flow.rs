@@ -72,4 +72,9 @@ fn a_wait_is_recorded_once_with_its_end_and_the_section_that_notifies() {
     assert!(matches!(waits[0].field("until_us"), Some(Value::Fraction(until)) if *until >= 20e6), "{waits:?}");
     let sections = record.events.iter().filter(|event| event.kind == flow::KIND && event.field("lock").is_some());
     assert_eq!(Vec::from_iter(sections.map(|section| section.field("notifies").is_some())), [false, true, false]);
+
+    let waker = record.event(waits[0].number_of("woken_by").unwrap()).unwrap();
+    assert_eq!(record.threads[waker.thread as usize].name, "notifier");
+    let mut sleeps = record.events.iter().filter(|event| event.text_of("waits_for") == Some("time"));
+    assert!(sleeps.all(|sleep| sleep.field("woken_by").is_none()));
 }

@@ -57,6 +57,7 @@ impl Core {
             fields,
         };
         let number = record.push(class, event);
+        thread.latest_event = number;
         if !matches!(causes, Causes::Aside) {
             thread.cause = number;
         }
@@ -112,6 +113,7 @@ impl Core {
 
     #[cold]
     fn emit_wait(&self, why: WaitKind, place: CallSite) -> u64 {
+        self.threads.borrow_mut().slots[self.running.slot() as usize].woken_by = 0;
         if self.is_quiet() || matches!(why, WaitKind::World | WaitKind::Failed) {
             return 0;
         }
@@ -128,12 +130,16 @@ impl Core {
         self.emit(Class::Detail, "lock_wait", Causes::Aside, fields)
     }
 
-    /// Adds the end time to the event with this number, which began a wait.
+    /// Adds the end of a wait to the event with this number, which began it.
     #[cold]
     pub(in crate::sim) fn record_wait_end(&self, event: u64) {
-        if !self.was_woken_to_check() {
-            self.world.record.lock().amend(event, vec![("until_us", Value::Fraction(self.now() as f64 / 1000.0))]);
+        if self.was_woken_to_check() {
+            return;
         }
+        let woken_by = self.threads.borrow().slots[self.running.slot() as usize].woken_by;
+        let mut fields = vec![("until_us", Value::Fraction(self.now() as f64 / 1000.0))];
+        fields.extend((woken_by != 0).then(|| ("woken_by", woken_by.into())));
+        self.world.record.lock().amend(event, fields);
     }
 
     /// Adds a `timer` event to the run's record, because the running thread's wait has timed out. The wait began at the
@@ -177,7 +183,9 @@ impl ThreadTable {
         let holds_lock = !waker.held.is_empty();
         let section = waker.section();
         let section_event = waker.section_event;
+        let latest_event = waker.latest_event;
         let woken = &mut self.slots[to as usize];
+        woken.woken_by = latest_event;
         let serial = woken.serial;
         let why = woken.why;
         if matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {

@@ -6,7 +6,7 @@
 //! | `action` | further fields | when |
 //! |---|---|---|
 //! | `lock` | `lock`; `notifies`, if the thread notifies a `Condvar` before its next section | a critical section begins, or resumes after a wait |
-//! | `wait` | `waits_for`; `until_us`, if the wait has ended | a thread sleeps, or blocks on anything but a lock |
+//! | `wait` | `waits_for`; `until_us`, if the wait has ended; `woken_by`, if a thread ended it | a thread sleeps, or blocks on anything but a lock |
 //! | `put`, `take` | `channel`, `type`, `variant` | a thread starts sending on a channel, or has received a message |
 //! | `encode`, `decode` | `digest` | labrpc converts a value to bytes, or back |
 //! | `load` | `digest` | a thread reads a file from its disk |
@@ -16,7 +16,7 @@
 //! A channel accepts any type, so only the type's name and the position of an enum's variant are known. `waker` is the
 //! number of the event that spawned this thread, or the last `lock` event of the thread that last woke it. `is_locked`
 //! is present while the thread holds a lock, and `server` during a direct call into a node. A `wait` or a `call` under a
-//! lock also has `holds`. [`record`](crate::record) describes that field and `waits_for`.
+//! lock also has `holds`. [`record`](crate::record) describes that field, `waits_for` and `woken_by`.
 //!
 //! `stack` lists the program's source lines, outermost first. Reading debug information is slow, so only the record of
 //! a failed run has this field.

@@ -85,13 +85,14 @@ const ALWAYS_SHOWN: [&str; 14] = [
 ];
 /// The fields of the framework's events that are not written to the HTML page. `kind` is among them because a finding's
 /// field of that name would clash with the kind of its event.
-const LEFT_OUT: [&str; 18] = [
+const LEFT_OUT: [&str; 19] = [
     "decided_at",
     "delay_us",
     "delays",
     "duplicate_hold",
     "hold",
     "waker",
+    "woken_by",
     "stack",
     "provided",
     "kind",

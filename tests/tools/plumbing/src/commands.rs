@@ -24,7 +24,7 @@ pub const ALL: &[Subcommand] = &[
     row(Program::LAB, "run", "Run all tests, or the named parts and tests"),
     row(Program::LAB, "report", "Combine saved results into one report card"),
     row(Program::LAB, "replay", "Replay one run and record its events"),
-    row(Program::LAB, "why", "Explain one RPC, or each change to a field of a server's state"),
+    row(Program::LAB, "why", "Explain one RPC, one log entry, or each change to a server's field"),
     row(Program::LAB, "debug", "Open a run in gdb or lldb at the line marked in its report"),
     row(Program::LAB, "shrink", "Find the smallest run that fails in the same way"),
     row(Program::LAB, "diff", "Show where two runs diverge"),

@@ -300,6 +300,7 @@ impl From<Run> for Report {
             symptom: result.symptom.and_then(|(id, at)| Some((RuleId::find(id)?, at))),
             isolated_ending: result.alone,
             origin: None,
+            account: None,
             change: None,
             is_too_long: false,
             statement: None,

@@ -1,6 +1,6 @@
-//! Builds the story of a run by combining the results of the modules `walk`, `stall`, `explain` and `overview`.
+//! Builds the story of a run by combining the results of the modules `walk`, `stall`, `time`, `explain` and `overview`.
 
-use grading::check::{Class, Code, Finding, Kind};
+use grading::check::{Class, Code, Finding, Kind, RuleId};
 use labsim::record::Record;
 
 use crate::events::descriptions::seconds;
@@ -11,8 +11,18 @@ use crate::facts::Run;
 use crate::findings::headline;
 use crate::overview::{fault_summary, highlights, needed_faults, server_table};
 use crate::stall::Stall;
+use crate::time::Measurement;
 use crate::walk::{Walk, is_about_raft};
-use crate::{Origin, Story, explain};
+use crate::{Origin, Story, TimeAccount, explain};
+
+#[derive(Default)]
+struct Assembled {
+    story: Story,
+    origin: Option<Origin>,
+    account: Option<TimeAccount>,
+    /// The events that send the requests which the story describes as repeated.
+    repetitions: Vec<u64>,
+}
 
 impl Story {
     /// Builds the story of a recorded run: the events that led to `finding`, a failure or a warning, within the server
@@ -31,19 +41,24 @@ impl Story {
     /// Builds the story of `finding` and finds its origin, as [`of_finding`](Self::of_finding) and [`Origin::of`] do.
     #[doc(hidden)]
     pub fn with_origin(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
-        let (story, origin, _) = Self::with_repetitions(record, servers, finding);
+        let Assembled { story, origin, .. } = Self::assemble(record, servers, finding);
         (story, origin)
     }
 
-    /// Like [`with_origin`](Self::with_origin), and adds the field `is_repetition` to requests that a stall repeats.
+    /// Like [`with_origin`](Self::with_origin), but also says where the time went, and adds the field `is_repetition` to
+    /// requests that a stall repeats.
     #[doc(hidden)]
-    pub fn annotating(record: &mut Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
-        let (story, origin, repetitions) = Self::with_repetitions(record, servers, finding);
+    pub fn for_report(
+        record: &mut Record,
+        servers: usize,
+        finding: &Finding,
+    ) -> (Self, Option<Origin>, Option<TimeAccount>) {
+        let Assembled { story, origin, account, repetitions } = Self::assemble(record, servers, finding);
         add_fields(record, repetitions.into_iter().map(|send| (send, ("is_repetition", true.into()))).collect());
-        (story, origin)
+        (story, origin, account)
     }
 
-    fn with_repetitions(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>, Vec<u64>) {
+    fn assemble(record: &Record, servers: usize, finding: &Finding) -> Assembled {
         let group = GroupRecord::of_finding(record, servers, finding);
         let mut local = finding.clone();
         if local.group.take() != group.layout.name {
@@ -52,7 +67,10 @@ impl Story {
         let [whole_trace, group_trace] = [record, &group.record].map(Trace::new);
         let whole = Run::new(&whole_trace, topology(record, servers), finding);
         let Some((whole, of_group)) = whole.zip(Run::new(&group_trace, group.topology(), &local)) else {
-            return (Self { headline: headline(finding), ..Self::default() }, None, Vec::new());
+            return Assembled {
+                story: Self { headline: headline(finding), ..Self::default() },
+                ..Assembled::default()
+            };
         };
 
         // Raft's rules are traced within one group. A client call may span several groups, so it needs the whole run.
@@ -62,9 +80,15 @@ impl Story {
         let isolated = group.nodes(&of_group.cluster.isolated()).into_iter().filter(|_| group.layout.is_raft);
         let explained = explain::story(&of_group).filter(|_| !is_narrated);
         let has_lock_cycle = explained.as_ref().is_some_and(|story| !story.lock_orders.is_empty());
-        let stall =
+        let mut stall =
             Stall::of(&whole, isolated.map(server_id)).filter(|_| !has_lock_cycle && !cites_timer_reset(finding));
-        let origin = explain::origin(&whole).or_else(|| walk.find_origin()).or_else(|| stall.as_ref()?.origin());
+        let measurement = match &mut stall {
+            Some(stall) => stall.measure(&group.layout),
+            None => Measurement::of_calls(&whole),
+        };
+        let origin = (explain::origin(&whole).or_else(|| walk.find_origin()))
+            .or_else(|| stall.as_ref()?.origin())
+            .or_else(|| measurement.as_ref()?.mark.clone());
         let is_traced = walk.has_path();
         let mut story = match explained {
             Some(explained) if is_in_group => walk.added_to(explained).in_group(&group),
@@ -74,14 +98,23 @@ impl Story {
         };
 
         stall.iter().for_each(|stall| stall.add_to(&mut story));
-        needed_faults::add(&mut story.steps, &whole, is_traced, stall.as_ref().is_some_and(Stall::has_clues));
+        let has_clues = stall.as_ref().is_some_and(Stall::has_clues);
+        if measurement.is_some() && !has_clues {
+            // Earlier faults and single messages would distract from the account.
+            story.steps = vec![whole.finding_step()];
+        } else {
+            needed_faults::add(&mut story.steps, &whole, is_traced, has_clues);
+        }
         story.beside.extend(no_op(&of_group));
         story.beside.extend(explain::mistyped_calls::describe_unknown_method(&whole));
         story.add_finding(finding, &local);
         if !is_narrated || finding.group.is_some() && finding.code != Code::Registered {
             story.add_state(&of_group, &group);
         }
-        (story, origin, stall.iter().flat_map(Stall::repeated_requests).map(|send| send.number).collect())
+        let account = measurement.map(|measurement| measurement.account);
+        story.rule = account.as_ref().and_then(|account| RuleId::from(account.rule?).statement()).or(story.rule);
+        let repetitions = stall.iter().flat_map(Stall::repeated_requests).map(|send| send.number).collect();
+        Assembled { story, origin, account, repetitions }
     }
 
     /// Adapts a story about one server group to a run with several groups. It prefixes each line with the group's name,

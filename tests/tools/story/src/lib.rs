@@ -11,6 +11,7 @@
 //! | `facts` | Answers questions about a run, such as where an entry came from | `events` |
 //! | `walk` | Tells the story of a broken rule, and finds its origin | `facts` |
 //! | `stall` | Finds what is blocked, what repeats and what is silent while a run makes no progress | `facts`, `rpcs` |
+//! | `time` | Follows the life of a log entry, and measures where a slow run's time went | `facts` |
 //! | `explain` | Explains deadlocks, timeouts, timers, traffic and panics | `walk` |
 //! | `overview` | Describes a run as a whole: its faults, its servers and its highlights | `facts` |
 //! | `assembly.rs` | Combines these into a story | all |
@@ -38,6 +39,7 @@ mod stall;
 mod story;
 #[cfg(test)]
 mod tests;
+mod time;
 mod walk;
 
 use self::findings::codes_like;
@@ -49,5 +51,7 @@ pub use self::overview::run_divergence::{diff, first_effect};
 pub use self::rpcs::{explain_call, write_calls};
 use self::story::step;
 pub use self::story::{Fact, Field, LockOrder, NamedLock, Relation, Step, Story, stepped};
+#[doc(hidden)]
+pub use self::time::{TimeAccount, explain_entry};
 #[doc(hidden)]
 pub use self::walk::Judgments;

@@ -430,8 +430,10 @@ impl Watchers {
         if !self.model.is_intact() {
             return Diagnosis::default();
         }
-        let skipped = Liveness::find_skipped_entry(&self.model, among, received);
-        skipped.unwrap_or_else(|| self.liveness.diagnose(&self.model, since, labsim::elapsed(), among))
+        let now = labsim::elapsed();
+        let settled = Vec::from_iter(among.iter().copied().filter(|server| !self.liveness.is_applying(*server, now)));
+        let skipped = Liveness::find_skipped_entry(&self.model, &settled, received);
+        skipped.unwrap_or_else(|| self.liveness.diagnose(&self.model, since, now, among))
     }
 
     /// Returns a sentence for the report if this leader has sent nothing to any server for too long.

@@ -67,10 +67,6 @@ pub(super) struct CatchUp {
     /// The time at which the leader received the reply to the first of these consecutive AppendEntries.
     pub(super) since: Duration,
     pub(super) until: Duration,
-    /// The longest time between a reply from this follower and the leader's next request to it.
-    pub(super) pause: Duration,
-    /// True if the leader has sent this follower a request since the last reply, which arrived at `until`.
-    pub(super) has_next_request: bool,
 }
 
 impl Liveness {
@@ -103,10 +99,6 @@ impl Liveness {
             RaftMessage::AppendEntries(_) | RaftMessage::InstallSnapshot(_) if event.leaves => {
                 self.led.entry(event.term()).or_insert((at, from));
                 self.sent.insert((from, to), at);
-                if let Some(catch_up) = self.catch_ups.get_mut((from, to)).filter(|it| !it.has_next_request) {
-                    catch_up.has_next_request = true;
-                    catch_up.pause = catch_up.pause.max(at.saturating_sub(catch_up.until));
-                }
                 if let Some(RequestSummary::Append { term, prev, last }) = model.asked(call)
                     && last.index > prev.index
                 {
@@ -149,18 +141,8 @@ impl Liveness {
             self.catch_ups.remove(both);
             return;
         }
-        let new = CatchUp {
-            term,
-            rejected,
-            times: 0,
-            first: prev,
-            last: prev,
-            has_one_prev: true,
-            since: at,
-            until: at,
-            pause: Duration::ZERO,
-            has_next_request: false,
-        };
+        let new =
+            CatchUp { term, rejected, times: 0, first: prev, last: prev, has_one_prev: true, since: at, until: at };
         let catch_up = self.catch_ups.or_insert_with(both, || new);
         if catch_up.term < term || (catch_up.term == term && catch_up.rejected != rejected) {
             *catch_up = new;
@@ -168,7 +150,7 @@ impl Liveness {
         if catch_up.term == term {
             catch_up.times += 1;
             catch_up.has_one_prev &= prev == catch_up.first;
-            (catch_up.until, catch_up.has_next_request) = (at, false);
+            catch_up.until = at;
             if rejected {
                 catch_up.last = prev;
             } else {

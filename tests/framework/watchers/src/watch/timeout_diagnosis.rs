@@ -1,8 +1,8 @@
 //! Explains what a cluster was doing when a test timed out with a NoLeader or NoProgress failure.
 //!
 //! All such timeouts are diagnosed here, whether or not the run is recorded. The diagnosis states only facts that are
-//! proven by views and messages. For a recorded run, the report adds a table of the servers and the events that the
-//! diagnosis refers to.
+//! proven by views and messages. For a recorded run, the `story` crate adds a table of the servers, the events that the
+//! diagnosis refers to, and where the time went.
 
 use std::time::Duration;
 
@@ -83,6 +83,11 @@ impl Liveness {
     /// the last index that each service has received.
     pub fn skipped_entry(model: &ClusterModel, among: &[ServerId], received: &[Index]) -> Option<Reason> {
         Self::find_skipped_entry(model, among, received).map(Reason::from)
+    }
+
+    /// Returns true if a server is working through its committed entries, so that one may be on its way to the service.
+    pub(super) fn is_applying(&self, server: ServerId, now: Duration) -> bool {
+        self.indexes.get(server).and_then(|indexes| indexes.lagging).is_some_and(|(_, since)| now < since + SILENT)
     }
 
     pub(super) fn find_skipped_entry(
@@ -214,7 +219,7 @@ impl Liveness {
                 found.add(peer, format!("{lost}, and {leader} never resent that entry"), Some(sent));
                 (found.peer, found.index) = (Some(peer), Some(index));
             } else if let Some(catch_up) = catch_up {
-                found.add(peer, catch_up.words(model, leader, peer, now), Some(catch_up.until));
+                found.add(peer, catch_up.words(model, leader, peer), Some(catch_up.until));
             } else {
                 found.add(
                     peer,
@@ -323,16 +328,13 @@ fn silent_timers(model: &ClusterModel, now: Duration, among: &[ServerId]) -> Vec
 }
 
 impl CatchUp {
-    fn words(&self, model: &ClusterModel, leader: ServerId, peer: ServerId, now: Duration) -> String {
-        let Self { rejected, times, first, last, has_one_prev, since, until, pause, .. } = *self;
-        let pause = if self.has_next_request { pause } else { pause.max(now.saturating_sub(until)) };
+    fn words(&self, model: &ClusterModel, leader: ServerId, peer: ServerId) -> String {
+        let Self { rejected, times, first, last, has_one_prev, since, .. } = *self;
         let (log, other, since) = (&model.server(leader).log, &model.server(peer).log, at(since));
-        let next = format!("the leader waited up to {} ms after each reply", pause.as_millis());
         if !rejected {
             let (taken, left) = (last.index - first.index, log.last().index - last.index);
             return format!(
-                "{peer} has accepted {taken} entries in {times} AppendEntries since {since}, with {left} \
-                 remaining: {next}"
+                "{peer} has accepted {taken} entries in {times} AppendEntries since {since}, with {left} remaining"
             );
         }
         if times == 1 {
@@ -353,16 +355,16 @@ impl CatchUp {
         };
         // The rejected `prev` is the end of the leader's snapshot, so the leader cannot back up any further.
         let lacks_snapshot = last.index > 0 && last == log.base && !other.contains(last);
-        let helps = if lacks_snapshot {
-            format!("{peer} needs entries that exist only in {leader}'s snapshot, which requires an InstallSnapshot")
+        let advice = if lacks_snapshot {
+            format!(": {peer} needs entries that exist only in {leader}'s snapshot, which requires an InstallSnapshot")
         } else if has_one_prev && other.contains(last) {
-            format!("{peer}'s log contains that entry")
+            format!(": {peer}'s log contains that entry")
         } else if has_one_prev {
-            "the leader must retry with an earlier entry (Leaders.3)".to_owned()
+            ": the leader must retry with an earlier entry (Leaders.3)".to_owned()
         } else {
-            format!("{next} (Leaders.3)")
+            String::new()
         };
-        format!("{peer} has rejected {times} AppendEntries since {since}, {back}: {helps}")
+        format!("{peer} has rejected {times} AppendEntries since {since}, {back}{advice}")
     }
 }
 

@@ -36,8 +36,18 @@ const RARE_RUNS: [(&str, u64); 13] = [
     ("adversary_4c", 2), // Two clients submit the same command.
 ];
 /// The kinds of steps that the default runs must contain. Without them, the test would prove nothing.
-const KINDS: [&str; 8] =
-    ["election", "vote", "vote request", "commit", "applied entry", "snapshot", "reply", "snapshot of a service"];
+const KINDS: [&str; 10] = [
+    "election",
+    "vote",
+    "vote request",
+    "commit",
+    "applied entry",
+    "snapshot",
+    "reply",
+    "snapshot of a service",
+    "life",
+    "step of a life",
+];
 
 fn generated_runs(seeds: SeedRange) -> Vec<Job> {
     let parts = env::var("LAB_PARTS").ok().filter(|parts| !parts.is_empty()).unwrap_or_else(|| PARTS.to_owned());

@@ -13,6 +13,7 @@ mod alternative {
     mod no_ops;
     mod origins;
     mod sentences;
+    mod slow_programs;
     mod stalls;
     mod statements;
     mod without_views;

@@ -13,6 +13,7 @@ mod course_file;
 mod crate_graph;
 mod debug_command;
 mod dependencies;
+mod entry_lives;
 mod file_sizes;
 mod first_reading;
 mod former_names;

@@ -25,6 +25,8 @@ const storyOf = (run, choose) => {
   document.getElementById("headline").classList.toggle("long", story.headline.length > 60);
   const calls = header.rpcs === undefined ? "" : `${header.rpcs} ${header.rpcs === 1 ? "call" : "calls"}, `;
   put("figures", `${calls}${header.events} events`);
+  document.getElementById("scheduler").hidden = !header.scheduler;
+  document.querySelector("#scheduler a").textContent = header.scheduler ?? "";
   const missing = [header.error, header.dropped > 0 && `${header.dropped} older events are missing`, header.whole_from_us && `This run is too long to show in full: before ${momentOf(run, header.whole_from_us, 1)} s, only ${document.body.classList.contains("no-raft") ? "the lab's own events" : "elections"} and faults are shown${run.hasNamedGroups ? " inside the groups" : ""}`, header.ends_at && `the file is unreadable starting at ${header.ends_at}`];
   put("banner", missing.filter(Boolean).join("; "));
   // A line does not end within an option.

@@ -44,16 +44,19 @@ pub(super) struct Replay {
     verbose: bool,
 }
 
-/// Replay a run and explain one RPC, or each change to a field of a server's state, such as its term.
+/// Replay a run and explain one RPC, one log entry, or each change to a field of a server's state, such as its term.
 #[derive(Args)]
 pub(super) struct Why {
     #[command(flatten)]
     run: RunSelector,
     /// The number of the RPC to explain, as `replay --log calls` lists it
-    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["server", "field"], allow_negative_numbers = true)]
+    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["server", "field", "entry"], allow_negative_numbers = true)]
     call: Option<u64>,
-    /// The server to trace, such as 0 or S0, or g1/S0 for a server in a named group
-    #[arg(long, requires = "field")]
+    /// The index of the log entry to follow from its submission until it is applied
+    #[arg(long, value_name = "INDEX", conflicts_with = "field", allow_negative_numbers = true)]
+    entry: Option<u64>,
+    /// The server to trace, such as 0 or S0, or g1/S0 for a server in a named group. With --entry, selects its group
+    #[arg(long)]
     server: Option<String>,
     /// The state field to trace: term, role, vote, log, snapshot, commit, applied, saved, match or timer
     #[arg(long, requires = "server")]
@@ -122,25 +125,32 @@ impl Replay {
 
 impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
-        if self.call.is_none() && self.server.is_none() {
-            return Err("pass --call NUMBER to explain an RPC, or --server and --field to trace a field".to_owned());
+        if self.call.is_none() && self.entry.is_none() && self.field.is_none() {
+            return Err("pass --call NUMBER to explain an RPC, --entry INDEX to follow a log entry, or --server and \
+                        --field to trace a field"
+                .to_owned());
         }
-        // Read the call from the file. Rerunning its seed in this build might number the calls differently.
-        if let Some(call) = self.call.filter(|_| self.run.is_record()) {
+        // Read the events from the file. Rerunning its seed in this build might give another run.
+        if self.field.is_none() && self.run.is_record() {
             let recorded = read_record(Path::new(&self.run.what))?;
-            print(&story::explain_call(&recorded.record, call)?);
+            print(&self.answer(&recorded.record, recorded.servers())?);
             return Ok(exit_code(recorded.broken().map(|broken| broken.kind)));
         }
-        let (result, record) = self.run.choose(registry)?.recorded();
+        let (result, record) = self.run.choose(registry)?.recorded_once();
         let Some(record) = record else { return Ok(without_record(&result, false, false)) };
-        let text = match (self.call, self.server.zip(self.field)) {
-            (Some(call), _) => story::explain_call(&record, call)?,
-            (None, Some((server, field))) => field_changes(&record, result.run.stats.servers, &server, &field)?,
-            (None, None) => unreachable!("clap requires a server and a field together"),
-        };
-        print(&text);
+        print(&self.answer(&record, result.run.stats.servers)?);
         note_dropped_events(&record);
         Ok(exit(&result))
+    }
+
+    fn answer(&self, record: &Record, servers: usize) -> Result<String, String> {
+        let server = self.server.as_deref();
+        match (self.call, self.entry, server.zip(self.field.as_deref())) {
+            (Some(call), ..) => story::explain_call(record, call),
+            (_, Some(index), _) => story::explain_entry(record, servers, server, index),
+            (.., Some((server, field))) => field_changes(record, servers, server, field),
+            (None, None, None) => unreachable!("`execute` requires a question, and clap requires a server for a field"),
+        }
     }
 }
 

@@ -7,18 +7,22 @@ use std::path::Path;
 
 use clap::Args;
 use labsim::record::Record;
-use labsim::shrink::RunFile;
+use labsim::shrink::{RunFile, Trial};
 
 use super::strict_flag::StrictFlag;
 use super::test_selector::select_cases;
 use crate::debug::latest_failure;
 use crate::run::paths::page_name_of_run;
 use crate::run::printed_lines::with_printed_lines;
+use crate::run::record_budget::fewest_events;
 use crate::run::sources::digest;
-use crate::run::{Job, Pool, Report, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
+use crate::run::{Job, Pool, Report, Run, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
 use crate::worker;
 use grading::suites::Registry;
 use story::events::read_ndjson_header;
+
+/// The most events that are recorded within a few seconds.
+const QUICK_EVENTS_MAX: u64 = 250_000;
 
 /// The arguments that name a run.
 #[derive(Args)]
@@ -120,6 +124,28 @@ impl SelectedRun {
                 (Report { page: isolated.and_then(|isolated| isolated.page), ..report }, Some(record))
             }
         }
+    }
+
+    /// Like [`recorded`](Self::recorded), but records the run only once, and builds neither a story nor a page.
+    pub(super) fn recorded_once(&self) -> (Report, Option<Record>) {
+        let trial = self.saved.as_ref().map(|saved| Trial::whole(saved.file.kept.clone()));
+        let report_of = |run: Run| Report { saved: self.saved.clone(), ..run.into() };
+        let pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)));
+        if let Some(tried) = pool.and_then(|mut pool| pool.try_out(self.job, trial.clone())).map(report_of) {
+            latest_failure::record(&tried);
+            if !tried.run.can_be_recorded() {
+                return (tried, None);
+            }
+            let events = fewest_events(&tried.run.stats);
+            if events > QUICK_EVENTS_MAX {
+                eprintln!(
+                    "note: recording at least {events} events will take a while; to ask several questions, save them \
+                     once with `replay --ndjson FILE`, and pass that file"
+                );
+            }
+        }
+        let (run, record) = once::record_only(self.job, trial.as_ref());
+        (report_of(run), Some(record))
     }
 }
 

@@ -117,19 +117,25 @@ impl Note {
         Self { lines: at_most(self.lines, most), ..self }
     }
 
-    /// Fits a note that holds a table into the report's width, by dropping the columns that stick out on the right. The
-    /// columns are found from the headings in the first line, which are two or more spaces apart.
+    /// Fits a note that holds a table into the report's width. It first drops the columns in which all rows agree, and
+    /// then others, from the right. The columns are found from the headings in the first line, which are two or more
+    /// spaces apart.
     pub(super) fn cut(mut self) -> Self {
         let width = Self::width(self.name);
-        let begins_column = |line: &str, at: usize| line.get(at.saturating_sub(2)..at) == Some("  ");
         let heading = self.lines.first().cloned().unwrap_or_default();
-        let end = (2..=width + 2).rfind(|at| begins_column(&heading, *at) && heading[*at..].starts_with(|c| c != ' '));
-        if let Some(end) =
-            end.filter(|end| self.lines.iter().any(|line| line.len() > width && begins_column(line, *end)))
-        {
-            for line in self.lines.iter_mut().filter(|line| begins_column(line, end)) {
-                *line = line[..end].trim_end().to_owned();
-            }
+        let starts = Vec::from_iter((0..heading.len()).filter(|at| begins_column(&heading, *at)));
+        let is_row = |line: &String| !starts.is_empty() && starts.iter().all(|at| begins_column(line, *at));
+        let mut rows = Vec::from_iter(self.lines.iter_mut().filter(|line| is_row(line)));
+        let mut table = Vec::from_iter(rows.iter().map(|row| cells(row, &starts)));
+        while table.iter().any(|row| row.concat().trim_end().len() > width) && table[0].len() > 2 {
+            let columns = 1..table[0].len();
+            let agree =
+                |column: &usize| table[1..].windows(2).all(|rows| rows[0][*column].trim() == rows[1][*column].trim());
+            let dropped = columns.clone().rfind(agree).unwrap_or(columns.end - 1);
+            table.iter_mut().for_each(|row| drop(row.remove(dropped)));
+        }
+        for (line, row) in rows.iter_mut().zip(table) {
+            **line = row.concat().trim_end().to_owned();
         }
         for line in self.lines.iter_mut().filter(|line| line.chars().count() > width) {
             *line = marked_as_cut(&line.chars().take(width).collect::<String>());
@@ -140,6 +146,20 @@ impl Note {
     fn width(name: &str) -> usize {
         COLUMNS - GUTTER - name.len() - ": ".len()
     }
+}
+
+/// Returns true if a cell of a table begins at the byte `at` of `line`.
+fn begins_column(line: &str, at: usize) -> bool {
+    line.get(at.saturating_sub(2)..at) == Some("  ") && line[at..].starts_with(|letter| letter != ' ')
+}
+
+/// Splits a table's row at the `starts` of its columns. Each cell keeps its padding. The first cell is the row's name, and
+/// the last is whatever follows the columns that have a heading.
+fn cells(row: &str, starts: &[usize]) -> Vec<String> {
+    let last = starts.last().copied().unwrap_or_default();
+    let remark = (last + 1..row.len()).find(|at| begins_column(row, *at)).unwrap_or(row.len());
+    let bounds = [&[0], starts, &[remark, row.len()]].concat();
+    bounds.windows(2).map(|cell| row[cell[0]..cell[1]].to_owned()).collect()
 }
 
 /// How many source lines a diagnostic shows.
@@ -244,11 +264,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_wide_table_loses_whole_columns() {
-        let row = |name: &str, cell: &str| format!("{name:<2}  {:<50}  {cell:<8}  {cell}", "1-8");
-        let table = Note::verbatim("servers", [row("", "applied"), row("S0", "7"), "a remark".to_owned()]).cut();
-        let words = |line: &String| line.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert_eq!(Vec::from_iter(table.lines.iter().map(words)), ["1-8 applied", "S0 1-8 7", "a remark"]);
+    fn a_wide_table_first_loses_the_columns_in_which_all_rows_agree() {
+        let row = |name: &str, cells: [&str; 3]| format!("{name:<2}  {:<50}  {:<8}  {}", cells[0], cells[1], cells[2]);
+        let cut = |other: [&str; 3]| {
+            let rows = [row("", ["log", "commit", "applied"]), row("S0", ["1-8", "8", "8"]), row("S1", other)];
+            let table = Note::verbatim("servers", rows.into_iter().chain(["a remark".to_owned()])).cut();
+            Vec::from_iter(table.lines.iter().map(|line| Vec::from_iter(line.split_whitespace()).join(" ")))
+        };
+        assert_eq!(cut(["1-8", "8", "3"]), ["log applied", "S0 1-8 8", "S1 1-8 3", "a remark"]);
+        assert_eq!(cut(["1-7", "7", "3"]), ["log commit", "S0 1-8 8", "S1 1-7 7", "a remark"]);
     }
 
     fn rendered(file: &str, place: &str, style: Style) -> String {

@@ -7,11 +7,19 @@ use super::diagnostic::{MOMENT_WIDTH, Note, Style};
 use super::possible_causes::other_warnings;
 use super::test_command::{Runs, test_command};
 use super::{run_facts, scenario, shrink};
-use crate::run::{ProcessState, Report, Run, own_test, strictness};
+use crate::run::{ProcessState, Report, Run, once, own_test, strictness};
 use crate::units::{seconds, timestamp};
 
 /// How many of the last faults, repairs and preemptions are shown. A whole run may have thousands.
 const FAULT_LINES_MAX: usize = 30;
+
+/// The description of the scheduling strategies, relative to the workspace.
+const SCHEDULER_PAGE: &str = "labsim/docs/scheduler.md#points-and-ranks";
+
+/// Returns the name of the strategy that chooses the run's next thread, unless the operating system does.
+pub(super) fn scheduler_of(run: &Run) -> Option<String> {
+    (!run.stats.is_real).then(|| format!("{:?}", once::scheduler_of(run.job)))
+}
 
 /// Returns the notes that describe the run: its faults, its warnings, the result of shrinking, and where and when it
 /// failed. `leading` is the warning that is printed above the report.
@@ -29,6 +37,7 @@ pub(super) fn about_run(report: &Report, finding: &Finding, story: &Story, leadi
         Note::of("shrinking", shrink::summary(report), 2),
         Note::of("kind", [format!("{} (class: {})", finding.kind.name(), finding.class().name())], 0),
         Note::of("noticed", noticed(&report.run, finding), 0),
+        Note::of("scheduler", scheduler_of(&report.run).map(|name| format!("{name}; see {SCHEDULER_PAGE}")), 0),
         Note::of("time", [times(&report.run)], 0),
         Note::of("process", death(&report.run), 0),
     ]);

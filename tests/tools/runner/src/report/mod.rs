@@ -74,9 +74,7 @@ pub(crate) use self::run_report::{full_report, guided_report, warning_report};
 pub(crate) use self::saved_run::{file_verdict, file_verdict_in, recurrence};
 pub(crate) use self::scenario::command as scenario_command;
 pub(crate) use self::std_use_warnings::{std_use_reminder, std_use_warnings};
-pub(crate) use self::test_command::{
-    Runs, is_live, is_shrinking_wanted, is_uncaptured, is_watched, run_name, test_command,
-};
+pub(crate) use self::test_command::{Runs, is_live, is_shrinking_wanted, is_uncaptured, run_name, test_command};
 use crate::run::Run;
 
 /// Prints the test and seed to standard error before a run, so that they are known even if the process is killed.

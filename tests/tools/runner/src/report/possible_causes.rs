@@ -60,7 +60,7 @@ pub(super) fn possible_causes(run: &Run) -> Vec<String> {
 }
 
 /// Formats the possible causes other than `leading`, the warning printed above the report. If `omits_delays` is true,
-/// warnings about lateness are omitted too, because they add nothing to a report that marks the failure's origin.
+/// warnings about lateness are omitted too, because they add nothing to a report that proves the failure's origin.
 pub(super) fn further_causes(run: &Run, leading: Option<&Finding>, omits_delays: bool) -> Vec<String> {
     let is_delay = |warning: &Finding| {
         matches!(warning.code, Code::ApplyLate | Code::RetryLate | Code::HeartbeatLate | Code::FirstHeartbeatLate)

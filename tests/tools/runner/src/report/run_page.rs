@@ -1,22 +1,23 @@
 //! Writes a recorded run as JSON lines or as an HTML page. The page for each test's most recent failure is kept in
 //! `target/lab`.
 
-use std::fs::{self, File};
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 
 use grading::suites::page_scripts;
 use grading::topology::GroupLayout;
 use labsim::record::Record;
+use plumbing::output_file;
 use serde::Serialize;
 use story::events::{Header, Recorded, VERSION, topology, write_events};
 use story::{Story, labelled};
 
+use super::extra_notes::scheduler_of;
 use super::possible_causes::possible_causes;
 use super::run_json::{FindingFields, WarningLine};
 use super::run_report::report_for_page;
 use super::scenario::WhatIf;
 use super::source_excerpt::Excerpt;
-use crate::run::paths::{lab_folder, page_of};
+use crate::run::paths::page_of;
 use crate::run::sources::{digest, root};
 use crate::run::{Report, ScenarioFile, strictness};
 use crate::units::micros;
@@ -38,6 +39,8 @@ struct RunHeader {
     /// The warnings that may have caused the failure, as a report prints them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     possible_causes: Vec<String>,
+    /// The strategy that chooses the next thread.
+    scheduler: Option<String>,
     /// Which warnings fail the run, as a value of `LAB_STRICT`.
     strict: Option<&'static str>,
     /// The path and the lines of the run's scenario file, if it has one.
@@ -89,17 +92,7 @@ pub(crate) fn store_page(name: &str, report: &Report, record: &Record) -> Option
     report.run.failure()?;
     let root = root()?;
     let path = page_of(name);
-    // Write to a temporary file and rename it, because another process or a browser may be using the page.
-    let new = root.join(format!("{path}.{}", std::process::id()));
-    let written = fs::create_dir_all(root.join(lab_folder())).and_then(|()| {
-        let mut to = BufWriter::new(File::create(&new)?);
-        write_run_page(report, record, &mut to)?;
-        to.into_inner()?;
-        fs::rename(&new, root.join(&path))
-    });
-    if written.is_err() {
-        let _ = fs::remove_file(&new);
-    }
+    let written = output_file::replace(&root.join(&path), |to| write_run_page(report, record, to));
     written.is_ok().then_some(path)
 }
 
@@ -162,6 +155,7 @@ fn header(report: &Report, record: &Record) -> RunHeader {
         finding: run.finding().map(FindingFields::of).unwrap_or_default(),
         warnings: run.warnings.iter().map(WarningLine::of).collect(),
         possible_causes: possible_causes(run),
+        scheduler: scheduler_of(run),
         strict: strictness::value(run.job.strictness),
         scenario: case.file.map(ScenarioFile::stored),
         what_if: WhatIf::of(report),

@@ -3,14 +3,14 @@
 //! A report says what happened, and shows the code, the rule and the story. It ends with suggested next steps, the last
 //! of which is the command that reproduces the run. `--verbose` and the HTML page add the notes from `extra_notes.rs`.
 
-use grading::check::{Class, Code, Finding, Kind};
+use grading::check::{Class, Code, Finding, Kind, RuleId};
 use story::Story;
 
 use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suits_as_title};
 use super::own_output::Excerpts;
 use super::possible_causes::{blocks_test, explanation, further_causes};
 use super::{extra_notes, handout_step, run_facts, shrink};
-use crate::run::{Job, Report};
+use crate::run::{Job, Report, own_test};
 
 /// The maximum number of lines in the note that gives a finding's details, such as the blocked threads.
 const DETAIL_LINES_MAX: usize = 12;
@@ -142,8 +142,9 @@ fn render(
         .chain(story.beside.iter().map(String::as_str))
         .map(str::trim);
 
-    let has_marked_origin = report.origin.as_ref().is_some_and(|origin| origin.place.is_some());
-    let causes = further_causes(&report.run, leading, has_marked_origin && !style.is_verbose);
+    let has_proven_origin = report.origin.as_ref().is_some_and(|origin| origin.is_proven);
+    let causes = further_causes(&report.run, leading, has_proven_origin && !style.is_verbose);
+    let account = report.account.as_ref();
 
     // The line where a check failed may be correct, so a short report shows it only if it has no other location.
     let has_location = place.is_some() || story.steps.iter().any(|step| step.place.is_some());
@@ -153,9 +154,11 @@ fn render(
         Note::of("noticed after", noticed_after.filter(|_| !has_location || style.is_verbose), 0),
         Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
-        Note::of("rule", rule_of(finding), 0),
+        Note::of("rule", account.and_then(|it| it.rule).map(RuleId::from).or(finding.rule_id()).map(rule_text), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.definition().reason()), 0),
         Note::of("story", run_facts::steps(story), MOMENT_WIDTH),
+        Note::of("slow", account.iter().flat_map(|account| &account.lines), 2),
+        Note::verbatim("entry", entry_command(report, style)),
         Note::of("possible cause", causes, 2),
         Note::of("guess", story.hint.as_ref().or(finding.guess.as_ref()), 0),
         servers(finding, story, place.is_some(), style),
@@ -221,11 +224,17 @@ fn next_steps(report: &Report, is_warning: bool, style: Style) -> Vec<Note> {
     notes
 }
 
-/// Formats the rule that a finding breaks: its id, its place in the paper, and its summary.
-fn rule_of(finding: &Finding) -> Option<String> {
-    let rule = finding.rule_id()?;
+/// Returns the command that shows the life of a typical entry in a run that was too slow.
+fn entry_command(report: &Report, style: Style) -> Option<String> {
+    let flags = report.account.as_ref()?.why_flags.as_ref()?;
+    let is_known_to_lab = !style.is_cargo_test || own_test::is_known_to_lab(report.run.job.case.test);
+    is_known_to_lab.then(|| format!("cargo lab why {} {flags}", report.command_arguments()))
+}
+
+/// Formats a rule's id, its place in the paper, and its summary.
+fn rule_text(rule: RuleId) -> String {
     let place = rule.rule().place().map_or(String::new(), |place| format!(" ({place})"));
-    Some(format!("{rule}{place}: {}", rule.summary()))
+    format!("{rule}{place}: {}", rule.summary())
 }
 
 /// Formats the test and the seed of a run, and the thread at fault if one is known.
@@ -430,6 +439,27 @@ mod tests {
             let text = full_report(&report, Style::default());
             assert!(text.contains(expected), "{text}");
         }
+    }
+
+    #[test]
+    fn only_a_proven_origin_hides_a_late_heartbeat() {
+        let mut report = timed_out("reelection_2a", Code::HeartbeatLate);
+        report.run.failure_mut().unwrap().finding.waited_since = Some(Default::default());
+        for is_proven in [true, false] {
+            let origin = serde_json::json!({ "place": "a.rs:1:1", "label": "label", "is_proven": is_proven });
+            report.origin = serde_json::from_value(origin).unwrap();
+            let text = full_report(&report, Style::default());
+            assert_eq!(text.contains("possible cause: warning[heartbeat-late]"), !is_proven, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_verbose_report_names_the_scheduler_of_its_seed() {
+        let report = timed_out("reelection_2a", Code::HeartbeatLate);
+        let expected = format!("= scheduler: {:?}", labsim::Config::seed(0).chosen_scheduler());
+        let text = full_report(&report, Style::VERBOSE);
+        assert!(text.contains(&expected) && text.contains("labsim/docs/scheduler.md#points-and-ranks"), "{text}");
+        assert!(!full_report(&report, Style::default()).contains("scheduler"));
     }
 
     #[test]

@@ -15,8 +15,8 @@ use labsim::decision::Decider;
 use labsim::load;
 use labsim::record::Record;
 use labsim::shrink::Trial;
-use labsim::{Config, FailureKind, Trace};
-use story::{Origin, Story};
+use labsim::{Config, FailureKind, Scheduler, Trace};
+use story::{Origin, Story, TimeAccount};
 
 use super::job::{Job, Mode};
 use super::record_budget::RecordSize;
@@ -83,7 +83,7 @@ pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
 pub(crate) fn record_at_most(job: Job, trial: Option<&Trial>, size: RecordSize) -> (Report, Record) {
     let options = RunOptions { size, ..RunOptions::recording(trial) };
     let (run, _, mut record) = attempt(job, options);
-    let (mut story, mut origin) = explain(&run, &mut record);
+    let (mut story, mut origin, mut account) = explain(&run, &mut record);
 
     // A full record drops its oldest details, which may include the cause of a stall. Now that the stall's start is
     // known, record the run again around that time, unless the user is watching its output or debugging it.
@@ -94,11 +94,11 @@ pub(crate) fn record_at_most(job: Job, trial: Option<&Trial>, size: RecordSize) 
         let (again, _, focused) = attempt(job, RunOptions { focus, ..options });
         if again.is_same_as(&run) {
             record = focused;
-            (story, origin) = explain(&run, &mut record);
+            (story, origin, account) = explain(&run, &mut record);
         }
     }
     let transcript = run.failure().map(|_| Transcript::of(&record));
-    (Report { story, origin, transcript, ..run.into() }, record)
+    (Report { story, origin, account, transcript, ..run.into() }, record)
 }
 
 /// Repeats a recorded run up to the critical section of `change`, and returns the statement that makes that change.
@@ -108,12 +108,25 @@ pub(crate) fn probe(job: Job, trial: Option<&Trial>, change: &Change) -> (Run, O
     (run, probe.statement())
 }
 
-/// Completes the record of a run. If the run has failed, returns its story and the line to mark.
-fn explain(run: &Run, record: &mut Record) -> (Option<Story>, Option<Origin>) {
+/// Completes the record of a run. If the run has failed, returns its story, the line to mark, and where the time went.
+fn explain(run: &Run, record: &mut Record) -> (Option<Story>, Option<Origin>, Option<TimeAccount>) {
     story::events::complete(record, run.stats.servers);
     super::provided_code::annotate(record, run);
-    let (story, origin) = run.finding().map(|finding| Story::annotating(record, run.stats.servers, finding)).unzip();
-    (story, origin.flatten())
+    let Some(finding) = run.finding() else { return (None, None, None) };
+    let (story, origin, account) = Story::for_report(record, run.stats.servers, finding);
+    (Some(story), origin, account)
+}
+
+/// Simulates a job once and records its events, without explaining a failure.
+pub(crate) fn record_only(job: Job, trial: Option<&Trial>) -> (Run, Record) {
+    let (run, _, mut record) = attempt(job, RunOptions::recording(trial));
+    story::events::complete(&mut record, run.stats.servers);
+    (run, record)
+}
+
+/// Returns the strategy by which the job's seed chooses the next thread.
+pub(crate) fn scheduler_of(job: Job) -> Scheduler {
+    config(job, RunOptions::default()).chosen_scheduler()
 }
 
 pub(crate) fn run_traced(job: Job) -> (Run, Trace) {

@@ -18,6 +18,11 @@ const OPERATIONS_MAX: u64 = 10_000_000;
 /// The fewest events that an RPC causes in practice.
 const EVENTS_PER_CALL: u64 = 20;
 
+/// Estimates how many events a run causes at least. Two in three operations cause one.
+pub(crate) fn fewest_events(run: &Stats) -> u64 {
+    (run.steps / 3 * 2).max(run.rpcs * EVENTS_PER_CALL)
+}
+
 /// How much of a run is recorded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 pub(crate) enum RecordSize {
@@ -29,9 +34,7 @@ pub(crate) enum RecordSize {
 impl RecordSize {
     /// Returns the size of the record for the report of a run, or `None` if the run is too long to be recorded at all.
     pub(super) fn for_report(run: &Stats) -> Option<Self> {
-        // At least two in three operations cause an event.
-        let events = (run.steps / 3 * 2).max(run.rpcs * EVENTS_PER_CALL);
-        let size = if events <= FULL_EVENTS as u64 { Self::Full } else { Self::Abridged };
+        let size = if fewest_events(run) <= FULL_EVENTS as u64 { Self::Full } else { Self::Abridged };
         (run.steps <= OPERATIONS_MAX).then_some(size)
     }
 

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use grading::check::{Kind, Rule, RuleId};
+use labsim::shrink::Trial;
 
 use super::job::Job;
 use super::pool::Pool;
@@ -25,6 +26,12 @@ impl Pool {
     /// Like [`rerun`](Self::rerun), but also accepts a saved run, and gives the run a page of its own.
     pub(crate) fn examine(&mut self, job: Job, saved: Option<Saved>) -> Option<Report> {
         Some(Report { saved: saved.clone(), ..self.run_isolated(job, Task::Examine(saved))? })
+    }
+
+    /// Runs a job in a new process without recording, to learn whether it is safe to run in this one.
+    pub(crate) fn try_out(&mut self, job: Job, trial: Option<Trial>) -> Option<Run> {
+        let task = trial.map_or(Task::Seed, |trial| Task::Variation { trial, checks_disks: true });
+        Some(self.run_isolated(job, task)?.run)
     }
 
     /// Repeats a failed simulated run with recording, to add the events that led to the failure and an HTML page.

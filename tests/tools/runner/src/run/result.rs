@@ -316,6 +316,9 @@ pub struct Report<J = Job> {
     /// Where the failure began, if that is not where it was noticed.
     #[serde(default)]
     pub(crate) origin: Option<story::Origin>,
+    /// Where the time went, if the run was too slow.
+    #[serde(default)]
+    pub(crate) account: Option<story::TimeAccount>,
     /// The change to a field of a server's view that the failure is about, if the run was recorded.
     #[serde(default)]
     pub(crate) change: Option<Change>,
@@ -386,6 +389,7 @@ impl From<Run> for Report {
             isolated_ending: None,
             is_too_long: false,
             origin: None,
+            account: None,
             change: None,
             statement: None,
             transcript: None,
@@ -405,6 +409,7 @@ impl<J> Report<J> {
             original,
             story,
             origin,
+            account,
             change,
             statement,
             transcript,
@@ -422,6 +427,7 @@ impl<J> Report<J> {
             original,
             story,
             origin,
+            account,
             change,
             statement,
             transcript,

@@ -1,10 +1,10 @@
-//! Explains client calls that did not return or that took too long.
+//! Explains client calls that did not return.
 
 use std::collections::BTreeMap;
 
 use super::threads;
+use crate::events::What;
 use crate::events::descriptions::seconds;
-use crate::events::{Event, What};
 use crate::facts::Run;
 use crate::walk::Walk;
 use crate::{Story, step};
@@ -33,18 +33,4 @@ pub(super) fn unfinished<'a>(run: &'a Run<'a>) -> Option<Story> {
     };
     let note = format!("the test is waiting for a {what}: at {}s, {}", seconds(wait.at), wait.text);
     Some(Story { beside: vec![note], ..run.story([Some(wait)]) })
-}
-
-/// Builds a story about the slowest client call.
-pub(super) fn slowest<'a>(run: &'a Run<'a>) -> Option<Story> {
-    let took = |result: Event<'_>| {
-        let What::Result { invoke, .. } = result.what else { return None };
-        Some((result.at.saturating_sub(run.trace.event(invoke)?.at), invoke))
-    };
-    let (took, invoke) = run.before.iter().filter_map(took).max()?;
-    let mut walk = Walk::new(run);
-    walk.show_call(&run.call(run.trace.event(invoke)?)?, None);
-    let mut story = walk.with_subjects(&[]);
-    story.beside.push(format!("the story shows the slowest call, which took {} ms", took.as_millis()));
-    Some(story)
 }

@@ -5,9 +5,9 @@
 //!
 //! | File | Topic |
 //! |---|---|
-//! | `calls.rs` | The calls that a test has waited for |
-//! | `timeouts.rs` | The fault before a wait |
-//! | `calls.rs` | Client calls that did not return or took too long |
+//! | `threads.rs` | Deadlocks, and threads that wait or run when they should not |
+//! | `timers.rs` | Election timers that expire too early or too late |
+//! | `calls.rs` | Client calls that did not return |
 //! | `timeouts.rs` | The fault that preceded a timeout |
 //! | `traffic.rs` | Messages that were sent too often, too late or never |
 //! | `waste.rs` | Logs that outgrow a limit, and other wasted resources |
@@ -53,7 +53,7 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
         LimitExceeded | SoftLimitExceeded => &[traffic::too_much, waste::longest_log],
         NoSnapshotMade | SnapshotNotInstalled => &[waste::longest_log],
         Thrift => &[traffic::too_much, waste::story],
-        TooSlow => &[calls::slowest, |run| Some(about(run, &[Subject::LastCommand]))],
+        TooSlow => &[|run| Some(run.story([]))],
         WaitUnderLock | MissedNotification | BusyLoop | OutsideWorld | CallFromOtherNode => &[threads::running],
         Deadlock => &[threads::lock_cycle, threads::running],
         ThreadStuck => &[threads::lock_cycle, |run| Some(run.story([]))],

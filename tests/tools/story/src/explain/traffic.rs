@@ -10,7 +10,7 @@ use raft_interface::ServerId;
 
 use super::STEPS_MAX;
 use crate::events::What::{Deliver, Loss, Send};
-use crate::events::descriptions::{message, span};
+use crate::events::descriptions::{message, millis, seconds, span};
 use crate::events::{Event, Message};
 use crate::facts::Run;
 use crate::{Step, Story, step};
@@ -89,7 +89,7 @@ fn fate(run: &Run<'_>, request: Message<'_>) -> Option<Step> {
 }
 
 /// Builds a story that summarizes the requests sent during `time`, for a failure of too much traffic. Each of the
-/// busiest pairs of sender and receiver gets a line: the number of requests, how many were sent in reaction to a reply,
+/// busiest pairs of sender and receiver gets a line: the number of requests, their pace, how many were sent in reaction to a reply,
 /// and the largest one.
 fn summed_up(run: &Run<'_>, time: Range<Duration>) -> Option<Story> {
     let mut all: BTreeMap<(ServerId, ServerId, &str), Vec<Sent<'_>>> = BTreeMap::new();
@@ -107,9 +107,16 @@ fn summed_up(run: &Run<'_>, time: Range<Duration>) -> Option<Story> {
             count => format!(", {count} of them triggered by a reply"),
         };
         let (count, messages) = (all.len(), if all.len() == 1 { "message" } else { "messages" });
+        let pace = match (all[0].0.at, all[count - 1].0.at) {
+            (first, last) if first < last => {
+                let interval = millis((last - first) / (count as u32 - 1));
+                format!(" from {}s to {}s, one every {interval} on average", seconds(first), seconds(last))
+            }
+            _ => String::new(),
+        };
         let [from, to] = [largest.from, largest.to].map(|node| run.trace.name(node));
         let size = format!("{bytes} bytes in total; the largest: {}", message(largest));
-        Some(step(event, format!("{from} sends {count} {messages} to {to}{answers}, {size}")))
+        Some(step(event, format!("{from} sends {count} {messages} to {to}{pace}{answers}, {size}")))
     };
     let mut steps: Vec<Step> = most.into_iter().take(STEPS_MAX).filter_map(describe).collect();
     steps.sort_by_key(Step::event_number);

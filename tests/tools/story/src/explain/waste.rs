@@ -2,18 +2,18 @@
 
 use grading::measurement_labels::{CALL_MS, DISK_BYTES, LEADERS, SNAPSHOTS};
 
-use super::{about, calls};
+use super::about;
 use crate::events::What::{Append, Snapshot, Write};
 use crate::events::descriptions::span;
 use crate::facts::Run;
 use crate::walk::Subject;
 use crate::{Story, step};
 
-/// Shows the last elections, snapshots or disk writes, or the slowest call, depending on what the finding measured.
+/// Shows the last elections, snapshots or disk writes, depending on what the finding measured.
 pub(super) fn story<'a>(run: &'a Run<'a>) -> Option<Story> {
     match run.finding.figure.as_deref()? {
         LEADERS => Some(run.story_of_last(run.before.iter().filter(|event| event.won_term().is_some()))),
-        CALL_MS => calls::slowest(run),
+        CALL_MS => Some(run.story([])),
         SNAPSHOTS => Some(about(run, &[Subject::Snapshots])),
         DISK_BYTES => {
             let server = run.before.iter().rfind(is!(Write { .. }))?.node?;

@@ -12,7 +12,8 @@
 //! | `silent.rs` | Finds threads that have exited, and servers that have stopped sending |
 //! | `raft.rs` | Refines these searches with Raft's rules, which the other files do not use |
 //!
-//! Boundary: Waits and exchanges that also occur in a healthy run are not clues, and neither is provided code.
+//! Boundary: Waits and exchanges that also occur in a healthy run are not clues, and neither is provided code. If the
+//! servers are moving, but too slowly, [`time`](crate::time) explains why.
 
 mod blocked;
 mod calling;
@@ -26,11 +27,13 @@ use std::ops::Range;
 use std::time::Duration;
 
 use grading::check::{Class, Code, Kind, WrongFact};
+use grading::topology::GroupLayout;
 use raft_interface::ServerId;
 
 use crate::events::What::{self, Check, Crash, Kill, Pause, Resume, Return};
 use crate::events::{Event, Trace};
 use crate::facts::Run;
+use crate::time::Measurement;
 use crate::{Origin, Step, Story};
 
 /// A wait or a silence counts as long if it lasts this long or a third of the stall, whichever is shorter.
@@ -170,6 +173,21 @@ impl<'a> Stall<'a> {
             !clue.lines.is_empty()
         });
         clues
+    }
+
+    /// Measures where the time went, if the test was waiting for `group` and the group was still moving. The clues that
+    /// the measurement explains better are removed.
+    pub(crate) fn measure(&mut self, group: &GroupLayout) -> Option<Measurement> {
+        self.run.finding.waited_since.filter(|_| group.is_raft)?;
+        let measurement = Measurement::of_wait(self.run, group, self.since, &|server| !self.excused.contains(&server))?;
+        let has_mark = self.clues.iter().any(|clue| clue.rank != Rank::Doubtful && clue.mark.is_some());
+        let last_kept = match measurement.mark {
+            Some(_) => Rank::BlockingCall,
+            None if has_mark && !measurement.excuses_elections => return None,
+            None => Rank::PendingWork,
+        };
+        self.clues.retain(|clue| clue.rank <= last_kept);
+        Some(measurement)
     }
 
     pub(crate) fn has_clues(&self) -> bool {

@@ -8,8 +8,10 @@ use raft_interface::{Index, ServerId};
 
 use super::repeating::Exchange;
 use super::{Clue, Rank, Stall};
+use crate::Step;
 use crate::events::Action::{Put, Spawn, Take};
-use crate::events::What::{Append, Apply, Commit, Deadline, Flow, Installed, Return, Send, Sync};
+use crate::events::What::{Append, Apply, Commit, Deadline, Flow, Installed, Return, Role, Send, Sync};
+use crate::events::descriptions::joined;
 use crate::events::{Body, Event, Key, Message, Wait};
 
 /// Returns true if a leader made progress between two requests: its term changed, or its `prev` and commit indexes did.
@@ -43,6 +45,47 @@ impl<'a> Stall<'a> {
         let last = earlier.rfind(is!(Send(request) if request.is_request && request.to == peer))?;
         let receiver = format!(" to {}", self.trace.name(peer));
         self.silence(last, &receiver).filter(|_| self.is_old(last) && last.number >= won.number)
+    }
+
+    /// Describes a leader that has sent nothing since its election, and the threads that have been waiting since then.
+    pub(super) fn unwoken_senders(&self) -> Option<Clue<'a>> {
+        let won = self.events.iter().copied().rfind(|event| event.won_term().is_some() && self.is_old(event))?;
+        let later = self.events_of(won.node).filter(|event| event.number >= won.number);
+        let deposed = later.clone().skip(1).find(is!(Role { .. })).unwrap_or(self.run.end);
+        let mut in_office = later.take_while(|event| event.number < deposed.number);
+        if in_office.any(is!(Send(request) if request.is_of_leader())) || deposed.at < self.since {
+            return None;
+        }
+
+        let appliers = self.applier_names();
+        let waits = self.threads.values().filter_map(|thread| thread.iter().rfind(|it| it.number < deposed.number));
+        let is_unwoken = |wait: &Event<'a>| {
+            let is_idle = wait.wait() == Some(Wait::Condvar) && wait.wait_end().is_none_or(|end| end >= deposed.at);
+            is_idle && wait.node == won.node && wait.is_in_raft() && !appliers.contains(self.trace.thread_name(wait))
+        };
+        let mut waits = Vec::from_iter(waits.copied().filter(is_unwoken));
+        // Until something is applied, the applier looks like a sender. A single waiting thread may then be the applier.
+        waits.get(usize::from(appliers.is_empty()))?;
+        waits.sort_by_key(|wait| wait.place());
+
+        let text = format!("{}, but sends no request as the leader", self.trace.sentence(won)?);
+        let names =
+            |waits: &[Event<'a>]| joined(waits.iter().map(|wait| format!("`{}`", self.trace.thread_name(wait))));
+        let label = format!("this critical section elects the leader, and leaves {} waiting", names(&waits));
+        let mut clue = self.clue(Rank::PendingWork, won, text, &label);
+        for alike in waits.chunk_by(|one, other| one.place() == other.place()) {
+            let verb = if alike.len() == 1 { "waits" } else { "wait" };
+            let text =
+                format!("{} of {} {verb} on a Condvar during that whole term", names(alike), self.trace.actor(won));
+            clue.lines.push(Step { event: won.number, at: won.at, ..self.run.line(alike[0], text) });
+        }
+        Some(clue)
+    }
+
+    /// Returns the names of the threads that have passed an entry to a service.
+    fn applier_names(&self) -> BTreeSet<&'a str> {
+        let puts = self.events.iter().filter(|event| event.does(Put) && event.is_apply_message());
+        puts.map(|event| self.trace.thread_name(event)).collect()
     }
 
     /// Completes the clue for a repeated Raft request by marking the code that should have ended the repetition.
@@ -125,7 +168,7 @@ impl<'a> Stall<'a> {
     /// Describes the threads that should have passed a committed entry to the service.
     pub(super) fn late_appliers(&self) -> Vec<Clue<'a>> {
         let mut applied = BTreeMap::new();
-        let mut appliers = BTreeSet::new();
+        let appliers = self.applier_names();
         for event in &self.events {
             if let Apply { index, .. } | Installed { index } = event.what {
                 applied.insert(event.node, index);
@@ -133,7 +176,6 @@ impl<'a> Stall<'a> {
             if event.does(Take) && event.is_apply_message() && !event.is_in_raft() {
                 applied.insert(event.node, event.received_index().unwrap_or(Index::MAX)); // Assume it is up to date.
             }
-            appliers.extend((event.does(Put) && event.is_apply_message()).then(|| self.trace.thread_name(event)));
         }
         let mut overdue = BTreeMap::new();
         for &event in self.events.iter().filter(|event| self.is_old(event) && self.trace.is_complete()) {

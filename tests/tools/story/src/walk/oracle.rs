@@ -1,9 +1,11 @@
-//! Tests the walk's own checks by applying them to every election, commit, reply and snapshot of a passing run.
+//! Tests the walk's own checks by applying them to every election, commit, reply and snapshot of a passing run,
+//! and checks the lives of its entries.
 //!
 //! Reports rely on these checks to assign blame. A correct program does nothing wrong, so any `Wrong` verdict is a bug
 //! in this crate, which would put a false statement into a student's report.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use grading::check::{Code, Finding};
 use labsim::record::Record;
@@ -11,10 +13,14 @@ use raft_interface::Index;
 
 use super::Walk;
 use super::replies::Answer;
-use crate::events::What::{Apply, Deliver, Installed};
+use crate::events::What::{Apply, Crash, Deliver, Installed};
 use crate::events::descriptions::seconds;
-use crate::events::{Event, GroupRecord, Trace, TypedEvent, topology};
+use crate::events::{Event, GroupRecord, Key, Trace, TypedEvent, topology};
 use crate::facts::{Run, Verdict};
+use crate::time::{Life, LifeStep, Milestone, Progress, Tally, Timeline};
+
+/// The most log indexes of one group whose lives are checked in a run.
+const LIVES_MAX: usize = 40;
 
 /// The verdicts on the steps of one or more runs.
 #[derive(Default, Debug)]
@@ -43,6 +49,7 @@ impl Judgments {
         if let Some(run) = Run::passed(&trace, topology(record, servers), &no_finding) {
             self.judge_calls(&run);
             self.judge_snapshots(&run);
+            self.judge_lives(&run);
         }
     }
 
@@ -126,6 +133,31 @@ impl Judgments {
         }
     }
 
+    /// Checks the lives of some entries of each group.
+    fn judge_lives<'a>(&mut self, run: &'a Run<'a>) {
+        let timeline = Timeline::new(run.trace);
+        for group in run.topology.groups.iter().filter(|group| group.is_raft && run.trace.is_complete()) {
+            let progress = Progress::new(run.trace, group);
+            let indexes = BTreeSet::from_iter(progress.entries.iter().map(|(entry, _)| entry.index));
+            for &index in indexes.iter().step_by(indexes.len() / LIVES_MAX + 1) {
+                let lives = progress.lives(index);
+                let committed = lives.iter().filter(|life| life.steps.iter().any(|it| it.milestone.implies_commit()));
+                let is_unique = committed.count() <= 1;
+                for life in &lives {
+                    let Some(last) = life.end().or(life.steps.last().copied()) else { continue };
+                    let chain = life.chain(last);
+                    let mut tally = Tally::new(&timeline, Duration::ZERO);
+                    tally.add_chain(Some(&progress), &chain);
+                    let adds_up = tally.total() == last.event.at - chain[0].event.at;
+                    self.note(run, "life", last.event, Some(is_unique && adds_up).into());
+                    for step in &life.steps {
+                        self.note(run, "step of a life", step.event, is_possible(run, life, *step).into());
+                    }
+                }
+            }
+        }
+    }
+
     fn note<T>(&mut self, run: &Run<'_>, kind: &'static str, event: Event<'_>, verdict: Verdict<T>) {
         match verdict {
             Verdict::Right => *self.right.entry(kind).or_default() += 1,
@@ -135,6 +167,31 @@ impl Judgments {
             }
             Verdict::Unknown => {}
         }
+    }
+}
+
+/// Compares `step` with what Raft's rules and its own event say about the entry. Returns `None` if they say nothing.
+fn is_possible<'a>(run: &Run<'a>, life: &Life<'a>, step: LifeStep<'a>) -> Option<bool> {
+    let is_earlier =
+        |milestone| life.step(milestone, step.server).is_some_and(|it| it.event.number < step.event.number);
+    match step.milestone {
+        Milestone::Acknowledged if run.has_views() => {
+            // A server that has restarted may have gotten the entry from a request that it never answered.
+            let has_entry = [Milestone::Appended, Milestone::Stored, Milestone::InSnapshot].into_iter().any(is_earlier);
+            has_entry.then_some(true).or((!run
+                .trace
+                .on_node_until(Some(step.server), step.event.number)
+                .any(is!(Crash)))
+            .then_some(false))
+        }
+        Milestone::Replaced => Some(!is_earlier(Milestone::Applied)),
+        Milestone::Applied if matches!(step.event.what, Apply { .. }) => {
+            let send = life.steps.iter().find(|it| it.milestone == Milestone::Sent)?.event;
+            let is_of_index = matches!(step.event.what, Apply { index, .. } if index == life.entry.index);
+            is_of_index.then_some(run.entry_in(send, life.entry.index)?.digest == step.event.digest()?)
+        }
+        Milestone::Applied => step.event.get(Key::TERM).map(|term| term == life.entry.term),
+        _ => None,
     }
 }
 

@@ -147,14 +147,13 @@ fn the_progress_of_a_follower_that_catches_up_is_reported_2b() {
     run.expect_reason("NoProgress", &[leads, other, once]);
     (1..=3).for_each(|n| run.replicates(10 + n, id(1, 8 - n), &[1], false));
     let back = "S2 has rejected 4 AppendEntries since 0.205s, as prev moved back entry by entry from 8 to 5, \
-         with 3 more to go: the leader waited up to 50 ms after each reply (Leaders.3)";
+         with 3 more to go";
     run.expect_reason("NoProgress", &[leads, other, back]);
     run.replicates(20, id(1, 5), &[1], false);
     assert!(run.why().1.contains("with prev going from entry 8 of term 1 to entry 5 of"));
     run.replicates(21, id(1, 2), &[1, 1], true);
     run.replicates(22, id(1, 4), &[1, 1], true);
-    let taken = "S2 has accepted 4 entries in 2 AppendEntries since 1.205s, with 3 remaining: the leader \
-         waited up to 50 ms after each reply";
+    let taken = "S2 has accepted 4 entries in 2 AppendEntries since 1.205s, with 3 remaining";
     let most = |index| {
         format!("a majority has stored entry {index} from the current term, but it is not committed (Leaders.4)")
     };
@@ -285,16 +284,6 @@ fn an_applied_entry_that_the_service_did_not_receive_is_reported_2b() {
 }
 
 #[test]
-fn a_request_may_have_an_earlier_time_than_the_reply_before_it() {
-    let mut run = Run::new();
-    run.shows(&view(S0, 1, &[1; 9]).leads());
-    run.replicates(10, id(1, 8), &[1], false);
-    run.cluster.moment -= Duration::from_millis(51); // On OS threads, events can be out of order.
-    run.replicates(11, id(1, 7), &[1], false);
-    assert!(run.why().1.contains("waited up to 0 ms after each reply"), "{}", run.why().1);
-}
-
-#[test]
 fn elections_of_other_servers_do_not_hide_a_candidacy_2a() {
     let mut run = Run::new();
     run.campaigns(S0, 20);
@@ -319,19 +308,6 @@ fn a_leader_outside_the_awaited_servers_is_not_denied_2b() {
     run.shows(&view(S2, 2, &[]).leads());
     let text = run.liveness.why(&run.cluster.model, Duration::ZERO, run.cluster.moment, &[S0, S1]).text;
     assert!(text.ends_with("for term 1"), "{text}");
-}
-
-#[test]
-fn the_wait_after_a_reply_lasts_until_the_next_request_or_until_now_2b() {
-    let mut run = Run::new();
-    run.shows(&view(S0, 1, &[1; 9]).leads());
-    run.replicates(10, id(0, 0), &[1], true);
-    let lost = append(1, S0, id(1, 1), &[1]);
-    (11..15).for_each(|call| run.says(call, S0, S2, true, RaftMessage::AppendEntries(&lost)));
-    assert!(run.why().1.contains("waited up to 50 ms"), "{}", run.why().1);
-    run.replicates(15, id(1, 1), &[1], true);
-    run.cluster.moment += Duration::from_millis(200);
-    assert!(run.why().1.contains("waited up to 200 ms"), "{}", run.why().1);
 }
 
 #[test]

@@ -26,7 +26,7 @@ fn a_repeated_rejection_is_shown_with_its_hint_and_both_sections() {
         .marks_in("append_entries", ".lock()")
         .says("times to S2, and gets \"no, retry at 3\"")
         .locates("handles the reply", "answered", ".lock()")
-        .omits("waited up to");
+        .omits("= slow:");
     stall("hint-ignored", "rejoin_2b").marks_in("answered", ".lock()");
 }
 

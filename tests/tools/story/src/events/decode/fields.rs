@@ -93,6 +93,8 @@ impl Key {
     pub(crate) const TERM: Self = Self("term");
     /// The event that spawned the thread, or the last critical section of the thread that last woke it.
     pub(crate) const WAKER: Self = Self("waker");
+    /// The latest event of the thread that ended a wait.
+    pub(crate) const WOKEN_BY: Self = Self("woken_by");
 }
 
 impl<'a> TypedEvent<'a> {

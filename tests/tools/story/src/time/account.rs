@@ -1,0 +1,109 @@
+//! Chooses what to measure for a failure about time, and summarizes the result in the few lines of a report.
+
+use std::time::Duration;
+
+use grading::check::{Code, Finding, Rule};
+use grading::measurement_labels::CALL_MS;
+use grading::topology::GroupLayout;
+use raft_interface::{Index, ServerId};
+use serde::{Deserialize, Serialize};
+
+use super::critical_path::Timeline;
+use super::progress::Progress;
+use super::slow_calls;
+use super::slow_entries::TestWait;
+use super::tally::Tally;
+use crate::Origin;
+use crate::events::descriptions::seconds;
+use crate::facts::Run;
+
+/// The most waits that an account lists.
+const SHARES_MAX: usize = 3;
+/// The smallest share that an account lists, in percent.
+const SHOWN_PERCENT: u128 = 10;
+/// The smallest share of a wait that a report marks, in percent.
+const MARKED_PERCENT: u128 = 25;
+
+/// Says where the time went in a run that was too slow.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct TimeAccount {
+    /// What was slow, in which stage, and the waits that took the most time. There are at most five lines.
+    pub lines: Vec<String>,
+    /// The flags with which `lab why` shows a typical entry.
+    pub why_flags: Option<String>,
+    /// The rule that requires the slow step. It replaces the general rule `NoProgress`.
+    pub rule: Option<Rule>,
+}
+
+pub(crate) struct Measurement {
+    pub(crate) account: TimeAccount,
+    /// The line of the largest wait, if that is the student's and large enough.
+    pub(crate) mark: Option<Origin>,
+    /// True if the account shows that the run's elections were justified.
+    pub(crate) excuses_elections: bool,
+}
+
+impl Measurement {
+    /// Measures a run that has exceeded a limit on many calls. Returns `None` for other failures.
+    pub(crate) fn of_calls<'a>(run: &'a Run<'a>) -> Option<Self> {
+        let Finding { code, figure, .. } = run.finding;
+        let is_about_calls = matches!(code, Code::TooSlow | Code::TimeLimit) || figure.as_deref() == Some(CALL_MS);
+        is_about_calls.then(|| slow_calls::measure(run, &Timeline::new(run.trace)))?
+    }
+
+    /// Measures a test's wait for `group` since the time `since`. Returns `None` if the servers were standing still.
+    pub(crate) fn of_wait<'a>(
+        run: &'a Run<'a>,
+        group: &GroupLayout,
+        since: Duration,
+        is_expected: &dyn Fn(ServerId) -> bool,
+    ) -> Option<Self> {
+        let timeline = &Timeline::new(run.trace);
+        let progress = &Progress::new(run.trace, group);
+        let expected = progress.servers().filter(|server| is_expected(*server)).collect();
+        let wait = TestWait { run, timeline, progress, since, expected };
+        wait.measure_silences().or_else(|| wait.measure_entries())
+    }
+}
+
+impl TimeAccount {
+    /// Summarizes `tally`. `subject` is what passes through the stages. `typical` is an entry and a server in its group.
+    pub(super) fn of(
+        run: &Run<'_>,
+        tally: &Tally<'_, '_>,
+        mut headline: String,
+        subject: &str,
+        typical: Option<(Index, ServerId)>,
+    ) -> Measurement {
+        let total = tally.total().as_nanos().max(1);
+        let percent = |time: Duration| (time.as_nanos() * 100 + total / 2) / total;
+        if !run.trace.is_complete() {
+            headline += &format!("; only the record's complete part, from {}s on, is measured", seconds(tally.since));
+        }
+        let mut lines = vec![headline];
+
+        let stage = tally.stages.iter().max_by_key(|(_, time)| **time);
+        lines.extend(stage.map(|((from, to), time)| {
+            format!("for {}% of the time, {subject} is {}, but not {}", percent(*time), from.words(), to.words())
+        }));
+        let shares = tally.shares();
+        let shown = shares.iter().take(SHARES_MAX).filter(|share| percent(share.time) >= SHOWN_PERCENT);
+        lines.extend(shown.map(|share| format!("{}%: {}", percent(share.time), tally.describe(share))));
+
+        let largest = shares.first().filter(|share| share.time.as_nanos() * 100 >= total * MARKED_PERCENT);
+        let mark = largest.and_then(|share| {
+            let place = share.cause.place().filter(|place| run.is_own(place))?;
+            let label = format!("{}% of the time goes to this wait", percent(share.time));
+            Some(Origin::start(place, label, Some(share.cause.event()?.number)))
+        });
+
+        let has_several_groups = run.topology.groups.iter().filter(|group| group.is_raft).count() > 1;
+        let why_flags = typical.map(|(index, server)| match has_several_groups {
+            true => format!("--entry {index} --server {}", run.trace.name(server)),
+            false => format!("--entry {index}"),
+        });
+        let rule = stage.and_then(|((_, to), _)| to.rule()).filter(|_| run.finding.rule == Some(Rule::NoProgress));
+        Measurement { account: Self { lines, why_flags, rule }, mark, excuses_elections: false }
+    }
+}

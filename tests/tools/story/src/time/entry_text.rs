@@ -1,0 +1,155 @@
+//! Describes the life of a log entry step by step, for `lab why --entry`.
+
+use std::time::Duration;
+
+use grading::topology::GroupLayout;
+use labsim::node::NodeId;
+use labsim::record::Record;
+use raft_interface::Index;
+
+use super::critical_path::{Cause, Timeline};
+use super::life::{Life, LifeStep, Milestone, Scope};
+use super::progress::Progress;
+use super::slow_calls::Calls;
+use super::tally::Tally;
+use crate::events::descriptions::{millis, seconds, source_line};
+use crate::events::{Trace, What, find_server, topology};
+
+/// The shortest stage for which the largest wait is shown.
+const EXPLAINED_MIN: Duration = Duration::from_millis(1);
+
+/// Describes each entry that has had this log `index`, on several lines. `servers` is the number of servers in the test's
+/// setup. If `server` is given, only its group is described.
+///
+/// # Errors
+///
+/// If the record has no such entry or no such server.
+#[doc(hidden)]
+pub fn explain_entry(record: &Record, servers: usize, server: Option<&str>, index: Index) -> Result<String, String> {
+    let groups = chosen_groups(record, servers, server)?;
+    let trace = &Trace::new(record);
+    let timeline = &Timeline::new(trace);
+    let calls = Calls::new(trace);
+    let mut texts = Vec::new();
+    let mut highest = 0;
+    for group in &groups {
+        let progress = &Progress::new(trace, group);
+        let lives = progress.lives_with(index, Scope::First, &calls);
+        texts.extend(lives.iter().map(|life| Narrator { timeline, progress, life }.describe()));
+        highest = progress.entries.iter().map(|(entry, _)| entry.index).fold(highest, Index::max);
+    }
+
+    let gap = format!("the record is complete only from {}s on", seconds(timeline.complete_since));
+    let gap = if timeline.complete_since == Duration::MAX { "the record is incomplete" } else { &gap };
+    match (texts.is_empty(), trace.is_complete()) {
+        (false, true) => Ok(texts.join("\n")),
+        (false, false) => Ok(format!("{}Earlier steps and waits may be missing, because {gap}.\n", texts.join("\n"))),
+        (true, _) if highest == 0 => Err("the record shows no log entries".to_owned()),
+        (true, true) => Err(format!("the record shows no entry {index}; its entries are 1 to {highest}")),
+        (true, false) => Err(format!("the record shows no entry {index}; its last entry is {highest}, and {gap}")),
+    }
+}
+
+fn chosen_groups(record: &Record, servers: usize, server: Option<&str>) -> Result<Vec<GroupLayout>, String> {
+    let mut groups = topology(record, servers).groups;
+    if let Some(server) = server {
+        let is_group = groups.iter().any(|group| group.name.as_deref() == Some(server));
+        let node = find_server(record, servers, &if is_group { format!("{server}/S0") } else { server.to_owned() })?;
+        groups.retain(|group| group.server(NodeId(node as u32)).is_some());
+    }
+    groups.retain(|group| group.is_raft);
+    match server {
+        _ if !groups.is_empty() => Ok(groups),
+        Some(server) => Err(format!("{server} does not run Raft, so it has no log entries; try `replay --log short`")),
+        None => Err("this test does not run Raft, so it has no log entries; try `why --call`".to_owned()),
+    }
+}
+
+struct Narrator<'n, 'a> {
+    timeline: &'n Timeline<'a>,
+    progress: &'n Progress<'a>,
+    life: &'n Life<'a>,
+}
+
+impl<'a> Narrator<'_, 'a> {
+    fn describe(&self) -> String {
+        let Life { entry, steps } = self.life;
+        let group = self.progress.group.name.as_ref().map(|name| format!(" in group {name}")).unwrap_or_default();
+        let mut text = format!("entry {} of term {}{group}\n", entry.index, entry.term);
+        for &step in steps {
+            text += &format!("{:>8}  {}{}", seconds(step.event.at), self.sentence(step), source(step));
+            if let Some(before) = self.life.before(step) {
+                text +=
+                    &format!(", {} after it is {}", millis(step.event.at - before.event.at), before.milestone.words());
+                text.extend(self.largest_wait([before, step]).map(|wait| format!("\n{:12}{wait}", "")));
+            }
+            text.push('\n');
+        }
+        text + &self.conclusion() + "\n"
+    }
+
+    fn sentence(&self, step: LifeStep<'a>) -> String {
+        let trace = self.timeline.trace;
+        let actor = trace.actor(step.event);
+        let server = trace.name(step.server);
+        let other = step.event.message().map(|it| trace.name(if it.to == step.server { it.from } else { it.to }));
+        let other = other.unwrap_or_default();
+        match step.milestone {
+            Milestone::Submitted if step.event.arrived().is_some() => format!("{server} receives {other}'s request"),
+            Milestone::Requested | Milestone::Submitted => trace.sentence(step.event).unwrap_or_default(),
+            Milestone::Appended => format!("{server} appends it"),
+            Milestone::Sent => format!("{actor} sends it to {server}"),
+            Milestone::InSnapshot => format!("{server} receives a snapshot from {other} that includes it"),
+            Milestone::Stored => format!("{server} stores it"),
+            Milestone::Acknowledged => format!("{actor} receives {server}'s acknowledgment"),
+            Milestone::Committed => format!("{server} commits it"),
+            Milestone::Announced => format!("{actor} announces the commit to {server}"),
+            Milestone::Known => format!("{server} learns that it is committed"),
+            Milestone::Applied => match step.event.what {
+                What::Applied { .. } => format!("{server}'s applied index reaches it"),
+                What::Installed { .. } => format!("{server}'s service receives it in a snapshot"),
+                _ if step.event.is_snapshot_message() => format!("{server}'s service receives it in a snapshot"),
+                _ => format!("{server} applies it"),
+            },
+            Milestone::Answered => format!("{server} answers {other}"),
+            Milestone::Returned => format!("{actor}'s call returns"),
+            Milestone::Replaced => {
+                let new = self.progress.holding(step.server, self.life.entry.index, step.event).and_then(|it| it.term);
+                format!("{server} replaces it with the entry of term {}", new.unwrap_or_default())
+            }
+        }
+    }
+
+    /// Describes what took the most time in a stage, unless the stage is short or not completely recorded.
+    fn largest_wait(&self, stage: [LifeStep<'a>; 2]) -> Option<String> {
+        let mut tally = Tally::new(self.timeline, Duration::ZERO);
+        (stage[0].event.at >= tally.since).then(|| tally.add_chain(Some(self.progress), &stage));
+        let largest = *tally.shares().first().filter(|_| tally.total() >= EXPLAINED_MIN)?;
+        let is_known = !matches!(largest.cause, Cause::Other);
+        is_known.then(|| format!("{}: {}", millis(largest.time), tally.describe(largest)))
+    }
+
+    /// Says how long the entry takes, and which stage is the longest.
+    fn conclusion(&self) -> String {
+        let Some(end) = self.life.end() else {
+            return "The record does not show that any server applies it.".to_owned();
+        };
+        let chain = self.life.chain(end);
+        let time = |stage: &[LifeStep<'a>]| stage[stage.len() - 1].event.at - stage[0].event.at;
+        let until = match end.milestone {
+            Milestone::Returned => "the call returns".to_owned(),
+            _ => format!("{} applies it", self.timeline.trace.name(end.server)),
+        };
+        let longest = chain.windows(2).max_by_key(|stage| time(stage)).map(|stage| {
+            let [from, to] = [stage[0], stage[1]].map(|step| step.milestone.words());
+            format!(" For {} of that, it is {from}, but not {to}.", millis(time(stage)))
+        });
+        format!("It takes {} until {until}.{}", millis(time(&chain)), longest.unwrap_or_default())
+    }
+}
+
+/// Returns the call or the source line of a step, in parentheses.
+fn source(step: LifeStep<'_>) -> String {
+    let call = step.event.call().map(|call| format!("call {call}"));
+    call.or_else(|| step.event.place().map(source_line)).map(|source| format!(" ({source})")).unwrap_or_default()
+}

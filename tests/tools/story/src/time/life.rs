@@ -1,0 +1,261 @@
+//! Collects the steps in the life of a log entry, and links each to the step that it had to wait for.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
+use std::ops::Range;
+
+use grading::check::Rule;
+use raft_interface::{EntryId, Index, ServerId, Term};
+
+use super::progress::{Advance, Progress};
+use super::slow_calls::Calls;
+use crate::events::Event;
+
+/// The kinds of steps, in the order in which they happen for one server.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Milestone {
+    /// A client begins the call that leads to the entry.
+    Requested,
+    /// The test calls `start`, or the client's request arrives at the leader.
+    Submitted,
+    Appended,
+    Sent,
+    InSnapshot,
+    Stored,
+    Acknowledged,
+    Committed,
+    /// A request tells a follower that the entry is committed.
+    Announced,
+    /// A follower's commit index reaches the entry.
+    Known,
+    Applied,
+    Answered,
+    /// The client's call returns.
+    Returned,
+    Replaced,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct LifeStep<'a> {
+    pub(crate) milestone: Milestone,
+    /// The server that the step is about. For a leader's message, this is the follower.
+    pub(crate) server: ServerId,
+    pub(crate) event: Event<'a>,
+    /// True for the acknowledgment that completes a majority.
+    completes_majority: bool,
+}
+
+pub(crate) struct Life<'a> {
+    pub(crate) entry: EntryId,
+    /// The steps that the record proves, in order.
+    pub(crate) steps: Vec<LifeStep<'a>>,
+}
+
+/// Which of a server's incarnations, and which of its leaders, count toward a life.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    /// Each step is the first of its kind in the run.
+    First,
+    /// What a server has lost in a crash, or has acknowledged only to an earlier leader, does not count.
+    Latest,
+}
+
+impl Milestone {
+    /// Returns the words that complete the sentence "The entry is ...".
+    pub(super) fn words(self) -> &'static str {
+        match self {
+            Self::Requested => "requested",
+            Self::Submitted => "submitted",
+            Self::Appended => "appended",
+            Self::Sent => "sent",
+            Self::InSnapshot => "received in a snapshot",
+            Self::Stored => "stored",
+            Self::Acknowledged => "acknowledged",
+            Self::Committed => "committed",
+            Self::Announced => "announced as committed",
+            Self::Known => "known to be committed",
+            Self::Applied => "applied",
+            Self::Answered => "answered",
+            Self::Returned => "returned",
+            Self::Replaced => "replaced",
+        }
+    }
+
+    /// Returns the rule of Figure 2 that requires this step, if there is one.
+    pub(super) fn rule(self) -> Option<Rule> {
+        match self {
+            Self::Sent | Self::InSnapshot | Self::Stored | Self::Acknowledged => Some(Rule::Leaders3),
+            Self::Committed => Some(Rule::Leaders4),
+            Self::Known => Some(Rule::AppendEntries5),
+            Self::Applied => Some(Rule::AllServers1),
+            _ => None,
+        }
+    }
+
+    /// Returns true if this step proves that its entry is committed.
+    pub(crate) fn implies_commit(self) -> bool {
+        (Self::Committed..=Self::Applied).contains(&self)
+    }
+}
+
+impl<'a> LifeStep<'a> {
+    pub(super) fn new(milestone: Milestone, server: ServerId, event: Event<'a>) -> Self {
+        Self { milestone, server, event, completes_majority: false }
+    }
+
+    /// Returns true if the later steps on all servers depend on this one.
+    fn concerns_all(&self) -> bool {
+        self.completes_majority || self.milestone <= Milestone::Appended || self.milestone == Milestone::Committed
+    }
+
+    fn order(&self) -> (u64, Milestone) {
+        (self.event.number, self.milestone)
+    }
+}
+
+impl<'a> Life<'a> {
+    pub(crate) fn step(&self, milestone: Milestone, server: ServerId) -> Option<LifeStep<'a>> {
+        self.steps.iter().find(|step| step.milestone == milestone && step.server == server).copied()
+    }
+
+    pub(super) fn has_majority(&self) -> bool {
+        self.steps.iter().any(|step| step.completes_majority)
+    }
+
+    /// Returns the latest of the earlier steps that `step` depends on.
+    pub(crate) fn before(&self, step: LifeStep<'a>) -> Option<LifeStep<'a>> {
+        let is_needed = |earlier: &&LifeStep<'a>| {
+            let is_on_path =
+                earlier.milestone < step.milestone && (earlier.concerns_all() || earlier.server == step.server);
+            // A later leader can send only an entry that it has stored.
+            let is_copy_of_sender = (earlier.milestone, step.milestone) == (Milestone::Stored, Milestone::Sent)
+                && Some(earlier.server) == step.event.node;
+            earlier.order() < step.order() && (is_on_path || is_copy_of_sender)
+        };
+        let mut needed = self.steps.iter().filter(is_needed);
+        // Once the entry is committed, acknowledgments no longer matter. Until then, only the majority's does.
+        let is_committed = needed.clone().any(|earlier| earlier.milestone.implies_commit());
+        let matters =
+            |it: &&LifeStep<'a>| it.milestone != Milestone::Acknowledged || it.completes_majority && !is_committed;
+        needed.rfind(matters).copied().filter(|_| step.milestone != Milestone::Replaced)
+    }
+
+    /// Returns `last` and the steps that it depends on, in order. Their stages add up to the time until `last`.
+    pub(crate) fn chain(&self, last: LifeStep<'a>) -> Vec<LifeStep<'a>> {
+        let mut chain = Vec::from_iter(successors(Some(last), |step| self.before(*step)));
+        chain.reverse();
+        chain
+    }
+
+    /// Returns the step that ends the life: the client's result, or else the last time that a server applies the entry.
+    pub(crate) fn end(&self) -> Option<LifeStep<'a>> {
+        let last = |milestone| self.steps.iter().rfind(|step| step.milestone == milestone).copied();
+        last(Milestone::Returned).or_else(|| last(Milestone::Applied))
+    }
+}
+
+impl<'a> Progress<'a> {
+    /// Returns the life of each entry that has had this index, by term.
+    pub(crate) fn lives(&self, index: Index) -> Vec<Life<'a>> {
+        self.lives_with(index, Scope::First, &Calls::default())
+    }
+
+    pub(super) fn lives_with(&self, index: Index, scope: Scope, calls: &Calls<'a>) -> Vec<Life<'a>> {
+        let named = self.named_steps.range((index, 0)..=(index, Term::MAX));
+        let mut steps = BTreeMap::from_iter(named.map(|((_, term), steps)| (*term, steps.clone())));
+
+        // These steps name only an index. They belong to the entry that the acting server has there. If that is unknown,
+        // as after a snapshot, they belong to the committed entry.
+        let covering = self.covering_steps(index, scope);
+        let commits = covering.iter().filter(|step| step.milestone.implies_commit());
+        let only = steps.keys().next().copied().filter(|_| steps.len() == 1 && self.trace.is_complete());
+        let committed = commits.filter_map(|step| self.term_in(*step, index)).next().or(only);
+        for step in covering {
+            if let Some(own) = self.term_in(step, index).or(committed).and_then(|term| steps.get_mut(&term)) {
+                own.push(step);
+            }
+        }
+        for server in self.servers() {
+            for pair in self.holdings.get(&(index, server)).map_or(&[][..], Vec::as_slice).windows(2) {
+                if let Some(own) = pair[0].term.filter(|_| pair[1].term.is_some()).and_then(|term| steps.get_mut(&term))
+                {
+                    own.push(LifeStep::new(Milestone::Replaced, server, pair[1].event));
+                }
+            }
+        }
+        steps.into_iter().map(|(term, steps)| self.life(EntryId { index, term }, steps, scope, calls)).collect()
+    }
+
+    /// Returns the steps in which an index, such as a commit index, reaches `index`, in order.
+    fn covering_steps(&self, index: Index, scope: Scope) -> Vec<LifeStep<'a>> {
+        let mut steps = Vec::new();
+        for (&(milestone, server), climbs) in &self.climbs {
+            let first = if scope == Scope::Latest { climbs.len().saturating_sub(1) } else { 0 };
+            for climb in &climbs[first..] {
+                let reaching = climb.advances.get(climb.advances.partition_point(|advance| advance.index < index));
+                steps.extend(reaching.map(|advance| LifeStep::new(milestone, server, advance.event)));
+            }
+        }
+        steps.sort_by_key(LifeStep::order);
+        steps
+    }
+
+    /// Returns the term of the entry that the server which acts in `step` has at `index`, if the record shows it.
+    fn term_in(&self, step: LifeStep<'a>, index: Index) -> Option<Term> {
+        // An acknowledgment is about the entry that the leader had when it sent the request.
+        let request = step.event.arrived().and_then(|message| self.trace.sending_of(message));
+        let event = if step.milestone == Milestone::Acknowledged { request? } else { step.event };
+        let holding = self.holding(event.node?, index, event)?;
+        let snapshot = self.highest_snapshot(event.node?, holding.event.number..event.number + 1);
+        holding.term.filter(|_| snapshot.is_none_or(|last| last < index))
+    }
+
+    /// Returns the highest index of the snapshots that `server` receives in the events with these `numbers`.
+    fn highest_snapshot(&self, server: ServerId, numbers: Range<u64>) -> Option<Index> {
+        let climbs = self.climbs.get(&(Milestone::InSnapshot, server))?;
+        let last_of = |advances: &[Advance<'a>]| {
+            let last = advances[..advances.partition_point(|it| it.event.number < numbers.end)].last()?;
+            numbers.contains(&last.event.number).then_some(last.index)
+        };
+        climbs.iter().filter_map(|climb| last_of(&climb.advances)).max()
+    }
+
+    /// Orders the steps of `entry`, keeps the first of each kind, and adds those of its client.
+    fn life(&self, entry: EntryId, mut steps: Vec<LifeStep<'a>>, scope: Scope, calls: &Calls<'a>) -> Life<'a> {
+        let submitted = steps.iter().find(|step| step.milestone == Milestone::Submitted).copied();
+        steps.extend(submitted.map(|step| calls.steps_around(self.trace, step)).unwrap_or_default());
+        steps.sort_by_key(LifeStep::order);
+
+        let creator = self.leader_of(entry.term).or(submitted.map(|step| step.server));
+        let mut seen = BTreeSet::new();
+        steps.retain(|step| {
+            use Milestone::{Acknowledged, Announced, Applied, Committed, InSnapshot, Sent, Stored};
+            let has = |milestones: &[Milestone]| milestones.iter().any(|it| seen.contains(&(*it, step.server)));
+            // A later leader may tell a server what it has long known.
+            let is_news = match step.milestone {
+                InSnapshot => !has(&[Stored, Acknowledged]),
+                _ if scope == Scope::Latest => true,
+                Sent | Acknowledged => Some(step.server) != creator,
+                Announced => !has(&[Committed, Applied]),
+                _ => true,
+            };
+            is_news && seen.insert((step.milestone, step.server))
+        });
+
+        let mut is_committed = false;
+        let mut acknowledgments = 0;
+        for step in &mut steps {
+            match step.milestone {
+                Milestone::Stored if Some(step.server) == creator => step.milestone = Milestone::Appended,
+                Milestone::Committed if is_committed => step.milestone = Milestone::Known,
+                Milestone::Acknowledged => {
+                    acknowledgments += 1;
+                    step.completes_majority = acknowledgments == self.group.servers / 2;
+                }
+                _ => {}
+            }
+            is_committed |= step.milestone.implies_commit();
+        }
+        Life { entry, steps }
+    }
+}

@@ -1,0 +1,302 @@
+//! Indexes a Raft group's events by log index, in one pass, so that the life of any entry can be looked up quickly.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use grading::topology::GroupLayout;
+use labsim::node::NodeId;
+use raft_interface::{EntryId, Index, ServerId, Term};
+
+use super::life::{LifeStep, Milestone};
+use crate::events::{Body, Event, Message, Trace, What};
+
+/// An event that moves one of a server's indexes, such as its commit index.
+#[derive(Clone, Copy)]
+pub(super) struct Advance<'a> {
+    pub(super) event: Event<'a>,
+    pub(super) index: Index,
+}
+
+/// The rises of one index, during one incarnation of a server and one leader's term.
+#[derive(Default)]
+pub(super) struct Climb<'a> {
+    term: Term,
+    pub(super) advances: Vec<Advance<'a>>,
+}
+
+/// An event that shows which entry a server has at some index.
+#[derive(Clone, Copy)]
+pub(super) struct Holding<'a> {
+    pub(super) event: Event<'a>,
+    /// The entry's term, or `None` if a request that was never answered may have replaced the entry.
+    pub(super) term: Option<Term>,
+    /// The term of the request that shows the entry, or 0 if a view shows it.
+    shown_in: Term,
+}
+
+pub(crate) struct Progress<'a> {
+    pub(super) trace: &'a Trace<'a>,
+    pub(super) group: GroupLayout,
+    /// The entries, in the order in which they first appear in the record.
+    pub(crate) entries: Vec<(EntryId, Event<'a>)>,
+    /// The steps whose events name their entry, by the entry's index and term.
+    pub(super) named_steps: BTreeMap<(Index, Term), Vec<LifeStep<'a>>>,
+    /// The steps whose events cover all entries up to some index, by the server that they concern.
+    pub(super) climbs: BTreeMap<(Milestone, ServerId), Vec<Climb<'a>>>,
+    pub(super) holdings: BTreeMap<(Index, ServerId), Vec<Holding<'a>>>,
+    /// For each follower, the replies that bring its leader closer: acknowledgments, and rejections of a lower `prev`.
+    pub(super) exchanges: BTreeMap<ServerId, Vec<Advance<'a>>>,
+    /// The event in which each term's leader first shows that it has won.
+    pub(super) wins: BTreeMap<Term, Event<'a>>,
+    /// The servers that publish a view.
+    pub(super) with_views: Vec<ServerId>,
+    /// True if the record shows what the services receive. Otherwise, only a view shows what is applied.
+    has_receipts: bool,
+    /// The indexes that the latest requests of a term have carried, by `(is sent, receiver, term)`.
+    carried: BTreeMap<(bool, ServerId, Term), Range<Index>>,
+    /// The term and the `prev` of the lowest request that each follower has rejected since it last accepted one.
+    rejections: BTreeMap<ServerId, (Term, Index)>,
+}
+
+impl<'a> Progress<'a> {
+    pub(crate) fn new(trace: &'a Trace<'a>, group: &GroupLayout) -> Self {
+        let is_receipt =
+            |event: Event<'_>| matches!(event.what, What::Apply { .. }) || event.received_index().is_some();
+        let mut progress = Self {
+            trace,
+            group: group.clone(),
+            entries: Vec::new(),
+            named_steps: BTreeMap::new(),
+            climbs: BTreeMap::new(),
+            holdings: BTreeMap::new(),
+            exchanges: BTreeMap::new(),
+            wins: BTreeMap::new(),
+            with_views: Vec::new(),
+            has_receipts: trace.events.iter().any(is_receipt),
+            carried: BTreeMap::new(),
+            rejections: BTreeMap::new(),
+        };
+        for event in &trace.events {
+            progress.note(event);
+        }
+        progress
+    }
+
+    pub(super) fn servers(&self) -> impl Iterator<Item = ServerId> + Clone + use<> {
+        (self.group.first..self.group.first + self.group.servers).map(ServerId)
+    }
+
+    pub(super) fn is_member(&self, node: ServerId) -> bool {
+        self.group.server(NodeId(node.0)).is_some()
+    }
+
+    pub(super) fn leader_of(&self, term: Term) -> Option<ServerId> {
+        self.wins.get(&term)?.node
+    }
+
+    /// Returns the events that move `server` toward the step `milestone` of a later entry, in order.
+    pub(super) fn advances(&self, milestone: Milestone, server: ServerId, numbers: Range<u64>) -> Vec<Advance<'a>> {
+        use Milestone::{Acknowledged, Committed, InSnapshot, Known, Sent, Stored};
+        let within = |all: &[Advance<'a>]| {
+            let [start, end] =
+                [numbers.start, numbers.end].map(|bound| all.partition_point(|it| it.event.number < bound));
+            all[start..end.max(start)].to_vec()
+        };
+        let climbs = match milestone {
+            Sent | InSnapshot | Stored | Acknowledged => {
+                return self.exchanges.get(&server).map_or(Vec::new(), |it| within(it));
+            }
+            Known => self.climbs.get(&(Committed, server)),
+            _ => self.climbs.get(&(milestone, server)),
+        };
+        climbs.into_iter().flatten().flat_map(|climb| within(&climb.advances)).collect()
+    }
+
+    fn note(&mut self, event: Event<'a>) {
+        if let What::Return { call, entry: Some(entry) } = event.what {
+            return self.note_start(call, entry, event);
+        }
+        let Some(server) = event.node.filter(|node| self.is_member(*node)) else { return };
+        if let Some(term) = event.won_term() {
+            self.wins.entry(term).or_insert(event);
+        }
+        match event.what {
+            What::Boot(ref whole) => {
+                self.with_views.extend((!self.with_views.contains(&server)).then_some(server));
+                for (index, entry) in whole.state.log.entries() {
+                    self.hold(server, index, Holding { event, term: Some(entry.term), shown_in: 0 });
+                }
+            }
+            What::Append { from, ref entries } => {
+                for (index, entry) in (from..).zip(entries) {
+                    self.hold(server, index, Holding { event, term: Some(entry.term), shown_in: 0 });
+                    self.add(EntryId { index, term: entry.term }, Milestone::Stored, server, event);
+                }
+            }
+            What::Commit { index, .. } => _ = self.rise(Milestone::Committed, server, 0, Advance { event, index }),
+            What::Applied { index, .. } if !self.has_receipts => self.note_applied(server, event, index),
+            What::Apply { index, .. } | What::Installed { index } => self.note_applied(server, event, index),
+            What::Flow(_) => {
+                event.received_index().into_iter().for_each(|index| self.note_applied(server, event, index))
+            }
+            What::Crash => {
+                for milestone in [Milestone::Announced, Milestone::Committed, Milestone::Applied] {
+                    self.climbs.entry((milestone, server)).or_default().push(Climb::default());
+                }
+            }
+            What::Send(request) if request.is_of_leader() => self.note_request(event, request),
+            What::Deliver(message) if message.is_request => self.note_arrival(event, message),
+            What::Deliver(reply) => _ = self.note_reply(event, reply),
+            _ => {}
+        }
+    }
+
+    fn note_applied(&mut self, server: ServerId, event: Event<'a>, index: Index) {
+        self.rise(Milestone::Applied, server, 0, Advance { event, index });
+    }
+
+    /// Notes that the test's call of `start` in the event `call` returns `entry` in the event `end`.
+    fn note_start(&mut self, call: u64, entry: EntryId, end: Event<'a>) {
+        let Some(call) = self.trace.event(call) else { return };
+        if let What::Call { server, .. } = call.what
+            && self.is_member(server)
+        {
+            self.add(entry, Milestone::Submitted, server, call);
+            self.hold_by_message(
+                server,
+                entry.index,
+                Holding { event: end, term: Some(entry.term), shown_in: entry.term },
+            );
+        }
+    }
+
+    fn note_request(&mut self, send: Event<'a>, request: Message<'a>) {
+        for entry in self.fresh_entries(true, request) {
+            self.add(entry, Milestone::Sent, request.to, send);
+            let holding = Holding { event: send, term: Some(entry.term), shown_in: request.term };
+            self.hold_by_message(request.from, entry.index, holding);
+        }
+        // A follower commits only up to the last entry that the request covers.
+        let index = request.commit().min(request.end().index);
+        self.rise(Milestone::Announced, request.to, request.term, Advance { event: send, index });
+    }
+
+    fn note_arrival(&mut self, arrival: Event<'a>, request: Message<'a>) {
+        let reply = self.trace.reply_to(arrival).and_then(|reply| reply.sent());
+        if reply.is_some_and(|reply| reply.is_rejection() || reply.term > request.term) {
+            return;
+        }
+        match request.body {
+            Body::SnapshotRequest { last } => {
+                self.rise(
+                    Milestone::InSnapshot,
+                    request.to,
+                    request.term,
+                    Advance { event: arrival, index: last.index },
+                );
+            }
+            Body::AppendRequest { .. } if reply.is_some() => {
+                for entry in self.fresh_entries(false, request) {
+                    let holding = Holding { event: arrival, term: Some(entry.term), shown_in: request.term };
+                    self.hold_by_message(request.to, entry.index, holding);
+                }
+            }
+            Body::AppendRequest { .. } => {
+                for (index, term) in request.entries() {
+                    if self.holding(request.to, index, arrival).is_some_and(|held| held.term != Some(term)) {
+                        self.hold_by_message(request.to, index, Holding { event: arrival, term: None, shown_in: 0 });
+                    }
+                }
+            }
+            _ => {
+                arrival.entry().into_iter().for_each(|entry| self.add(entry, Milestone::Submitted, request.to, arrival))
+            }
+        }
+    }
+
+    fn note_reply(&mut self, arrival: Event<'a>, reply: Message<'a>) -> Option<()> {
+        let request = self.trace.sending_of(reply)?.sent().filter(|it| it.is_of_leader() && it.term == reply.term)?;
+        let follower = request.to;
+        let mut advance = Advance { event: arrival, index: request.end().index };
+        let is_closer = match request.body {
+            Body::AppendRequest { prev, .. } if reply.is_rejection() => {
+                advance.index = prev.index;
+                let lowest = self.rejections.entry(follower).or_insert((0, 0));
+                let is_lower = request.term > lowest.0 || request.term == lowest.0 && prev.index < lowest.1;
+                if is_lower {
+                    *lowest = (request.term, prev.index);
+                }
+                is_lower
+            }
+            Body::AppendRequest { .. } => self.rise(Milestone::Acknowledged, follower, request.term, advance),
+            // The request may contain only a chunk, so its reply does not prove that the snapshot is stored.
+            _ => self.exchanges.get(&follower).and_then(|all| all.last()).is_none_or(|last| last.index < advance.index),
+        };
+        if is_closer {
+            self.exchanges.entry(follower).or_default().push(advance);
+        }
+        if is_closer && !reply.is_rejection() {
+            self.rejections.remove(&follower);
+        }
+        Some(())
+    }
+
+    /// Returns the entries of `request`, except for those that its term's previous requests have carried. This keeps
+    /// the cost low if a leader resends its whole log each time.
+    fn fresh_entries(&mut self, is_sent: bool, request: Message<'a>) -> Vec<EntryId> {
+        let Body::AppendRequest { terms: terms @ [_, ..], .. } = request.body else { return Vec::new() };
+        let new = request.indexes();
+        let known = self.carried.entry((is_sent, request.to, request.term)).or_insert(new.start..new.start);
+        if new.start > known.end || new.end < known.start {
+            *known = new.start..new.start;
+        }
+        let fresh = (new.start..known.start).chain(known.end..new.end);
+        *known = known.start.min(new.start)..known.end.max(new.end);
+        fresh.map(|index| EntryId { index, term: terms[(index - new.start) as usize] }).collect()
+    }
+
+    /// Adds a step of `entry`, unless it already has that step for that server.
+    fn add(&mut self, entry: EntryId, milestone: Milestone, server: ServerId, event: Event<'a>) {
+        let steps = self.named_steps.entry((entry.index, entry.term)).or_default();
+        if steps.is_empty() {
+            self.entries.push((entry, event));
+        }
+        if !steps.iter().any(|step| step.milestone == milestone && step.server == server) {
+            steps.push(LifeStep::new(milestone, server, event));
+        }
+    }
+
+    /// Adds `advance` to the climb of a leader's `term`, or of the server's incarnation if `term` is 0. Returns false if
+    /// it is not a rise, or if its term is over.
+    fn rise(&mut self, milestone: Milestone, server: ServerId, term: Term, advance: Advance<'a>) -> bool {
+        let climbs = self.climbs.entry((milestone, server)).or_default();
+        if climbs.last().is_none_or(|climb| climb.term < term) {
+            climbs.push(Climb { term, advances: Vec::new() });
+        }
+        let Some(climb) = climbs.last_mut().filter(|climb| climb.term == term) else { return false };
+        let is_rise = advance.index > climb.advances.last().map_or(0, |last| last.index);
+        climb.advances.extend(is_rise.then_some(advance));
+        is_rise
+    }
+
+    fn hold_by_message(&mut self, server: ServerId, index: Index, holding: Holding<'a>) {
+        if !self.with_views.contains(&server) {
+            self.hold(server, index, holding);
+        }
+    }
+
+    fn hold(&mut self, server: ServerId, index: Index, holding: Holding<'a>) {
+        let holdings = self.holdings.entry((index, server)).or_default();
+        match holdings.last_mut() {
+            // Requests may be handled in another order than they arrive in, but never after one of a higher term.
+            Some(last) if holding.term.is_some() && holding.shown_in < last.shown_in => {}
+            Some(last) if last.term == holding.term => last.shown_in = holding.shown_in,
+            _ => holdings.push(holding),
+        }
+    }
+
+    /// Returns the last event up to `until` that shows which entry `server` has at `index`.
+    pub(super) fn holding(&self, server: ServerId, index: Index, until: Event<'_>) -> Option<Holding<'a>> {
+        self.holdings.get(&(index, server))?.iter().rfind(|holding| holding.event.number <= until.number).copied()
+    }
+}

@@ -1,0 +1,157 @@
+//! Adds up the time of many stages, by stage and by what it was spent on.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
+
+use raft_interface::ServerId;
+
+use super::critical_path::{Cause, Span, Timeline};
+use super::life::{LifeStep, Milestone};
+use super::outages::Outages;
+use super::progress::{Advance, Progress};
+use crate::events::descriptions::source_line;
+use crate::events::{Event, Wait};
+
+pub(crate) struct Tally<'t, 'a> {
+    timeline: &'t Timeline<'a>,
+    /// Earlier time is not counted.
+    pub(super) since: Duration,
+    /// The time of each stage, by the steps that begin and end it.
+    pub(super) stages: BTreeMap<(Milestone, Milestone), Duration>,
+    /// The time of each cause, by its kind and its source location.
+    shares: BTreeMap<(u8, Option<&'a str>), Share<'a>>,
+    outages: BTreeMap<[ServerId; 2], Outages>,
+}
+
+/// The time that was spent on one cause, such as all sleeps at one line.
+pub(super) struct Share<'a> {
+    pub(super) cause: Cause<'a>,
+    pub(super) time: Duration,
+    /// The numbers of the events that begin the waits.
+    waits: BTreeSet<u64>,
+    is_on_one_node: bool,
+    has_one_name: bool,
+}
+
+impl<'t, 'a> Tally<'t, 'a> {
+    /// Creates a tally of the time from `since` on. Only the complete part of the record can be measured.
+    pub(crate) fn new(timeline: &'t Timeline<'a>, since: Duration) -> Self {
+        let since = since.max(timeline.complete_since);
+        Self { timeline, since, stages: BTreeMap::new(), shares: BTreeMap::new(), outages: BTreeMap::new() }
+    }
+
+    pub(crate) fn total(&self) -> Duration {
+        self.shares.values().map(|share| share.time).sum()
+    }
+
+    /// Returns the shares, the largest first.
+    pub(super) fn shares(&self) -> Vec<&Share<'a>> {
+        let mut shares = Vec::from_iter(self.shares.values());
+        shares.sort_by_key(|share| Reverse(share.time));
+        shares
+    }
+
+    /// Adds the stages between the steps of `chain`.
+    pub(crate) fn add_chain(&mut self, progress: Option<&Progress<'a>>, chain: &[LifeStep<'a>]) {
+        for pair in chain.windows(2) {
+            let [from, to] = [pair[0], pair[1]];
+            let numbers = from.event.number + 1..to.event.number;
+            let advances = progress.map(|progress| progress.advances(to.milestone, to.server, numbers));
+            let reached = self.add_advances(from.event.at, &advances.unwrap_or_default(), to.server);
+            self.add_time_before(to.event, reached, to.server);
+            self.add_stage(from.milestone, to.milestone, from.event.at..to.event.at);
+        }
+    }
+
+    pub(super) fn add_stage(&mut self, from: Milestone, to: Milestone, time: Range<Duration>) {
+        *self.stages.entry((from, to)).or_default() += time.end.saturating_sub(time.start.max(self.since));
+    }
+
+    /// Adds the time from `since` to the last of the `advances` of `server`, and returns where it ends.
+    ///
+    /// Each advance is traced back only to the previous one. A single path through the whole stage could wander into a
+    /// thread that has nothing to do with this server, such as a ticker, and never come back.
+    pub(super) fn add_advances(&mut self, mut since: Duration, advances: &[Advance<'a>], server: ServerId) -> Duration {
+        for advance in advances {
+            self.add_time_before(advance.event, since, server);
+            since = advance.event.at;
+        }
+        since
+    }
+
+    fn add_time_before(&mut self, event: Event<'a>, since: Duration, server: ServerId) {
+        let spans = self.timeline.spans_before(event, since.max(self.since));
+        let other = event.arrived().map(|message| message.from).filter(|from| *from != server).or(event.node);
+        self.add_spans(spans, [other.unwrap_or(server), server]);
+    }
+
+    /// Adds `spans`. Whatever part of them falls into an outage of `pair` is charged to the test's faults.
+    pub(super) fn add_spans(&mut self, spans: Vec<Span<'a>>, pair: [ServerId; 2]) {
+        for (cause, time) in spans {
+            let outages = self.outages.entry(pair).or_insert_with(|| Outages::of(pair, &self.timeline.faults));
+            let lost = outages.overlap(&time);
+            self.add(Cause::Faults, lost);
+            self.add(cause, (time.end - time.start).saturating_sub(lost));
+        }
+    }
+
+    pub(super) fn add(&mut self, cause: Cause<'a>, time: Duration) {
+        if time.is_zero() {
+            return;
+        }
+        let new =
+            || Share { cause, time: Duration::ZERO, waits: BTreeSet::new(), is_on_one_node: true, has_one_name: true };
+        let share = self.shares.entry((cause.kind(), cause.place())).or_insert_with(new);
+        share.time += time;
+        if let Some((first, event)) = share.cause.event().zip(cause.event()) {
+            share.waits.insert(event.number);
+            share.is_on_one_node &= first.node == event.node;
+            share.has_one_name &= self.timeline.trace.thread_name(first) == self.timeline.trace.thread_name(event);
+        }
+    }
+
+    /// Describes what the time of `share` was spent on, with the source line if it has one.
+    pub(super) fn describe(&self, share: &Share<'a>) -> String {
+        let (event, deed) = match share.cause {
+            Cause::Wait(event) => match event.wait() {
+                Some(Wait::Time) => (event, "sleeps".to_owned()),
+                Some(wait) => (event, format!("waits {}", wait.words())),
+                None => (event, "waits until a timeout".to_owned()),
+            },
+            Cause::Call(send) => (send, "waits for the reply to a call".to_owned()),
+            Cause::Disk => return "a disk takes time to sync".to_owned(),
+            Cause::Network => return "messages are on their way through the network".to_owned(),
+            Cause::Faults => return "the test keeps a server down, paused or cut off".to_owned(),
+            Cause::Other => return "threads run, or wait where the record does not show it".to_owned(),
+        };
+        let trace = self.timeline.trace;
+        let who = trace.full_name(trace.thread_name(event), event.node.filter(|_| share.is_on_one_node));
+        let who = if share.has_one_name { who } else { format!("a thread like {who}") };
+        let times = if share.waits.len() > 1 { format!(", {} times", share.waits.len()) } else { String::new() };
+        let place = share.cause.place().map(|place| format!(" ({})", source_line(place))).unwrap_or_default();
+        format!("{who} {deed}{times}{place}")
+    }
+}
+
+impl<'a> Cause<'a> {
+    pub(super) fn event(self) -> Option<Event<'a>> {
+        if let Self::Wait(event) | Self::Call(event) = self { Some(event) } else { None }
+    }
+
+    pub(super) fn place(self) -> Option<&'a str> {
+        self.event().and_then(|event| event.site().or(event.place()))
+    }
+
+    fn kind(self) -> u8 {
+        match self {
+            Self::Wait(_) => 0,
+            Self::Call(_) => 1,
+            Self::Disk => 2,
+            Self::Network => 3,
+            Self::Faults => 4,
+            Self::Other => 5,
+        }
+    }
+}
