@@ -46,9 +46,9 @@ pub(super) struct Carrier {
 pub(super) struct Indexes {
     pub(super) last: (Index, Duration),
     pub(super) commit: (Index, Duration),
-    /// If the server has committed entries that it has not applied: its last applied index, and the time since which
-    /// that index has not moved. Otherwise `None`.
-    pub(super) lagging: Option<(Index, Duration)>,
+    pub(super) applied: (Index, Duration),
+    /// The time since which the applied index has been below the commit index, if it is now.
+    pub(super) lags_since: Option<Duration>,
 }
 
 /// A summary of consecutive AppendEntries of one term to a lagging follower, all of them rejected or all accepted.
@@ -86,8 +86,8 @@ impl Liveness {
         let since = |model: (Index, Duration), now: Index| if model.0 == now { model } else { (now, moment) };
         indexes.last = since(indexes.last, view.last.index);
         indexes.commit = since(indexes.commit, view.commit_index);
-        let applied = since(indexes.lagging.unwrap_or((view.last_applied, moment)), view.last_applied);
-        indexes.lagging = (view.last_applied < view.commit_index).then_some(applied);
+        indexes.applied = since(indexes.applied, view.last_applied);
+        indexes.lags_since = (view.last_applied < view.commit_index).then_some(indexes.lags_since.unwrap_or(moment));
     }
 
     /// Updates the history of elections and replication from a message that is sent or delivered.

@@ -85,9 +85,9 @@ impl Liveness {
         Self::find_skipped_entry(model, among, received).map(Reason::from)
     }
 
-    /// Returns true if a server is working through its committed entries, so that one may be on its way to the service.
+    /// Returns true if a server's applied index has just risen, so that the entry may be on its way to the service.
     pub(super) fn is_applying(&self, server: ServerId, now: Duration) -> bool {
-        self.indexes.get(server).and_then(|indexes| indexes.lagging).is_some_and(|(_, since)| now < since + SILENT)
+        self.indexes.get(server).is_some_and(|indexes| now < indexes.applied.1 + SILENT)
     }
 
     pub(super) fn find_skipped_entry(
@@ -271,8 +271,9 @@ impl Liveness {
 
     /// Returns a diagnosis if the server has long known of a committed entry and has not applied it.
     fn not_applying(&self, model: &ClusterModel, server: ServerId, now: Duration) -> Option<Diagnosis> {
-        let Indexes { commit: (commit, _), lagging, .. } = self.indexes.get(server)?;
-        let (_, since) = lagging.filter(|(_, since)| now >= *since + STALLED && !model.server(server).is_down)?;
+        let Indexes { commit: (commit, _), applied: (_, applied_at), lags_since, .. } = self.indexes.get(server)?;
+        let since = lags_since.map(|since| since.max(*applied_at));
+        let since = since.filter(|since| now >= *since + STALLED && !model.server(server).is_down)?;
         let fact = format!("{server} knows that index {commit} is committed, but its service has not received it");
         Some(Diagnosis {
             rule: Some(Rule::Stuck),
