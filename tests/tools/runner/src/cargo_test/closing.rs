@@ -1,9 +1,9 @@
 //! Prints the results of all tests when the test program ends.
 //!
-//! A failing test cannot know whether an unfinished one outranks it, so the choice of a problem has to wait until the end.
+//! A failing test cannot know whether an unfinished test will outrank it, so the problem to report is chosen at exit.
 //! That also puts the report at the bottom of the screen, below the harness's list of failures.
 //!
-//! On Windows, nothing can run at the end of the program. `running_reports.rs` prints the results there.
+//! Windows has no exit hook, so there `running_reports.rs` reports the results while the tests run.
 
 use std::io::Write;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -60,7 +60,7 @@ pub(super) fn add_pass(passed: &Report) {
 
 /// Adds the failure of the current `#[test]`, and prints its report if that cannot wait until the end.
 pub(super) fn add_failure(failed: FailedTest) {
-    // Only the harness knows whether a test is expected to fail, in which case it hides the test's output.
+    // Only the harness knows if this is a `#[should_panic]` test. Use `print!` so that it can hide the report if so.
     let is_own = !is_of_course(failed.report.run.job.case.test);
     if is_own && own_test::targets().iter().any(TestTarget::may_expect_failure) {
         return print!("{}", failed.prepared().text);
@@ -81,7 +81,7 @@ pub(super) fn add_failure(failed: FailedTest) {
             print!("{}{text}", advice(&failed));
         }
     } else if failed.function.is_none() && RESULTS.lock().is_first(&failed) {
-        // Without a worker, the run is repeated in this process, which is safe only before the process begins to exit.
+        // Prepare the report now: with no worker, the run is repeated in this process, which is unsafe during exit.
         failed.prepared();
     }
 }
@@ -92,11 +92,11 @@ fn reports_each_test() -> bool {
 }
 
 fn close() {
-    // A test that ends the process prints its own report.
+    // If a test is still running, the process is exiting early. The test that ends it prints its own report.
     if running_tests() > 0 {
         return failure_list::print_now();
     }
-    // The exiting thread may have lost its thread-local data already.
+    // Print from a new thread, because the exiting thread's thread-local variables may already have been destroyed.
     match std::thread::Builder::new().spawn(print_results) {
         Ok(thread) => _ = thread.join(),
         Err(_) => print_results(),
@@ -119,7 +119,7 @@ fn print_results() {
     let prepared = failed.prepared();
     failure_list::dismiss();
     let text = format!("{}{}{}\n", advice(failed), results.before_report(prepared.leading), prepared.text);
-    // The pipe may be closed, as it is by `head`.
+    // Ignore errors, because the reader of a pipe, such as `head`, may have closed it.
     let _ = std::io::stdout().write_all(text.as_bytes());
     let _ = std::io::stdout().flush();
 }

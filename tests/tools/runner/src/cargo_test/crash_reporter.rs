@@ -25,7 +25,7 @@ type Shell = Mutex<Option<Child>>;
 /// The shells of all tests in this process.
 static SHELLS: Mutex<Vec<Weak<Shell>>> = Mutex::new(Vec::new());
 
-/// Ends the shells of all running tests before a deliberate exit, so that their runs are not blamed for it.
+/// Kills the shells of all running tests before a deliberate exit, so that they do not report it as a crash.
 pub(super) fn dismiss_all() {
     let shells = SHELLS.lock();
     for shell in shells.iter().filter_map(Weak::upgrade) {
@@ -42,12 +42,12 @@ pub(super) fn start_shell<'a>(script: &str, arguments: impl IntoIterator<Item = 
     let mut shell = Command::new("/bin/sh");
     shell.args(["-c", script, "sh"]).args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut shell = cfg!(unix).then(|| shell.spawn().ok())??;
-    // Until the script has set its trap, a signal would end it silently.
+    // Wait until the script has set its trap. Before that, a signal would kill the shell silently.
     let _ = shell.stdout.take()?.read_exact(&mut [0]);
     Some(shell)
 }
 
-/// Ends a shell before it can print anything.
+/// Kills a shell before it can print anything.
 pub(super) fn dismiss(shell: &mut Option<Child>) {
     if let Some(mut shell) = shell.take() {
         let _ = shell.kill();
@@ -61,8 +61,8 @@ impl CrashReporter {
         use crate::debug::latest_failure;
 
         // Each run sends two lines: its `cargo test` command, and then its arguments for `cargo lab`.
-        // The shell survives Ctrl-C. After such a signal, the run has not failed, but it is named in case it hangs.
-        // Parallel tests each have a shell, and none knows which run was at fault, so each appends its own line.
+        // The shell survives Ctrl-C. It then names the run in case it was hanging, but does not record a failure.
+        // Each parallel test has its own shell, and none knows which run crashed, so each appends a line to `file`.
         const SCRIPT: &str = r#"process=$1 file=$2 run= interrupted=
             trap 'interrupted=yes signaled=yes' HUP INT QUIT TERM
             echo ready

@@ -1,8 +1,8 @@
 //! Runs one test with its saved runs and its seeds.
 //!
 //! Rust's test harness shows everything that a failed test has printed, including the output of its passing seeds. The
-//! course's tests therefore run in a worker process, whose output a report can shorten. They run in this process if a user
-//! watches them. So do the student's own tests, whose `#[test]` function may share data with the run.
+//! course's tests therefore run in a worker process, so that the report can shorten their output. They run in this
+//! process under `--nocapture` or a debugger. A student's own tests do too, as they may share data with the `#[test]`.
 
 use std::convert::Infallible;
 use std::sync::Once;
@@ -22,7 +22,7 @@ use crate::run::{
 use crate::worker;
 
 /// How long to wait for the lock on standard output after a run, before concluding that a stuck thread of the run will
-/// never release it. The time is long because other tests print too, and the machine may be busy.
+/// never release it. The timeout is generous because other tests print too, and the machine may be busy.
 const PRINT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The limit on what one run may print in a worker: 1 GiB.
@@ -96,7 +96,7 @@ impl Execution {
 
     fn run(&mut self, job: Job) -> Report {
         self.crash_reporter.begins(job, None);
-        // A worker has no verdict if the machine has starved or killed it.
+        // Fall back to this process if the worker returns no verdict, which happens when it is starved or killed.
         let in_worker = self.worker.as_mut().and_then(|worker| worker.run_seed(job));
         if let Some(report) = in_worker.filter(|report| !report.run.is_unknown()) {
             return report;
@@ -105,7 +105,7 @@ impl Execution {
         label_output(&report::run_name(job, Runs::Seed));
         let Ok(report) = once::until_known(|| Ok::<_, Infallible>(Run::once(job, Mode::Simulated).into()));
         if !report.run.process.must_exit() {
-            // If the run never releases the lock on standard output, the test harness would wait for it too, and print nothing.
+            // If the run left standard output locked, the test harness would block on it and never print anything.
             if !once::printing_works(PRINT_TIMEOUT) {
                 let name = report::run_name(job, Runs::Seed);
                 end_process(&format!("{name} never released the lock on standard output\n"));
@@ -115,8 +115,8 @@ impl Execution {
         report
     }
 
-    /// Replays a saved run, and tries variations if it passes. A worker can label the run's output with servers and times,
-    /// so it is preferred. A user who watches this process gets exactly one run in it.
+    /// Replays a saved run, and tries variations if it passes. Prefers a worker, which can label the output with server
+    /// names and times. Under `--nocapture` or a debugger, the run is replayed once in this process, and not varied.
     fn replay(&mut self, job: Job, saved: Saved, budget: VariationBudget) -> Report {
         self.crash_reporter.begins(job, Some(&saved.path));
         let is_watched = labsim::is_watched();
@@ -134,15 +134,15 @@ impl Execution {
     }
 }
 
-/// Returns a pool whose worker is the current `#[test]` in another process.
+/// Returns a pool that runs the current `#[test]` in a worker process, or `None` if the test's name is unknown.
 pub(super) fn own_pool(test: &'static LabTest) -> Option<Pool> {
     Some(pool_of(&options::test_function()?, test))
 }
 
-/// Returns a pool whose worker is the `#[test]` called `function`. Its runs show no output, do not stop at breakpoints,
-/// and cannot end this process.
+/// Returns a pool that runs the `#[test]` called `function` in a worker process. Its runs show no output, do not stop
+/// at breakpoints, and cannot end this process.
 pub(super) fn pool_of(function: &str, test: &'static LabTest) -> Pool {
-    // This process does not limit output, so the worker must allow much more than a graded run may print.
+    // A run in this process has no output limit, so allow the worker much more output than a graded run.
     let limits = Limits { output_kib: WORKER_OUTPUT_KIB, ..Limits::default() };
     Pool::of_test(&Setting { limits, ..Setting::of(1) }, function, test.name)
 }
@@ -155,7 +155,7 @@ fn label_output(run: &str) {
     println!("-- run {run}");
 }
 
-/// Turns on the printing of notes and log records. Warns once if records will be missing or tests will mix their output.
+/// Enables printing of notes and log records. Warns once if records will be missing or parallel output will be mixed.
 fn introduce_uncaptured_output() {
     static INTRODUCED: Once = Once::new();
     INTRODUCED.call_once(|| {
@@ -170,7 +170,7 @@ fn introduce_uncaptured_output() {
     }
 }
 
-/// Prints `why` to standard error, past the harness's output capture, and exits the process.
+/// Prints `why` to standard error, bypassing the harness's output capture, and exits the process.
 pub(super) fn end_process(why: &str) -> ! {
     failure_list::print_now();
     let lost = if report::is_live() { "" } else { "  any captured output is lost; use --nocapture to see it\n" };

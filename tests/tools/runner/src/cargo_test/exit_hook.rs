@@ -4,8 +4,8 @@ use std::sync::OnceLock;
 
 static HOOK: OnceLock<fn()> = OnceLock::new();
 
-/// Registers `hook` to be called when `main` returns or `process::exit` is called. Returns false if that is not possible,
-/// or if there is a hook already.
+/// Registers `hook` to be called when `main` returns or `process::exit` is called. Returns false if that is not
+/// possible, or if a hook is already registered.
 pub(super) fn register(hook: fn()) -> bool {
     // SAFETY: this is the signature of `atexit` in the C standard, and any function of this type may be registered.
     unsafe extern "C" {

@@ -1,7 +1,7 @@
 //! Lists the tests that have failed so far if the process ends before its report, for example after Ctrl-C.
 //!
-//! As in `crash_reporter.rs`, a child shell does the printing. It collects one line for each failure, and prints them when
-//! its pipe closes. If no shell is available, each line is printed immediately.
+//! As in `crash_reporter.rs`, a child shell does the printing. It collects one line for each failure, and prints the
+//! lines when its pipe closes. If no shell is available, each line is printed immediately.
 
 use std::io::Write;
 use std::process::Child;
@@ -18,7 +18,7 @@ const SCRIPT: &str = r#"trap 'signaled=yes' HUP INT QUIT TERM
     while signaled=; { IFS= read -r line && set -- "$@" "$line"; } || [ -n "$signaled" ]; do :; done
     printf '%s\n' '' 'Failures so far, with the commands that show them:' "$@" '' >&2"#;
 
-/// The shell. It is started for the first failure.
+/// Started when the first test fails.
 static SHELL: Mutex<Option<Child>> = Mutex::new(None);
 
 /// Adds the `line` that describes a failure.
@@ -35,7 +35,7 @@ pub(super) fn add(line: &str) {
 
 /// Prints the list, because a running test is about to end the process.
 pub(super) fn print_now() {
-    // Waiting closes the pipe.
+    // `wait` closes the shell's standard input, which makes the shell print the list.
     if let Some(mut shell) = SHELL.try_lock().and_then(|mut shell| shell.take()) {
         let _ = shell.wait();
     }

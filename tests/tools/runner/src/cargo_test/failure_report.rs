@@ -1,4 +1,4 @@
-//! Prepares the report for one failed `#[test]`, or for a warning of one that has passed.
+//! Prepares the report for a failed `#[test]`, or for a warning in a passing one.
 
 use std::sync::OnceLock;
 
@@ -25,17 +25,17 @@ pub(super) struct FailedTest {
 /// The full report of a failure.
 pub(super) struct Prepared {
     pub(super) text: String,
-    /// The warning with which the report begins, because it may be the cause.
+    /// The warning that the report begins with, because it may have caused the failure.
     pub(super) leading: Option<CodeDefinition>,
 }
 
 impl FailedTest {
-    /// Creates the failure of the current `#[test]`.
+    /// Call this on the thread of the failed `#[test]`, since the thread's name identifies the test.
     pub(super) fn new(report: Report, is_in_process: bool) -> Self {
         Self { report, is_in_process, function: options::test_function(), prepared: OnceLock::new() }
     }
 
-    /// Returns the full report. The first call prepares it, which can take seconds, and may come after the test has ended.
+    /// Returns the full report. The first call builds it, which can take seconds. The test may have ended by then.
     pub(super) fn prepared(&self) -> &Prepared {
         self.prepared.get_or_init(|| {
             let unexamined = || Prepared::of(&self.report, report::full_report(&self.report, Style::default()));
@@ -73,7 +73,7 @@ impl FailedTest {
             let mut pool = pool.unwrap_or_else(|| worker::pool(&Setting::of(0)));
             return pool.investigate(failed.run.clone(), shrinks, is_verbose);
         };
-        // Only a worker finds the statement at fault, and labels the printed lines.
+        // A watched replay ran in this process. Only a worker can find the faulty statement and label the output.
         let is_incomplete = labsim::is_watched() && failed.run.has_ended_cleanly();
         let replayed = pool.filter(|_| is_incomplete).and_then(|mut pool| pool.replay(failed.run.job, saved));
         replayed.filter(|replayed| replayed.run.is_same_as(&failed.run)).unwrap_or_else(|| failed.clone())
@@ -86,29 +86,29 @@ impl Prepared {
     }
 }
 
-/// A test that has passed, with its first run that has a certain warning.
+/// A passing test, with its first run that produced the warning `code`.
 pub(super) struct WarnedTest {
     passed: Report,
     pub(super) code: CodeDefinition,
     function: Option<String>,
-    /// The report that needs no further run.
+    /// A short report, which can be built without repeating the run.
     pub(super) short_text: String,
 }
 
 impl WarnedTest {
-    /// Creates a warning of the current `#[test]`.
+    /// Call this on the thread of the passing `#[test]`, since the thread's name identifies the test.
     pub(super) fn new(passed: &Report, code: CodeDefinition) -> Self {
         let style = Style::for_stderr(false).under_cargo_test();
         let short_text = report::warnings(passed, style, |warning| warning.definition() == code);
         Self { passed: passed.clone(), code, function: options::test_function(), short_text }
     }
 
-    /// Returns the job that fails at this warning.
+    /// Returns the same job, but with this warning treated as an error.
     pub(super) fn strict_job(&self) -> Job {
         Job { strictness: Strictness::only(self.code), ..self.passed.run.job }
     }
 
-    /// Returns the full report, for which the run is repeated and recorded.
+    /// Repeats and records the run to build the full report. Falls back to the short report if that fails.
     pub(super) fn text(&self) -> String {
         as_test(self.function.as_deref(), || self.prepare()).flatten().unwrap_or_else(|| self.short_text.clone())
     }
@@ -129,8 +129,8 @@ impl WarnedTest {
     }
 }
 
-/// Calls `work` on a thread that has the name of the `#[test]` called `function`, because workers and commands select the
-/// test by that name. Returns `None` if that thread fails.
+/// Calls `work` on a thread named `function`, because workers and reproduction commands identify the `#[test]` by the
+/// current thread's name. Returns `None` if a new thread is needed and it cannot start or panics.
 fn as_test<T: Send>(function: Option<&str>, work: impl FnOnce() -> T + Send) -> Option<T> {
     let Some(function) = function.filter(|_| function != options::test_function().as_deref()) else {
         return Some(work());

@@ -1,8 +1,8 @@
-//! Runs a lab test as a `#[test]`. The test's saved runs (`.run` files) are replayed first, and then the test runs with a
-//! few seeds.
+//! Runs a lab test as a `#[test]`. The test's saved runs (`.run` files) are replayed first, and then the test runs with
+//! a few seeds.
 //!
-//! A failing test prints nothing by itself. When the test program ends, it prints the report for the problem to fix
-//! first, and one line for each other problem. Windows cannot run code then, so tests report earlier there.
+//! By default, a failing test prints nothing. When the test program exits, it prints a report for the problem to fix
+//! first, and one line for each other problem. Windows has no exit hook, so there the tests report as they finish.
 //!
 //! | File | Purpose |
 //! |---|---|
@@ -11,8 +11,8 @@
 //! | `crash_reporter.rs` | Names the current run if this process dies |
 //! | `failure_list.rs` | Lists the failures so far if this process ends before its report |
 //! | `results.rs` | Collects the results of all tests, and ranks their problems |
-//! | `closing.rs`, `exit_hook.rs` | Print those results when the test program ends |
-//! | `running_reports.rs` | Prints them while the tests run, where the end of the program has no hook |
+//! | `closing.rs`, `exit_hook.rs` | Print the results when the test program exits |
+//! | `running_reports.rs` | Prints the results while the tests run, on systems without an exit hook |
 //! | `failure_report.rs`, `stub_notice.rs` | Prepare the text for one failed test or one warning |
 //!
 //! Boundary: This module relies on `run` to execute tests and on `report` to format their results.
@@ -42,15 +42,15 @@ use crate::run::sources::{self, Difference};
 use crate::run::{SeedRange, variable};
 use crate::worker;
 
-/// How many seeds `cargo test` runs of each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
+/// The seeds with which `cargo test` runs each test, unless `LAB_SEEDS` or `LAB_SEED` is set.
 pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
 
 /// Runs a lab test as a `#[test]`, with a few seeds.
 ///
-/// `LAB_SEED` chooses one seed, `LAB_SEEDS` several (`20`, or `100..200`), and `LAB_ONLY` one
-/// scenario of an adversary test. `LAB_RUN` selects a `.run` file instead, and `LAB_SHRINK=0` turns off shrinking.
-/// Warnings are printed, and fail the test only with `LAB_STRICT=1`. `LAB_VERBOSE=1` asks for a report of each failing
-/// test, with all notes.
+/// `LAB_SEED` selects one seed, and `LAB_SEEDS` selects several (`20`, or `100..200`). `LAB_RUN` replays a `.run` file
+/// instead. `LAB_ONLY` selects one scenario of an adversary test, and `LAB_SHRINK=0` turns off shrinking. Warnings are
+/// printed, but fail the test only with `LAB_STRICT=1`. `LAB_VERBOSE=1` prints a report for every failing test, with
+/// all notes.
 ///
 /// # Panics
 ///
@@ -89,8 +89,8 @@ fn warn_of_unlisted_tests() {
     }
 }
 
-/// Runs a test of your own as a `#[test]`, with the same `LAB_` environment variables and reports as [`cargo_test`]. Its
-/// seeds run in this process.
+/// Runs a test of your own as a `#[test]`, with the same `LAB_` environment variables and reports as [`cargo_test`].
+/// Its seeds run in this process.
 pub fn cargo_test_of(test: &'static LabTest) {
     // `cargo lab` may have started this program, for this test or for another one.
     match (variable(FIND), OwnTest::current()) {
@@ -131,7 +131,7 @@ fn run_test(test: &'static LabTest) {
 /// Panics if the tests cannot run in this workspace, and prints the warnings about its sources once.
 fn check_workspace() {
     suites::check_course().unwrap_or_else(|error| panic!("{error}"));
-    // A file that was saved during the build is compiled next time. An edit that cargo did not notice never is.
+    // Reject only edits that cargo missed and will never compile. A file saved during the build is compiled next time.
     static MISSED: LazyLock<Option<Difference>> =
         LazyLock::new(|| sources::difference().filter(Difference::is_missed_by_cargo));
     if let Some(missed) = &*MISSED {

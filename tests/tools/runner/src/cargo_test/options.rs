@@ -16,7 +16,7 @@ pub(super) fn test_function() -> Option<String> {
 /// Returns the seeds in `LAB_SEED` or `LAB_SEEDS`, or the default seeds.
 pub(super) fn seeds() -> Result<SeedRange, String> {
     match (variable("LAB_SEED"), variable("LAB_SEEDS")) {
-        // A report's command must work in a shell that has exported `LAB_SEEDS`.
+        // `LAB_SEED` takes precedence, so that the command in a report works even if `LAB_SEEDS` is exported.
         (Some(seed), seeds) => {
             static NOTED: Once = Once::new();
             if seeds.is_some() {
@@ -41,17 +41,17 @@ pub(super) fn is_verbose() -> bool {
     variable("LAB_VERBOSE").is_some_and(|value| value != "0")
 }
 
-/// Returns true if the test program measures code coverage. A worker is killed before it can write its counts.
+/// Returns true if code coverage is being measured. A worker would be killed before it could write its coverage data.
 pub(super) fn measures_coverage() -> bool {
     variable("LLVM_PROFILE_FILE").is_some()
 }
 
-/// Returns false if the user has turned off the limits on wall-clock time. A worker would still enforce its own.
+/// Returns false if the user has turned off the wall-clock limits. A worker process would still have a time limit.
 pub(super) fn has_watchdog() -> bool {
     variable("LAB_WATCHDOG").is_none_or(|value| value != "off")
 }
 
-/// Returns true if a program, such as an editor, reads the harness's output and shows it for each test.
+/// Returns true if the harness prints JSON or JUnit for a program, such as an editor, that shows each test's output.
 pub(super) fn is_read_by_program() -> bool {
     let line = Vec::from_iter(std::env::args_os().map(|word| word.to_string_lossy().into_owned())).join("=");
     line.contains("--format=json") || line.contains("--format=junit")

@@ -13,17 +13,17 @@ use super::{is_of_course, stub_notice};
 use crate::report;
 use crate::run::{Report, SeedRange};
 
-/// The most tests that the line for a problem names.
+/// The maximum number of tests named in a problem's summary line.
 const TESTS_SHOWN: usize = 4;
 
 /// The order in which to fix problems. The fields are compared from top to bottom.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     part: usize,
-    /// False for a warning about a wait under a lock. It comes first in its part, because it delays its server's other
-    /// threads, and so causes many other warnings.
+    /// False for a `wait-under-lock` warning, which therefore sorts first within its part. Such a wait delays the
+    /// server's other threads, and so causes many other warnings.
     is_ordinary: bool,
-    /// A part's graded tests come after all of its tasks.
+    /// The handout task that the test checks, or `u32::MAX` for other tests, which sort after all of the part's tasks.
     task: u32,
     class: Class,
     /// The position of the test in the course.
@@ -46,12 +46,12 @@ impl Rank {
     }
 }
 
-/// What identifies a problem.
+/// The key by which findings are grouped into problems.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Name {
     /// The words that begin the problem's line, such as `error[two-leaders]`.
     title: String,
-    /// The text of a missed expectation. All of those share one code, although they are unrelated.
+    /// The headline of a missed expectation. This distinguishes unrelated expectations, which all share one code.
     expectation: Option<String>,
 }
 
@@ -61,10 +61,10 @@ impl Name {
     }
 }
 
-/// A finding that one or more tests have.
+/// A finding reported by one or more tests.
 struct Problem<T> {
     name: Name,
-    /// The tests with this problem, in the order of their ranks.
+    /// The tests with this problem, sorted by rank.
     tests: Vec<Rank>,
     /// The command that shows the problem in the first of those tests.
     command: String,
@@ -87,8 +87,8 @@ impl<T> Problem<T> {
     }
 }
 
-/// Adds a test's problem to a list, which stays sorted by rank. `details` returns the problem's command and findings, and is
-/// called only if the test outranks the others with this problem.
+/// Adds a test's problem to a list, which stays sorted by rank. `details` returns the command that shows the problem
+/// and the test's result. It is called only if this test ranks first among the tests with this problem.
 fn add<T>(problems: &mut Vec<Problem<T>>, name: Name, rank: Rank, details: impl FnOnce() -> (String, T)) {
     match problems.iter_mut().find(|known| known.name == name) {
         Some(known) => {
@@ -114,24 +114,24 @@ pub(super) struct Results {
     warnings: Vec<Problem<Arc<WarnedTest>>>,
     /// The parts of the course that have a passing run.
     parts: Vec<&'static str>,
-    /// True if a passing run of a course's test had Raft servers.
+    /// True if a passing run of one of the course's tests used Raft servers.
     has_raft: bool,
     has_views: bool,
 }
 
 impl Results {
-    /// Adds the failure of the current `#[test]`, and returns a line with its code and its command.
+    /// Records the failure of the current `#[test]`, and returns a summary line with the command that reproduces it.
     pub(super) fn add_failure(&mut self, failed: &Arc<FailedTest>) -> String {
         let run = &failed.report.run;
         let Some(finding) = run.finding() else { return String::new() };
         let title = match (stub_notice::stub_of(run), &finding.place) {
             (Some(stub), _) => format!("a stub of part {}", stub.part),
-            // One rule may be broken at several lines for one reason, but each line panics for a reason of its own.
+            // Violations of one rule at different lines may share a cause, but panics at different lines are unrelated.
             (None, Some(place)) if finding.rule.is_none() => format!("error[{}] at {place}", finding.definition()),
             _ => format!("error[{}]", finding.definition()),
         };
         let command = report::test_command(run.job, report::runs_of(&failed.report), false);
-        // A strict run fails at a warning, but errors keep the order of the tasks.
+        // In a strict run, `wait-under-lock` can be the failure. It gets no priority then: errors stay in task order.
         let rank = Rank { is_ordinary: true, ..Rank::of(run.job.case.test, finding) };
         let line = format!("  {title} in {}: {command}\n", rank.test);
         add(&mut self.errors, Name::of(title, finding), rank, || (command, Arc::clone(failed)));
@@ -167,13 +167,13 @@ impl Results {
         self.first_failure().is_some_and(|first| Arc::ptr_eq(first, failed))
     }
 
-    /// Returns the warnings, in the order in which to fix them, each with its line.
+    /// Returns the warnings in the order in which to fix them, each with its summary line.
     pub(super) fn warned_tests(&self) -> impl Iterator<Item = (&Arc<WarnedTest>, String)> {
         self.warnings.iter().map(|problem| (&problem.first, problem.line()))
     }
 
-    /// Returns the lines that precede the report of the first failure: one for each other problem, and a heading. `leading`
-    /// is the warning with which that report begins.
+    /// Returns the text that precedes the report of the first failure: one line for each other problem, and a heading.
+    /// `leading` is the warning that the report begins with, so it is omitted from the list.
     pub(super) fn before_report(&self, leading: Option<CodeDefinition>) -> String {
         let Some((first, others)) = self.errors.split_first() else { return String::new() };
         let warnings = self.warnings.iter().filter(|warning| Some(warning.first.code) != leading);
@@ -191,7 +191,7 @@ impl Results {
         format!("Later problems, with the commands that show them:\n{lines}\n{heading} {}:\n", first.test_names())
     }
 
-    /// Returns the full report of the first warning, after one line for each other warning.
+    /// Returns one line for each later warning, followed by the full report of the first warning.
     pub(super) fn warning_report(&self) -> String {
         let Some((first, others)) = self.warnings.split_first() else { return String::new() };
         let lines = String::from_iter(others.iter().map(Problem::line));
@@ -214,7 +214,7 @@ impl Results {
         self.parts.contains(&part)
     }
 
-    /// Says that the course's tests have passed with only these `seeds`, and how to get the grade.
+    /// Returns the notes for passing tests: the number of seeds, how to get a grade, and whether views are missing.
     pub(super) fn passing_notes(&self, seeds: SeedRange) -> String {
         let parts = suites::course().parts.iter().map(|part| &*part.name).filter(|name| self.parts.contains(name));
         let parts = Vec::from_iter(parts).join(" ");

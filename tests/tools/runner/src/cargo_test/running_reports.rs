@@ -1,7 +1,7 @@
 //! Reports problems while the tests run, on systems where nothing can be printed after the last test.
 //!
-//! A test reports its problem in full if that is the first to fix so far. A later report says which one it replaces,
-//! because the harness lists the output of tests in the order in which they end.
+//! A test prints a full report if its problem ranks first among those found so far. Each later report names the one
+//! that it replaces, because the harness lists the output of tests in the order in which they finish.
 
 use std::sync::Arc;
 
@@ -12,8 +12,8 @@ use super::results::Results;
 use super::{is_of_course, options};
 use crate::run::{Report, variable};
 
-/// Returns the report of a failure that is in `results`, unless another failure must be fixed first. `last_reported` is the
-/// test whose report was returned most recently.
+/// Returns the report for `failed`, which must already be in `results`, or `None` if another failure ranks before it.
+/// `last_reported` names the test whose report was returned most recently.
 pub(super) fn report_if_first(
     results: &Mutex<Results>,
     failed: &Arc<FailedTest>,
@@ -22,7 +22,7 @@ pub(super) fn report_if_first(
     if !results.lock().is_first(failed) {
         return None;
     }
-    // This takes seconds, in which another test may fail.
+    // This takes seconds, during which another test may fail, so check the rank again afterwards.
     let prepared = failed.prepared();
     let results = results.lock();
     if !results.is_first(failed) {
@@ -33,8 +33,8 @@ pub(super) fn report_if_first(
     Some(replacement + &results.before_report(prepared.leading) + &prepared.text)
 }
 
-/// Adds a passing run to `results`, and returns the text about its new warnings. The first run of a part also says how to get
-/// the part's grade.
+/// Adds a passing run to the `shared` results, and returns the text to print for any new warnings. For the first
+/// passing run of a part, the text also says how to get that part's grade.
 pub(super) fn add_pass(shared: &Mutex<Results>, passed: &Report) -> String {
     let test = passed.run.job.case.test;
     let mut results = shared.lock();
@@ -57,7 +57,7 @@ pub(super) fn add_pass(shared: &Mutex<Results>, passed: &Report) -> String {
             text += &line;
         }
     }
-    drop(results); // The full report repeats the run.
+    drop(results); // Release the lock, because building the full report repeats the run.
     let Some((warned, line)) = first else { return text };
     let report = warned.text();
     let is_still_first = shared.lock().warned_tests().next().is_some_and(|(other, _)| other.code == warned.code);

@@ -7,10 +7,10 @@ use guide::stub::Stub;
 use super::execution::pool_of;
 use crate::run::{Job, Run, TestCase, sources};
 
-/// The width of a task, which matches the width of reports.
+/// The width at which a task's text is wrapped. Reports use the same width.
 const COLUMNS: usize = 80;
 
-/// Returns the stub at which `run` has failed, if it has.
+/// Returns the stub that caused `run` to fail, if any.
 pub(super) fn stub_of(run: &Run) -> Option<Stub> {
     let finding = run.finding()?;
     Stub::find(&finding.message(), finding.place.as_deref())
@@ -41,8 +41,8 @@ fn handout(part: &str) -> Option<String> {
     Some(Course::read(&sources::root()?).ok()?.part(part)?.page.clone())
 }
 
-/// Runs the steps of `part` in the handout's order, with the seed of `failed`. The command may not have selected the step
-/// of the next task.
+/// Returns the first step of `part` that fails with the seed of `failed`, running the steps in handout order. That step
+/// identifies the student's next task, but the `cargo test` command may have filtered it out.
 fn first_failing_step(part: &str, failed: Job) -> Option<&'static HandoutStep> {
     for step in suites::handout_steps().filter(|step| step.test.part.name == part) {
         if step.test.name == failed.case.test.name {
