@@ -78,13 +78,14 @@ impl Story {
         let is_in_group = of_group.group.is_raft && is_about_raft(finding) && !is_narrated;
         let mut walk = Walk::new(if is_in_group { &of_group } else { &whole });
         let isolated = group.nodes(&of_group.cluster.isolated()).into_iter().filter(|_| group.layout.is_raft);
+        let isolated = Vec::from_iter(isolated.map(server_id));
         let explained = explain::story(&of_group).filter(|_| !is_narrated);
         let has_lock_cycle = explained.as_ref().is_some_and(|story| !story.lock_orders.is_empty());
         let mut stall =
-            Stall::of(&whole, isolated.map(server_id)).filter(|_| !has_lock_cycle && !cites_timer_reset(finding));
+            Stall::of(&whole, isolated.iter().copied()).filter(|_| !has_lock_cycle && !cites_timer_reset(finding));
         let measurement = match &mut stall {
             Some(stall) => stall.measure(&group.layout),
-            None => Measurement::of_calls(&whole),
+            None => Measurement::of_run(&whole, &group.layout, &isolated),
         };
         let origin = (explain::origin(&whole).or_else(|| walk.find_origin()))
             .or_else(|| stall.as_ref()?.origin())

@@ -131,20 +131,23 @@ impl SelectedRun {
         let trial = self.saved.as_ref().map(|saved| Trial::whole(saved.file.kept.clone()));
         let report_of = |run: Run| Report { saved: self.saved.clone(), ..run.into() };
         let pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)));
+        let mut prints = false;
         if let Some(tried) = pool.and_then(|mut pool| pool.try_out(self.job, trial.clone())).map(report_of) {
             latest_failure::record(&tried);
             if !tried.run.can_be_recorded() {
                 return (tried, None);
             }
+            prints = !tried.run.output.is_empty();
             let events = fewest_events(&tried.run.stats);
             if events > QUICK_EVENTS_MAX {
                 eprintln!(
-                    "note: recording at least {events} events will take a while; to ask several questions, save them \
-                     once with `replay --ndjson FILE`, and pass that file"
+                    "note: recording at least {events} events will take a while; to ask about several calls or \
+                     entries, save the run once with `replay --ndjson FILE`, and pass that file"
                 );
             }
         }
-        let (run, record) = once::record_only(self.job, trial.as_ref());
+        let record = || once::record_only(self.job, trial.as_ref());
+        let (run, record) = if prints { with_printed_lines(record) } else { record() };
         (report_of(run), Some(record))
     }
 }

@@ -13,6 +13,7 @@ use crate::events::Action::{Put, Spawn, Take};
 use crate::events::What::{Append, Apply, Commit, Deadline, Flow, Installed, Return, Role, Send, Sync};
 use crate::events::descriptions::joined;
 use crate::events::{Body, Event, Key, Message, Wait};
+use crate::time::SILENCE_MIN;
 
 /// Returns true if a leader made progress between two requests: its term changed, or its `prev` and commit indexes did.
 pub(super) fn differs(one: Message<'_>, other: Message<'_>) -> bool {
@@ -54,6 +55,10 @@ impl<'a> Stall<'a> {
         let deposed = later.clone().skip(1).find(is!(Role { .. })).unwrap_or(self.run.end);
         let mut in_office = later.take_while(|event| event.number < deposed.number);
         if in_office.any(is!(Send(request) if request.is_of_leader())) || deposed.at < self.since {
+            return None;
+        }
+        let has_peers = self.run.group_of(won).is_some_and(|group| group.servers > 1);
+        if !has_peers || !self.is_expected(won) || deposed.at < won.at + SILENCE_MIN {
             return None;
         }
 
@@ -112,7 +117,8 @@ impl<'a> Stall<'a> {
             Body::AppendRequest { prev, .. } if is_rejected && last.answer?.retry_hint() > Some(prev.index) => handler,
             Body::AppendRequest { prev, terms: [], commit } if !is_rejected => {
                 clue.rank = Rank::Heartbeat;
-                if own.any(|event| self.appends_beyond(event, request)) {
+                let is_outdated = own.clone().any(is!(Commit { index, .. } if index > commit));
+                if is_outdated || own.any(|event| self.appends_beyond(event, request)) {
                     clue.lines.truncate(1);
                     sender
                 } else if commit < prev.index && prev.term == request.term {

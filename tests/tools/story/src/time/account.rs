@@ -14,6 +14,7 @@ use super::slow_calls;
 use super::slow_entries::TestWait;
 use super::tally::Tally;
 use crate::Origin;
+use crate::events::What;
 use crate::events::descriptions::seconds;
 use crate::facts::Run;
 
@@ -32,7 +33,7 @@ pub struct TimeAccount {
     pub lines: Vec<String>,
     /// The flags with which `lab why` shows a typical entry.
     pub why_flags: Option<String>,
-    /// The rule that requires the slow step. It replaces the general rule `NoProgress`.
+    /// The rule that requires the slow step. It replaces the general rules `NoProgress` and `Economy`.
     pub rule: Option<Rule>,
 }
 
@@ -45,11 +46,15 @@ pub(crate) struct Measurement {
 }
 
 impl Measurement {
-    /// Measures a run that has exceeded a limit on many calls. Returns `None` for other failures.
-    pub(crate) fn of_calls<'a>(run: &'a Run<'a>) -> Option<Self> {
+    /// Measures a run that has exceeded its time limit, or a limit on many calls. Returns `None` for other failures.
+    pub(crate) fn of_run<'a>(run: &'a Run<'a>, group: &GroupLayout, isolated: &[ServerId]) -> Option<Self> {
         let Finding { code, figure, .. } = run.finding;
         let is_about_calls = matches!(code, Code::TooSlow | Code::TimeLimit) || figure.as_deref() == Some(CALL_MS);
-        is_about_calls.then(|| slow_calls::measure(run, &Timeline::new(run.trace)))?
+        if run.before.iter().any(is!(What::Invoke { .. })) {
+            return is_about_calls.then(|| slow_calls::measure(run, &Timeline::new(run.trace)))?;
+        }
+        let is_about_entries = *code == Code::TimeLimit && group.is_raft;
+        is_about_entries.then(|| Self::of_wait(run, group, Duration::ZERO, &|server| !isolated.contains(&server)))?
     }
 
     /// Measures a test's wait for `group` since the time `since`. Returns `None` if the servers were standing still.
@@ -68,7 +73,7 @@ impl Measurement {
 }
 
 impl TimeAccount {
-    /// Summarizes `tally`. `subject` is what passes through the stages. `typical` is an entry and a server in its group.
+    /// Summarizes `tally`. `subject` is what passes through the stages. `typical` is an entry and its group's leader.
     pub(super) fn of(
         run: &Run<'_>,
         tally: &Tally<'_, '_>,
@@ -103,7 +108,15 @@ impl TimeAccount {
             true => format!("--entry {index} --server {}", run.trace.name(server)),
             false => format!("--entry {index}"),
         });
-        let rule = stage.and_then(|((_, to), _)| to.rule()).filter(|_| run.finding.rule == Some(Rule::NoProgress));
+        let waiter = largest.and_then(|share| share.cause.event()?.node);
+        let is_leader = waiter == typical.map(|(_, leader)| leader);
+        let rule = stage.and_then(|((from, to), _)| to.rule(*from)).filter(|rule| match (run.finding.rule, rule) {
+            (Some(Rule::NoProgress), Rule::Leaders3 | Rule::Leaders4) | (Some(Rule::Economy), Rule::Leaders4) => {
+                is_leader
+            }
+            (_, Rule::Leaders3) => false,
+            (general, _) => matches!(general, Some(Rule::NoProgress | Rule::Economy)) && waiter.is_some(),
+        });
         Measurement { account: Self { lines, why_flags, rule }, mark, excuses_elections: false }
     }
 }

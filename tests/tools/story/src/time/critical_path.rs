@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::outages::Outages;
-use crate::events::What::{Decision, Diversion, Duplicate, Loss, State};
+use crate::events::What::{Decision, Diversion, Duplicate, Loss, Preempt, State};
 use crate::events::{Action, Event, Key, Trace, Wait, What};
 
 /// A thread that records nothing for longer than this is waiting in provided code.
@@ -64,7 +64,7 @@ impl<'a> Timeline<'a> {
         let mut threads = BTreeMap::<_, Vec<_>>::new();
         // These events happen in passing, and do not show what their thread is waiting for.
         let is_aside: fn(Event<'_>) -> bool =
-            is!(State(_) | Loss { .. } | Duplicate { .. } | Diversion { .. } | Decision);
+            is!(State(_) | Preempt | Loss { .. } | Duplicate { .. } | Diversion { .. } | Decision);
         for event in complete.iter().filter(|event| !is_aside(event)) {
             threads.entry(event.thread).or_default().push(event);
         }

@@ -12,7 +12,7 @@ use super::life::{Life, LifeStep, Milestone, Scope};
 use super::progress::Progress;
 use super::slow_calls::Calls;
 use super::tally::Tally;
-use crate::events::descriptions::{millis, seconds, source_line};
+use crate::events::descriptions::{joined, millis, seconds, source_line};
 use crate::events::{Trace, What, find_server, topology};
 
 /// The shortest stage for which the largest wait is shown.
@@ -85,7 +85,18 @@ impl<'a> Narrator<'_, 'a> {
             }
             text.push('\n');
         }
-        text + &self.conclusion() + "\n"
+        text + &self.omission() + &self.conclusion() + "\n"
+    }
+
+    /// Names the servers that never apply the entry, if others do.
+    fn omission(&self) -> String {
+        let lacking = self.progress.servers().filter(|server| self.life.step(Milestone::Applied, *server).is_none());
+        let names = Vec::from_iter(lacking.map(|server| self.timeline.trace.name(server)));
+        if names.is_empty() || self.life.end().is_none() {
+            return String::new();
+        }
+        let verb = if names.len() == 1 { "applies" } else { "apply" };
+        format!("The record does not show that {} {verb} it.\n", joined(names))
     }
 
     fn sentence(&self, step: LifeStep<'a>) -> String {
@@ -94,10 +105,15 @@ impl<'a> Narrator<'_, 'a> {
         let server = trace.name(step.server);
         let other = step.event.message().map(|it| trace.name(if it.to == step.server { it.from } else { it.to }));
         let other = other.unwrap_or_default();
+        let is_lost = || {
+            let mut events = step.event.call().into_iter().flat_map(|call| trace.of_call(call));
+            events.clone().any(is!(What::Loss { is_request: true, .. })) && !events.any(is!(What::Deliver(_)))
+        };
         match step.milestone {
             Milestone::Submitted if step.event.arrived().is_some() => format!("{server} receives {other}'s request"),
             Milestone::Requested | Milestone::Submitted => trace.sentence(step.event).unwrap_or_default(),
             Milestone::Appended => format!("{server} appends it"),
+            Milestone::Sent if is_lost() => format!("{actor} sends it to {server}, but the request is lost"),
             Milestone::Sent => format!("{actor} sends it to {server}"),
             Milestone::InSnapshot => format!("{server} receives a snapshot from {other} that includes it"),
             Milestone::Stored => format!("{server} stores it"),

@@ -7,9 +7,9 @@ use std::ops::Range;
 use grading::check::Rule;
 use raft_interface::{EntryId, Index, ServerId, Term};
 
-use super::progress::{Advance, Progress};
+use super::progress::{Advance, Climb, Progress};
 use super::slow_calls::Calls;
-use crate::events::Event;
+use crate::events::{Event, What};
 
 /// The kinds of steps, in the order in which they happen for one server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -56,7 +56,9 @@ pub(crate) struct Life<'a> {
 pub(super) enum Scope {
     /// Each step is the first of its kind in the run.
     First,
-    /// What a server has lost in a crash, or has acknowledged only to an earlier leader, does not count.
+    /// Like `First`, but ignores the terms and incarnations outside these two event numbers, which is quicker.
+    Between(u64, u64),
+    /// Only the steps of a server's last incarnation count, and only its exchanges with the last leader that reached it.
     Latest,
 }
 
@@ -81,13 +83,13 @@ impl Milestone {
         }
     }
 
-    /// Returns the rule of Figure 2 that requires this step, if there is one.
-    pub(super) fn rule(self) -> Option<Rule> {
+    /// Returns the rule of Figure 2 that requires this step to follow the step `from`, if there is one.
+    pub(super) fn rule(self, from: Self) -> Option<Rule> {
         match self {
             Self::Sent | Self::InSnapshot | Self::Stored | Self::Acknowledged => Some(Rule::Leaders3),
             Self::Committed => Some(Rule::Leaders4),
             Self::Known => Some(Rule::AppendEntries5),
-            Self::Applied => Some(Rule::AllServers1),
+            Self::Applied if from.implies_commit() => Some(Rule::AllServers1),
             _ => None,
         }
     }
@@ -190,9 +192,16 @@ impl<'a> Progress<'a> {
     fn covering_steps(&self, index: Index, scope: Scope) -> Vec<LifeStep<'a>> {
         let mut steps = Vec::new();
         for (&(milestone, server), climbs) in &self.climbs {
-            let first = if scope == Scope::Latest { climbs.len().saturating_sub(1) } else { 0 };
-            for climb in &climbs[first..] {
+            let climbs = match scope {
+                Scope::First => climbs,
+                Scope::Between(start, end) => Climb::during(climbs, &(start..end)),
+                Scope::Latest => &climbs[climbs.len().saturating_sub(1)..],
+            };
+            for climb in climbs {
                 let reaching = climb.advances.get(climb.advances.partition_point(|advance| advance.index < index));
+                // A server that passes over an entry has not applied it, but nobody is waiting for it either.
+                let reaching =
+                    reaching.filter(|it| scope == Scope::Latest || it.index == index || !is_single(it.event));
                 steps.extend(reaching.map(|advance| LifeStep::new(milestone, server, advance.event)));
             }
         }
@@ -217,7 +226,7 @@ impl<'a> Progress<'a> {
             let last = advances[..advances.partition_point(|it| it.event.number < numbers.end)].last()?;
             numbers.contains(&last.event.number).then_some(last.index)
         };
-        climbs.iter().filter_map(|climb| last_of(&climb.advances)).max()
+        Climb::during(climbs, &numbers).iter().filter_map(|climb| last_of(&climb.advances)).max()
     }
 
     /// Orders the steps of `entry`, keeps the first of each kind, and adds those of its client.
@@ -258,4 +267,9 @@ impl<'a> Progress<'a> {
         }
         Life { entry, steps }
     }
+}
+
+/// Returns true if a service receives exactly one entry in `event`.
+fn is_single(event: Event<'_>) -> bool {
+    matches!(event.what, What::Apply { .. } | What::Flow(_)) && !event.is_snapshot_message()
 }

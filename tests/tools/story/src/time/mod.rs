@@ -35,4 +35,5 @@ pub(crate) use self::critical_path::Timeline;
 pub use self::entry_text::explain_entry;
 pub(crate) use self::life::{Life, LifeStep, Milestone};
 pub(crate) use self::progress::Progress;
+pub(crate) use self::silent_leaders::SILENCE_MIN;
 pub(crate) use self::tally::Tally;

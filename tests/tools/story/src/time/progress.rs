@@ -18,10 +18,23 @@ pub(super) struct Advance<'a> {
 }
 
 /// The rises of one index, during one incarnation of a server and one leader's term.
-#[derive(Default)]
 pub(super) struct Climb<'a> {
     term: Term,
+    /// The number of the event with which the climb begins.
+    begin: u64,
     pub(super) advances: Vec<Advance<'a>>,
+}
+
+impl<'a> Climb<'a> {
+    fn new(term: Term, first: Event<'_>) -> Self {
+        Self { term, begin: first.number, advances: Vec::new() }
+    }
+
+    /// Returns those of a series of `climbs` that may contain events with these `numbers`.
+    pub(super) fn during<'c>(climbs: &'c [Self], numbers: &Range<u64>) -> &'c [Self] {
+        let first = climbs.partition_point(|climb| climb.begin <= numbers.start).saturating_sub(1);
+        &climbs[first..climbs.partition_point(|climb| climb.begin < numbers.end).max(first)]
+    }
 }
 
 /// An event that shows which entry a server has at some index.
@@ -109,7 +122,8 @@ impl<'a> Progress<'a> {
             Known => self.climbs.get(&(Committed, server)),
             _ => self.climbs.get(&(milestone, server)),
         };
-        climbs.into_iter().flatten().flat_map(|climb| within(&climb.advances)).collect()
+        let climbs = climbs.map_or(&[][..], |climbs| Climb::during(climbs, &numbers));
+        climbs.iter().flat_map(|climb| within(&climb.advances)).collect()
     }
 
     fn note(&mut self, event: Event<'a>) {
@@ -141,7 +155,7 @@ impl<'a> Progress<'a> {
             }
             What::Crash => {
                 for milestone in [Milestone::Announced, Milestone::Committed, Milestone::Applied] {
-                    self.climbs.entry((milestone, server)).or_default().push(Climb::default());
+                    self.climbs.entry((milestone, server)).or_default().push(Climb::new(0, event));
                 }
             }
             What::Send(request) if request.is_of_leader() => self.note_request(event, request),
@@ -271,7 +285,7 @@ impl<'a> Progress<'a> {
     fn rise(&mut self, milestone: Milestone, server: ServerId, term: Term, advance: Advance<'a>) -> bool {
         let climbs = self.climbs.entry((milestone, server)).or_default();
         if climbs.last().is_none_or(|climb| climb.term < term) {
-            climbs.push(Climb { term, advances: Vec::new() });
+            climbs.push(Climb::new(term, advance.event));
         }
         let Some(climb) = climbs.last_mut().filter(|climb| climb.term == term) else { return false };
         let is_rise = advance.index > climb.advances.last().map_or(0, |last| last.index);

@@ -20,6 +20,8 @@ pub(super) struct Calls<'a> {
     invokes: BTreeMap<u64, Event<'a>>,
     /// The calls that have returned, by the number of their `invoke` event.
     finished: BTreeMap<u64, Finished<'a>>,
+    /// The time at which the oldest call that never returns begins.
+    open_since: Option<Duration>,
 }
 
 #[derive(Clone, Copy)]
@@ -58,6 +60,7 @@ impl<'a> Calls<'a> {
                 _ => {}
             }
         }
+        calls.open_since = open.values().flatten().map(|invoke| invoke.at).min();
         calls
     }
 
@@ -85,7 +88,8 @@ impl<'a> Finished<'a> {
     }
 }
 
-/// Adds up all calls in the complete part of the record.
+/// Adds up all calls in the complete part of the record. Returns `None` if a call is stuck for most of that time,
+/// because the other calls do not explain it.
 pub(super) fn measure<'a>(run: &'a Run<'a>, timeline: &Timeline<'a>) -> Option<Measurement> {
     let calls = Calls::new(run.trace);
     let raft_groups = run.topology.groups.iter().filter(|group| group.is_raft);
@@ -100,8 +104,8 @@ pub(super) fn measure<'a>(run: &'a Run<'a>, timeline: &Timeline<'a>) -> Option<M
         let server = call.answered.and_then(|arrival| arrival.node).or(call.invoke.node).unwrap_or(ServerId(0));
         let progress = groups.iter().find(|progress| progress.is_member(server));
         let chain = progress.zip(call.answered.and_then(|arrival| arrival.entry())).and_then(|(progress, entry)| {
-            let life =
-                progress.lives_with(entry.index, Scope::First, &calls).into_iter().find(|it| it.entry == entry)?;
+            let scope = Scope::Between(call.invoke.number, call.result.number);
+            let life = progress.lives_with(entry.index, scope, &calls).into_iter().find(|it| it.entry == entry)?;
             let end = life.end().filter(|end| end.event.number == call.result.number)?;
             with_entries.push((call.duration(), entry.index, server));
             Some(life.chain(end))
@@ -114,6 +118,9 @@ pub(super) fn measure<'a>(run: &'a Run<'a>, timeline: &Timeline<'a>) -> Option<M
     let count = u32::try_from(measured.len()).ok().filter(|count| *count > 1)?;
     let begin = measured.first()?.invoke.at;
     let end = measured.iter().map(|call| call.result.at).max()?;
+    if calls.open_since.is_some_and(|since| 2 * since < begin + end) {
+        return None;
+    }
     let average = millis(tally.total() / count);
     let headline = format!("{count} calls from {}s to {}s take {average} on average", seconds(begin), seconds(end));
     with_entries.sort_unstable();

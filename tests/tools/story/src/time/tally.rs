@@ -66,7 +66,15 @@ impl<'t, 'a> Tally<'t, 'a> {
     }
 
     pub(super) fn add_stage(&mut self, from: Milestone, to: Milestone, time: Range<Duration>) {
-        *self.stages.entry((from, to)).or_default() += time.end.saturating_sub(time.start.max(self.since));
+        // A view shows that a follower has stored an entry only once it releases its lock. A report must not claim that
+        // the entry is not stored until then, so both legs of the call count as one stage.
+        let stage = match (from, to) {
+            (Milestone::Sent, Milestone::Stored) | (Milestone::Stored, Milestone::Acknowledged) => {
+                (Milestone::Sent, Milestone::Acknowledged)
+            }
+            other => other,
+        };
+        *self.stages.entry(stage).or_default() += time.end.saturating_sub(time.start.max(self.since));
     }
 
     /// Adds the time from `since` to the last of the `advances` of `server`, and returns where it ends.

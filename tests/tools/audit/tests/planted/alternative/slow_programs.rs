@@ -62,6 +62,34 @@ fn deposed_leaders_are_shown_with_the_call_that_silences_them() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
+fn a_leader_that_has_stepped_down_is_not_called_silent() {
+    slow("steps-down-at-each-reply", "unreliable_agree_2c --seed 0").omits("send a follower nothing");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_commit_that_is_not_announced_is_blamed_on_the_request() {
+    slow("commit-never-announced", "basic_agree_2b --seed 0").says("this leads to the repeated request");
+    assert!(first_life("commit-never-announced").contains("The record does not show that S0 and S1 apply it."));
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
+fn a_life_contains_neither_skipped_steps_nor_printed_lines() {
+    let skipped = first_life("no-op,no-op-hidden");
+    assert!(skipped.contains("does not show that any server applies it"), "{skipped}");
+    assert_eq!(first_life("prints-each-request"), first_life(""));
+}
+
+fn first_life(switches: &str) -> String {
+    let workspace = Workspace::with("prints-each-request");
+    let mut lab = workspace.command();
+    lab.env(switch::VARIABLE, switches).args(["why", "basic_agree_2b", "--seed", "0", "--entry", "1"]);
+    String::from_utf8(lab.output().unwrap().stdout).unwrap()
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
 fn a_sender_that_a_new_leader_does_not_wake_is_shown() {
     slow("senders-not-woken", "step_start_2b --seed 0")
         .marks_in("ask", ".lock()")
