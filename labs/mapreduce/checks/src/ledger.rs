@@ -89,7 +89,7 @@ pub(crate) struct Incident {
     pub(crate) at: Duration,
     /// True if a file operation has the same timestamp, in which case citing the incident adds two lines to the report.
     pub(crate) follows_operation: bool,
-    /// True for a pause or a wake-up. These take priority, because reports mention crashes even if they are not cited.
+    /// True for a pause or a wake-up. A report cites these first, because it always shows crashes anyway.
     pub(crate) is_pause_or_wake: bool,
 }
 

@@ -86,7 +86,8 @@ impl FaultProfile {
         Duration::from_micros(self.start_us_max) + IN_A_ROW * Duration::from_millis(self.disk_ms_max)
     }
 
-    /// Applies this profile to all links and threads, and to the disks of running servers. Cuts and holds remain.
+    /// Applies this profile to all links and threads, and to the disks of running servers. A link that is cut, or
+    /// that is holding back messages, stays that way.
     pub(super) fn apply_to(&self, lab: &Lab) {
         let micros = Duration::from_micros;
         let millis = Duration::from_millis;

@@ -49,7 +49,7 @@ impl<'a> Run<'a> {
         Some((input, section))
     }
 
-    /// Returns true if `section` begins in a locking helper, which is a line that threads with other jobs also use.
+    /// Returns true if `section` probably locks in a helper function: threads of another kind lock at the same line.
     pub(crate) fn is_lock_helper(&self, section: Event<'a>) -> bool {
         let mut sections = self.trace.events.iter().filter(|it| it.does(Lock) && it.place() == section.place());
         sections.any(|other| self.trace.job(other) != self.trace.job(section))

@@ -31,7 +31,7 @@ const MARKED_PERCENT: u128 = 25;
 pub struct TimeAccount {
     /// What was slow, in which stage, and the waits that took the most time. There are at most five lines.
     pub lines: Vec<String>,
-    /// The flags with which `lab why` shows a typical entry.
+    /// The flags with which `lab why` shows a typical log entry.
     pub why_flags: Option<String>,
     /// The rule that requires the slow step. It replaces the general rules `NoProgress` and `Economy`.
     pub rule: Option<Rule>,

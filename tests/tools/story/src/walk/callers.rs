@@ -23,7 +23,7 @@ impl<'a> Walk<'a> {
         let begun = self.trace.in_thread_before(result).find(|event| event.narration().is_some());
         let is_in_call =
             |waker: &Event<'_>| waker.does(Action::Lock) && begun.is_some_and(|it| it.number < waker.number);
-        // If the thread's wait timed out after the waker's critical section, that section did not end the call.
+        // Mark the thread that woke the caller, unless a later timeout is what made the call return.
         let timer = self.trace.in_thread_before(result).find(is!(What::Timer { .. }));
         let waker = self.trace.linked(result, Key::WAKER).filter(is_in_call).filter(|waker| !waker.is_in_raft());
         if let Some(waker) = waker.filter(|waker| timer.is_none_or(|timer| timer.number < waker.number)) {

@@ -184,7 +184,8 @@ impl<'a> Walk<'a> {
             let server = answer.reply.node.into_iter().collect();
             self.run.may_have_configurations() && self.run.is_majority(answer.reply, &server) != Verdict::Wrong(())
         };
-        // Without a view, an isolated leader's entry may be invisible, but a handler's timeout suggests one.
+        // Without a view, the record may not show an entry that an isolated leader appended. A handler that timed out
+        // was probably waiting for such an entry to commit.
         (answer.is_write || has_entry || self.run.timeout_before(answer.reply).is_some())
             && !answer.attempts().any(is_applied)
             && !answer.attempts().any(|arrival| self.run.is_command_received(arrival, answer.reply))
@@ -225,7 +226,8 @@ impl<'a> Walk<'a> {
         stop.or_else(|| self.suspect(&format!("the handler of `{method}`")))
     }
 
-    /// Examines a reply that contradicts no particular entry. Marks the handler, unless a snapshot was restored.
+    /// Examines a wrong reply if no earlier call has a committed entry to compare it with. Marks the last step before
+    /// the reply, unless the service had restored a snapshot.
     fn behind_unexplained_reply(&mut self, reply: Event<'a>) -> Option<Hop<'a>> {
         if let Some(restore) = self.run.restore_before(reply) {
             self.show_restore(restore);
