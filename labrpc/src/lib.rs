@@ -66,9 +66,9 @@
 //! | `service.rs` | the methods that a server offers |
 //! | `call_id.rs` | call IDs and per-call random streams |
 //! | `arrival_faults.rs` | faults that modify or drop an arriving message |
-//! | `diversion.rs` | dropping, delaying or duplicating one specific message |
 //! | `unreliable.rs` | the delays and losses of an unreliable network |
 //! | `cause.rs` | what can lose, delay or duplicate a message |
+//! | `diversion.rs` | dropping, delaying or duplicating one specific message |
 //! | `call_trace.rs` | the events recorded for a call |
 //! | `no_reply.rs` | why and when a call fails |
 //! | `network_state.rs` | a network's servers, settings and counters |
