@@ -195,7 +195,8 @@ fn too_many_messages_are_summed_up_2b() {
     assert_eq!(
         texts(&end(written, 0, 0, &with(found, |found| found.sent_since = Some(Duration::from_millis(begun))))),
         [
-            "S0 sends 3 messages to S1, 60 bytes in total; the largest: Ask request: 30 bytes long",
+            "S0 sends 3 messages to S1 from 0.002s to 0.004s, one every 1.0 ms on average, 60 bytes in total; \
+             the largest: Ask request: 30 bytes long",
             "S0 sends 1 message to S2, 40 bytes in total; the largest: Ask request: 40 bytes long",
         ]
     );

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::lab_command::solution;
+use super::lab_command::{course_files, solution};
 
 /// Panics unless `text` contains all `parts`, in this order.
 #[track_caller]
@@ -38,7 +38,6 @@ fn a_life_has_each_step_with_its_call_or_line_and_is_the_same_from_a_file() {
     lab.run("why run.ndjson --entry 1 --server 7").rejects("the servers in this run are 0 to 2");
     lab.run("why run.ndjson --entry 1 --call 1").rejects("cannot be used with");
     lab.run("why run.ndjson --server 0").rejects("--entry INDEX");
-    lab.run("why basic_px --seed 0 --entry 1").rejects("does not run Raft");
 }
 
 #[test]
@@ -79,8 +78,11 @@ fn each_entry_that_had_the_index_is_told_with_its_fate() {
 }
 
 #[test]
+#[ignore = "takes more than a second"]
 fn a_life_includes_its_client_and_is_told_for_each_group() {
     let lab = solution();
+    starter::write_over(&course_files(), &lab.folder).unwrap();
+    lab.run("why basic_px --seed 0 --entry 1").rejects("does not run Raft");
     let life = lab.run("why step_move_4a --seed 0 --entry 1").exits(0).stdout;
     assert!(life.matches("entry 1 of term").count() > 1, "{life}");
     let one = lab.run("why step_move_4a --seed 0 --entry 1 --server g1").exits(0).stdout;

@@ -70,7 +70,8 @@ impl<'a> TestWait<'_, 'a> {
                 What::Crash => requests.retain(|(from, _), _| *from != server),
                 _ => {}
             }
-            let Some(win) = unchallenged.take_if(|win| event.candidacy() > win.won_term()) else { continue };
+            let candidacy = event.candidacy().filter(|_| self.expected.contains(&server));
+            let Some(win) = unchallenged.take_if(|win| candidacy > win.won_term()) else { continue };
             let Some(leader) = win.node.filter(|leader| *leader != server && event.at > since) else { continue };
             let last_request = requests.get(&(leader, server)).copied();
             let begin = last_request.map_or(win.at, |request| request.at.max(win.at)).max(since);

@@ -10,8 +10,8 @@ use super::life::{Life, LifeStep, Milestone, Scope};
 use super::progress::{Advance, Progress};
 use super::slow_calls::Calls;
 use super::tally::Tally;
-use crate::events::What;
 use crate::events::descriptions::{millis, seconds};
+use crate::events::{Event, What};
 use crate::facts::Run;
 
 /// A healthy cluster applies an entry everywhere within a round trip and a heartbeat. Only longer lives explain a timeout.
@@ -32,6 +32,8 @@ struct Missing<'a> {
     step: LifeStep<'a>,
     /// The last step that it depends on.
     after: LifeStep<'a>,
+    /// The time from which the wait for the step is measured.
+    since: Duration,
     /// The server's progress toward the step since then.
     advances: Vec<Advance<'a>>,
 }
@@ -41,7 +43,7 @@ impl<'a> TestWait<'_, 'a> {
     /// half of the wait.
     pub(super) fn measure_entries(&self) -> Option<Measurement> {
         let Self { run, timeline, progress, .. } = *self;
-        let leader = progress.wins.values().rfind(|win| win.number < run.end.number)?.node?;
+        let leader = self.last_win()?.node?;
         let awaited = self.awaited_servers(leader);
         let mut tally = Tally::new(timeline, self.since);
         let wait = run.end.at.saturating_sub(tally.since);
@@ -93,6 +95,10 @@ impl<'a> TestWait<'_, 'a> {
                 TimeAccount::of(run, &tally, headline, "an entry", Some((index, leader)))
             }
         })
+    }
+
+    fn last_win(&self) -> Option<Event<'a>> {
+        self.progress.wins.values().copied().rfind(|win| win.number < self.run.end.number)
     }
 
     /// Returns the servers that must apply an entry. A client's call depends only on the leader.
@@ -162,16 +168,19 @@ impl<'a> TestWait<'_, 'a> {
         let step = LifeStep::new(milestone, server, self.run.end);
         let after = life.before(step)?;
         let mut advances = self.progress.advances(milestone, server, after.event.number + 1..self.run.end.number);
+        // Each leader starts afresh with a follower, so only the last leader's requests show how fast it catches up.
+        let win = self.last_win().filter(|_| milestone <= Acknowledged);
+        let since = since.max(after.event.at).max(win.map_or(since, |win| win.at));
         advances.retain(|advance| advance.event.at > since);
-        Some(Missing { step, after, advances })
+        Some(Missing { step, after, since, advances })
     }
 
     /// Adds an entry's stages, up to its server's last progress toward the missing step.
     fn add_unfinished(&self, tally: &mut Tally<'_, 'a>, life: &Life<'a>, missing: &Missing<'a>) {
-        let Missing { step, after, advances } = missing;
+        let Missing { step, after, since, advances } = missing;
         tally.add_chain(Some(self.progress), &life.chain(*after));
-        tally.add_advances(after.event.at, advances, step.server);
-        tally.add_stage(after.milestone, step.milestone, after.event.at..self.run.end.at);
+        tally.add_advances(*since, advances, step.server);
+        tally.add_stage(after.milestone, step.milestone, *since..self.run.end.at);
     }
 
     /// Says which server is behind, and how fast it advances.

@@ -41,6 +41,15 @@ fn a_slow_applier_is_shown_with_its_speed() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
+fn a_run_that_advances_until_its_time_limit_is_measured() {
+    slow("applier-polls-rarely", "snapshot_install_2d --seed 0")
+        .says("error[time-limit]")
+        .marks_in("apply", "thread::sleep(")
+        .says("committed, but not applied");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
 fn slow_backtracking_is_shown_without_a_view() {
     slow("backs-up-by-one,no-view", "adversary_2b --seed 0")
         .marks_in("tick", "thread::sleep(")
@@ -63,7 +72,7 @@ fn deposed_leaders_are_shown_with_the_call_that_silences_them() {
 #[test]
 #[ignore = "builds the workspace with bugs"]
 fn a_leader_that_has_stepped_down_is_not_called_silent() {
-    slow("steps-down-at-each-reply", "unreliable_agree_2c --seed 0").omits("send a follower nothing");
+    slow("steps-down-at-each-reply", "unreliable_agree_2c --seed 0").omits("= slow:");
 }
 
 #[test]

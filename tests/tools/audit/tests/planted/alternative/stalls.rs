@@ -3,7 +3,8 @@
 use crate::report::Report;
 use crate::workspace::Workspace;
 
-const SCREEN_LINES: usize = 40;
+/// 40 lines, and three for a possible cause.
+const SCREEN_LINES: usize = 43;
 
 /// Returns the report for seed 0 of a test. Panics if it does not fit on a screen.
 #[track_caller]
