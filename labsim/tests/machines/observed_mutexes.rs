@@ -119,6 +119,9 @@ fn a_thread_killed_in_a_condition_wait_leaves_no_half_made_change() {
             *number = 1;
             Condvar::new().wait(&mut number);
         });
+        while heard.lock().unwrap().is_empty() {
+            thread::sleep(MS); // An OS thread may take any time to start.
+        }
         thread::sleep(5 * MS);
         node.crash();
         thread::sleep(5 * MS);
