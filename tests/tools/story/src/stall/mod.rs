@@ -186,7 +186,10 @@ impl<'a> Stall<'a> {
             None if has_mark && !measurement.excuses_elections => return None,
             None => Rank::PendingWork,
         };
-        self.clues.retain(|clue| clue.rank <= last_kept);
+        let keeps_exchanges = measurement.depends_on_round_trips;
+        self.clues.retain(|clue| clue.rank <= last_kept || keeps_exchanges && clue.rank == Rank::RaftExchange);
+        // The account needs the room that the details of an exchange would take.
+        self.clues.iter_mut().filter(|clue| clue.rank == Rank::RaftExchange).for_each(|clue| clue.lines.truncate(1));
         Some(measurement)
     }
 

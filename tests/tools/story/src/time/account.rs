@@ -8,7 +8,7 @@ use grading::topology::GroupLayout;
 use raft_interface::{Index, ServerId};
 use serde::{Deserialize, Serialize};
 
-use super::critical_path::Timeline;
+use super::critical_path::{Cause, Timeline};
 use super::progress::Progress;
 use super::slow_calls;
 use super::slow_entries::TestWait;
@@ -43,6 +43,8 @@ pub(crate) struct Measurement {
     pub(crate) mark: Option<Origin>,
     /// True if the account shows that the run's elections were justified.
     pub(crate) excuses_elections: bool,
+    /// True if the network's share is as large as a share that would be marked. The number of round trips then matters.
+    pub(crate) depends_on_round_trips: bool,
 }
 
 impl Measurement {
@@ -96,7 +98,9 @@ impl TimeAccount {
         let shown = shares.iter().take(SHARES_MAX).filter(|share| percent(share.time) >= SHOWN_PERCENT);
         lines.extend(shown.map(|share| format!("{}%: {}", percent(share.time), tally.describe(share))));
 
-        let largest = shares.first().filter(|share| share.time.as_nanos() * 100 >= total * MARKED_PERCENT);
+        let mut large = shares.iter().filter(|share| share.time.as_nanos() * 100 >= total * MARKED_PERCENT);
+        let largest = large.clone().next();
+        let depends_on_round_trips = large.any(|share| matches!(share.cause, Cause::Network));
         let mark = largest.and_then(|share| {
             let place = share.cause.place().filter(|place| run.is_own(place))?;
             let label = format!("{}% of the time goes to this wait", percent(share.time));
@@ -117,6 +121,6 @@ impl TimeAccount {
             (_, Rule::Leaders3) => false,
             (general, _) => matches!(general, Some(Rule::NoProgress | Rule::Economy)) && waiter.is_some(),
         });
-        Measurement { account: Self { lines, why_flags, rule }, mark, excuses_elections: false }
+        Measurement { account: Self { lines, why_flags, rule }, mark, excuses_elections: false, depends_on_round_trips }
     }
 }

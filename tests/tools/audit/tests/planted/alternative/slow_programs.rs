@@ -59,6 +59,15 @@ fn slow_backtracking_is_shown_without_a_view() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
+fn slow_backtracking_is_blamed_on_the_exchange_if_the_round_trips_are_slow_too() {
+    slow("backs-up-by-one", "figure8_unreliable_2c --seed 1")
+        .marks_in("answered", ".lock()")
+        .says("`ticker` of S3 sleeps")
+        .says("messages are on their way through the network");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
 fn deposed_leaders_are_shown_with_the_call_that_silences_them() {
     for switches in ["sender-awaits-each-reply", "sender-awaits-each-reply,no-view"] {
         slow(switches, "figure8_unreliable_2c --seed 0")
