@@ -33,7 +33,7 @@ use raft_interface::ServerId;
 use crate::events::What::{self, Check, Crash, Kill, Pause, Resume, Return};
 use crate::events::{Event, Trace};
 use crate::facts::Run;
-use crate::time::Measurement;
+use crate::time::{Measurement, has_calls_until_time_limit};
 use crate::{Origin, Step, Story};
 
 /// A wait or a silence counts as long if it lasts this long or a third of the stall, whichever is shorter.
@@ -108,7 +108,7 @@ fn start(run: &Run<'_>) -> Option<Duration> {
         return finding.waited_since.or(Some(*called_at));
     }
     match finding.code {
-        _ if finding.class() == Class::Safety => None,
+        _ if finding.class() == Class::Safety || has_calls_until_time_limit(run) => None,
         _ if finding.waited_since.is_some() => finding.waited_since,
         Code::Deadlock if run.end.threads().first()?.waits_for.is_some() => Some(run.end.at),
         Code::ThreadStuck | Code::MissedNotification => {

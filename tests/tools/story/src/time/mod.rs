@@ -29,8 +29,8 @@ mod slow_calls;
 mod slow_entries;
 mod tally;
 
-pub(crate) use self::account::Measurement;
 pub use self::account::TimeAccount;
+pub(crate) use self::account::{Measurement, has_calls_until_time_limit};
 pub(crate) use self::critical_path::Timeline;
 pub use self::entry_text::explain_entry;
 pub(crate) use self::life::{Life, LifeStep, Milestone};

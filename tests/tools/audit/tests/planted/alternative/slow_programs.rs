@@ -50,6 +50,15 @@ fn a_run_that_advances_until_its_time_limit_is_measured() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
+fn calls_that_keep_returning_until_the_time_limit_are_measured() {
+    slow("clerk-sleeps", "snapshot_size_3b --seed 0")
+        .says("reached its 120 s limit")
+        .marks_in("call", "thread::sleep(")
+        .says("on average");
+}
+
+#[test]
+#[ignore = "builds the workspace with bugs"]
 fn slow_backtracking_is_shown_without_a_view() {
     slow("backs-up-by-one,no-view", "adversary_2b --seed 0")
         .marks_in("tick", "thread::sleep(")
