@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use grading::check::{Code, Finding, Rule};
-use grading::harness::TIME_LIMIT;
 use grading::measurement_labels::CALL_MS;
 use grading::topology::GroupLayout;
 use raft_interface::{Index, ServerId};
@@ -15,8 +14,8 @@ use super::slow_calls;
 use super::slow_entries::TestWait;
 use super::tally::Tally;
 use crate::Origin;
+use crate::events::What;
 use crate::events::descriptions::seconds;
-use crate::events::{Event, What};
 use crate::facts::Run;
 
 /// The most waits that an account lists.
@@ -25,8 +24,6 @@ const SHARES_MAX: usize = 3;
 const SHOWN_PERCENT: u128 = 10;
 /// The smallest share of a wait that a report marks, in percent.
 const MARKED_PERCENT: u128 = 25;
-/// A client counts as still advancing if a call returns within this time of the run's limit.
-const LAST_MOMENTS: Duration = Duration::from_secs(5);
 
 /// Says where the time went in a run that was too slow.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -50,20 +47,13 @@ pub(crate) struct Measurement {
     pub(crate) depends_on_round_trips: bool,
 }
 
-/// Returns true if the test gave up on a client because of the run's time limit, although calls were still returning.
-pub(crate) fn has_calls_until_time_limit(run: &Run<'_>) -> bool {
-    let last_result = run.before.iter().rfind(is!(What::Result { .. }));
-    let is_at_limit = |event: Event<'_>| (TIME_LIMIT - LAST_MOMENTS..=TIME_LIMIT).contains(&event.at);
-    run.finding.code == Code::NoProgress && is_at_limit(run.end) && last_result.is_some_and(is_at_limit)
-}
-
 impl Measurement {
     /// Measures a run that has exceeded its time limit, or a limit on many calls. Returns `None` for other failures.
     pub(crate) fn of_run<'a>(run: &'a Run<'a>, group: &GroupLayout, isolated: &[ServerId]) -> Option<Self> {
         let Finding { code, figure, .. } = run.finding;
         let is_about_calls = matches!(code, Code::TooSlow | Code::TimeLimit)
             || figure.as_deref() == Some(CALL_MS)
-            || has_calls_until_time_limit(run);
+            || slow_calls::has_calls_until_time_limit(run);
         if run.before.iter().any(is!(What::Invoke { .. })) {
             return is_about_calls.then(|| slow_calls::measure(run, &Timeline::new(run.trace)))?;
         }

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use grading::check::Code;
+use grading::harness::TIME_LIMIT;
 use raft_interface::ServerId;
 
 use super::account::{Measurement, TimeAccount};
@@ -13,6 +15,9 @@ use super::tally::Tally;
 use crate::events::descriptions::{millis, seconds};
 use crate::events::{Event, Trace, What};
 use crate::facts::Run;
+
+/// The period before a run's time limit in which a client counts as still advancing.
+const LAST_MOMENTS: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(super) struct Calls<'a> {
@@ -86,6 +91,15 @@ impl<'a> Finished<'a> {
     fn duration(&self) -> Duration {
         self.result.at.saturating_sub(self.invoke.at)
     }
+}
+
+/// Returns true if a wait for progress fails at the run's time limit, although calls keep returning and none is stuck.
+pub(crate) fn has_calls_until_time_limit(run: &Run<'_>) -> bool {
+    let is_at_limit = |time: Duration| (TIME_LIMIT - LAST_MOMENTS..=TIME_LIMIT).contains(&time);
+    run.finding.code == Code::NoProgress
+        && is_at_limit(run.end.at)
+        && run.before.iter().rfind(is!(What::Result { .. })).is_some_and(|result| is_at_limit(result.at))
+        && Calls::new(run.trace).open_since.is_none_or(is_at_limit)
 }
 
 /// Adds up all calls in the complete part of the record. Returns `None` if a call is stuck for most of that time,
