@@ -78,7 +78,8 @@ impl Request<'_> {
     }
 }
 
-/// Replaces a file atomically, so that readers never see a partial file. On Unix, `mode` sets its permissions.
+/// Replaces a file atomically, so that readers never see a partial file. On Unix, `mode` sets its permissions,
+/// which `plumbing::output_file::replace` cannot do.
 fn replace(path: &Path, bytes: &[u8], mode: u32) -> Result<(), String> {
     let mut builder = tempfile::Builder::new();
     #[cfg(unix)]
