@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use labsim::record::Field;
-use raft_interface::{EntryId, Index, ServerId, Shown};
+use raft_interface::{EntryId, Index, ServerId, Shown, Term};
 
 use crate::events::What::{Append, Applied, Boot, Deliver, Flow, Restart, Send, Snapshot, Sync};
 use crate::events::decode::rewriting::link;
@@ -44,6 +44,9 @@ struct Inference<'a> {
 struct Server<'a> {
     /// The entries that the server has stored or sent, by their indexes.
     log: BTreeMap<Index, Shown>,
+    /// For each index, the highest term of the requests that may have stored an entry there since the last restart.
+    writing_terms: BTreeMap<Index, Term>,
+    has_view: bool,
     /// The unanswered requests whose handlers have encoded a command that is not in the log yet, each with its digest.
     submitted: Vec<(Event<'a>, u64)>,
     /// The `deliver` events of the client requests that have neither a reply nor a log entry yet.
@@ -100,8 +103,10 @@ impl<'a> Inference<'a> {
                 server.service = Service::default();
                 server.submitted.clear();
                 server.unassigned.clear();
+                server.writing_terms.clear();
             }
             Boot(ref whole) => {
+                server.has_view = true;
                 server.base = whole.state.log.base.index;
                 server.service.offered.extend((1..=whole.state.applied).contains(&server.base).then_some(server.base));
             }
@@ -123,6 +128,7 @@ impl<'a> Inference<'a> {
             Deliver(message) if message.is_request => {
                 thread.request = Some(event);
                 server.unassigned.extend(is_from_client(event).then_some(event.number));
+                server.note_arriving_entries(trace, event, message);
                 let Body::SnapshotRequest { last } = message.body else { return None };
                 // The follower's copy inherits what is known about where the leader's snapshot was created.
                 let sent =
@@ -138,7 +144,9 @@ impl<'a> Inference<'a> {
                 });
             }
             Send(Message { body: Body::AppendReply { success: true }, .. }) => {
-                server.log.extend(trace.cause(trace.request_for(event)?)?.sent_entries());
+                let send = trace.cause(trace.request_for(event)?)?;
+                let term = send.sent()?.term;
+                send.sent_entries().for_each(|(index, entry)| _ = server.note_entry(index, entry, term));
             }
             Send(Message { delivery: Some(answered), .. }) => {
                 server.submitted.retain(|(request, _)| request.number != answered);
@@ -295,7 +303,7 @@ impl<'a> Inference<'a> {
         for (index, entry) in send.sent_entries() {
             let server = self.servers.entry(request.from).or_default();
             self.commands.insert(entry.digest);
-            let is_new = server.log.insert(index, entry) != Some(entry) && entry.term == request.term;
+            let is_new = server.note_entry(index, entry, request.term) && entry.term == request.term;
             if is_new && let Some((arrival, _)) = server.submitted.iter().find(|(_, digest)| *digest == entry.digest) {
                 let arrival = *arrival;
                 self.assign_entry(arrival, EntryId { index, term: entry.term });
@@ -315,6 +323,29 @@ impl<'a> Inference<'a> {
 
     fn set(&mut self, event: Event<'_>, key: Key, value: Option<u64>) {
         self.fields.extend(value.map(|value| ((event.number, key), value)));
+    }
+}
+
+impl Server<'_> {
+    /// Notes that a message of `term` shows `entry` in the log. Returns false if the entry is known, or if it may have
+    /// been replaced: a thread can send a message long after it has built it.
+    fn note_entry(&mut self, index: Index, entry: Shown, term: Term) -> bool {
+        self.writing_terms.get(&index) <= Some(&term) && self.log.insert(index, entry) != Some(entry)
+    }
+
+    /// Notes that `request` may replace entries, unless it is rejected. They may be applied before its reply is sent.
+    fn note_arriving_entries<'a>(&mut self, trace: &'a Trace<'a>, arrival: Event<'a>, request: Message<'a>) {
+        let reply = || trace.reply_to(arrival)?.sent();
+        if request.indexes().is_empty() || reply().is_some_and(|reply| reply.is_rejection()) {
+            return;
+        }
+        for (index, term) in request.entries() {
+            let highest = self.writing_terms.entry(index).or_default();
+            *highest = request.term.max(*highest);
+            if !self.has_view && self.log.get(&index).is_some_and(|held| held.term != term) {
+                self.log.remove(&index);
+            }
+        }
     }
 }
 
