@@ -38,6 +38,7 @@ impl PicturedRuns {
                 let page = page_of(arguments, root, scratch).map_err(|error| {
                     format!("the book needs a passing run of `cargo lab {}`: {error}", arguments.join(" "))
                 })?;
+                let page = linked_to_book(&page, path).into_bytes();
                 runs.insert(path.with_file_name(format!("{name}.png")), PicturedRun { page, view: (*view).to_owned() });
             }
         }
@@ -49,7 +50,13 @@ impl PicturedRuns {
     }
 }
 
-fn page_of(arguments: &[&str], root: &Path, scratch: &Path) -> std::io::Result<Vec<u8>> {
+/// Redirects a run page's link to the manual, which assumes that the page is in `target/lab`, for a page beside `file`.
+fn linked_to_book(page: &str, file: &Path) -> String {
+    let root = "../".repeat(file.components().count() - 1);
+    page.replace("\"../../labsim/docs/scheduler.md#", &format!("\"{root}labsim/docs/scheduler.html#"))
+}
+
+fn page_of(arguments: &[&str], root: &Path, scratch: &Path) -> std::io::Result<String> {
     fs::create_dir_all(scratch)?;
     let file = scratch.join("run.html");
     let mut lab = Command::new(std::env::current_exe()?);
@@ -57,5 +64,5 @@ fn page_of(arguments: &[&str], root: &Path, scratch: &Path) -> std::io::Result<V
     if !output.status.success() {
         return Err(std::io::Error::other(String::from_utf8_lossy(&output.stderr).into_owned()));
     }
-    fs::read(file)
+    fs::read_to_string(file)
 }
