@@ -215,7 +215,7 @@ impl<'a> Progress<'a> {
         let request = step.event.arrived().and_then(|message| self.trace.sending_of(message));
         let event = if step.milestone == Milestone::Acknowledged { request? } else { step.event };
         let holding = self.holding(event.node?, index, event)?;
-        let snapshot = self.highest_snapshot(event.node?, holding.event.number..event.number + 1);
+        let snapshot = self.highest_snapshot(event.node?, holding.since..event.number + 1);
         holding.term.filter(|_| snapshot.is_none_or(|last| last < index))
     }
 

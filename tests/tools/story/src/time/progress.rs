@@ -8,7 +8,7 @@ use labsim::node::NodeId;
 use raft_interface::{EntryId, Index, ServerId, Term};
 
 use super::life::{LifeStep, Milestone};
-use crate::events::{Body, Event, Message, Trace, What};
+use crate::events::{Action, Body, Event, Message, Trace, What};
 
 /// An event that moves one of a server's indexes, such as its commit index.
 #[derive(Clone, Copy)]
@@ -45,6 +45,14 @@ pub(super) struct Holding<'a> {
     pub(super) term: Option<Term>,
     /// The term of the request that shows the entry, or 0 if a view shows it.
     shown_in: Term,
+    /// The number of the event from which the server may have had the entry. A view shows it only at the next unlock.
+    pub(super) since: u64,
+}
+
+impl<'a> Holding<'a> {
+    fn new(event: Event<'a>, term: Option<Term>, shown_in: Term) -> Self {
+        Self { event, term, shown_in, since: event.number }
+    }
 }
 
 pub(crate) struct Progress<'a> {
@@ -65,6 +73,10 @@ pub(crate) struct Progress<'a> {
     pub(super) with_views: Vec<ServerId>,
     /// True if the record shows what the services receive. Otherwise, only a view shows what is applied.
     has_receipts: bool,
+    /// True if the test itself records what it receives. No receipt then has to be inferred from a channel.
+    has_test_service: bool,
+    /// The last event in which each thread has taken a lock.
+    locks: BTreeMap<u32, Event<'a>>,
     /// The indexes that the latest requests of a term have carried, by `(is sent, receiver, term)`.
     carried: BTreeMap<(bool, ServerId, Term), Range<Index>>,
     /// The term and the `prev` of the lowest request that each follower has rejected since it last accepted one.
@@ -86,6 +98,8 @@ impl<'a> Progress<'a> {
             wins: BTreeMap::new(),
             with_views: Vec::new(),
             has_receipts: trace.events.iter().any(is_receipt),
+            has_test_service: trace.events.iter().any(is!(What::Apply { .. })),
+            locks: BTreeMap::new(),
             carried: BTreeMap::new(),
             rejections: BTreeMap::new(),
         };
@@ -138,19 +152,22 @@ impl<'a> Progress<'a> {
             What::Boot(ref whole) => {
                 self.with_views.extend((!self.with_views.contains(&server)).then_some(server));
                 for (index, entry) in whole.state.log.entries() {
-                    self.hold(server, index, Holding { event, term: Some(entry.term), shown_in: 0 });
+                    self.hold(server, index, Holding::new(event, Some(entry.term), 0));
                 }
             }
             What::Append { from, ref entries } => {
+                let lock = self.locks.get(&event.thread).filter(|lock| lock.place() == event.place());
+                let since = lock.map_or(event.number, |lock| lock.number);
                 for (index, entry) in (from..).zip(entries) {
-                    self.hold(server, index, Holding { event, term: Some(entry.term), shown_in: 0 });
+                    self.hold(server, index, Holding { since, ..Holding::new(event, Some(entry.term), 0) });
                     self.add(EntryId { index, term: entry.term }, Milestone::Stored, server, event);
                 }
             }
             What::Commit { index, .. } => _ = self.rise(Milestone::Committed, server, 0, Advance { event, index }),
             What::Applied { index, .. } if !self.has_receipts => self.note_applied(server, event, index),
             What::Apply { index, .. } | What::Installed { index } => self.note_applied(server, event, index),
-            What::Flow(_) => {
+            What::Flow(Action::Lock) => _ = self.locks.insert(event.thread, event),
+            What::Flow(_) if !self.has_test_service => {
                 event.received_index().into_iter().for_each(|index| self.note_applied(server, event, index))
             }
             What::Crash => {
@@ -176,18 +193,14 @@ impl<'a> Progress<'a> {
             && self.is_member(server)
         {
             self.add(entry, Milestone::Submitted, server, call);
-            self.hold_by_message(
-                server,
-                entry.index,
-                Holding { event: end, term: Some(entry.term), shown_in: entry.term },
-            );
+            self.hold_by_message(server, entry.index, Holding::new(end, Some(entry.term), entry.term));
         }
     }
 
     fn note_request(&mut self, send: Event<'a>, request: Message<'a>) {
         for entry in self.fresh_entries(true, request) {
             self.add(entry, Milestone::Sent, request.to, send);
-            let holding = Holding { event: send, term: Some(entry.term), shown_in: request.term };
+            let holding = Holding::new(send, Some(entry.term), request.term);
             self.hold_by_message(request.from, entry.index, holding);
         }
         // A follower commits only up to the last entry that the request covers.
@@ -211,14 +224,14 @@ impl<'a> Progress<'a> {
             }
             Body::AppendRequest { .. } if reply.is_some() => {
                 for entry in self.fresh_entries(false, request) {
-                    let holding = Holding { event: arrival, term: Some(entry.term), shown_in: request.term };
+                    let holding = Holding::new(arrival, Some(entry.term), request.term);
                     self.hold_by_message(request.to, entry.index, holding);
                 }
             }
             Body::AppendRequest { .. } => {
                 for (index, term) in request.entries() {
                     if self.holding(request.to, index, arrival).is_some_and(|held| held.term != Some(term)) {
-                        self.hold_by_message(request.to, index, Holding { event: arrival, term: None, shown_in: 0 });
+                        self.hold_by_message(request.to, index, Holding::new(arrival, None, 0));
                     }
                 }
             }
@@ -309,8 +322,8 @@ impl<'a> Progress<'a> {
         }
     }
 
-    /// Returns the last event up to `until` that shows which entry `server` has at `index`.
+    /// Returns which entry `server` has at `index` in the event `until`.
     pub(super) fn holding(&self, server: ServerId, index: Index, until: Event<'_>) -> Option<Holding<'a>> {
-        self.holdings.get(&(index, server))?.iter().rfind(|holding| holding.event.number <= until.number).copied()
+        self.holdings.get(&(index, server))?.iter().rfind(|holding| holding.since <= until.number).copied()
     }
 }

@@ -15,7 +15,7 @@ use super::Walk;
 use super::replies::Answer;
 use crate::events::What::{Apply, Crash, Deliver, Installed};
 use crate::events::descriptions::seconds;
-use crate::events::{Event, GroupRecord, Key, Trace, TypedEvent, topology};
+use crate::events::{Action, Event, GroupRecord, Key, Trace, TypedEvent, topology};
 use crate::facts::{Run, Verdict};
 use crate::time::{Life, LifeStep, Milestone, Progress, Tally, Timeline};
 
@@ -174,10 +174,17 @@ impl Judgments {
 fn is_possible<'a>(run: &Run<'a>, life: &Life<'a>, step: LifeStep<'a>) -> Option<bool> {
     let is_earlier =
         |milestone| life.step(milestone, step.server).is_some_and(|it| it.event.number < step.event.number);
+    // A reply can leave during the critical section that stores the entry, and so before the view shows it.
+    let is_being_stored = || {
+        let stored = life.step(Milestone::Stored, step.server);
+        let lock = stored.and_then(|it| run.trace.in_thread_before(it.event).find(|it| it.does(Action::Lock)));
+        lock.is_some_and(|lock| lock.number < step.event.number)
+    };
     match step.milestone {
         Milestone::Acknowledged if run.has_views() => {
             // A server that has restarted may have gotten the entry from a request that it never answered.
-            let has_entry = [Milestone::Appended, Milestone::Stored, Milestone::InSnapshot].into_iter().any(is_earlier);
+            let has_entry = [Milestone::Appended, Milestone::Stored, Milestone::InSnapshot].into_iter().any(is_earlier)
+                || is_being_stored();
             has_entry.then_some(true).or((!run
                 .trace
                 .on_node_until(Some(step.server), step.event.number)
