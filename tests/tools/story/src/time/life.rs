@@ -199,7 +199,7 @@ impl<'a> Progress<'a> {
             };
             for climb in climbs {
                 let reaching = climb.advances.get(climb.advances.partition_point(|advance| advance.index < index));
-                // A server that passes over an entry has not applied it, but nobody is waiting for it either.
+                // A server that skips an entry has not applied it, but nobody is waiting for it either.
                 let reaching =
                     reaching.filter(|it| scope == Scope::Latest || it.index == index || !is_single(it.event));
                 steps.extend(reaching.map(|advance| LifeStep::new(milestone, server, advance.event)));
