@@ -37,7 +37,7 @@ impl State {
         if last_applied > 0 {
             let _ = queues.committed.send(store.snapshot_message());
         }
-        let uses_defaults = std::env::var_os("RAFT_RS_DEFAULTS").is_some();
+        let uses_defaults = std::env::var_os("RAFT_RS_DEFAULTS").is_some_and(|value| value == "1");
         let config = Config {
             id: u64::from(me.0) + 1,
             election_tick: ELECTION_TICKS,
