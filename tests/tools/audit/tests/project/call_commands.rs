@@ -202,7 +202,7 @@ fn deleting_the_decision_of_a_loss_from_a_saved_run_changes_its_call() {
 fn the_manual_shows_what_the_commands_print() {
     let lab = solution();
     lab.write(SCENARIO, project_file(SCENARIO));
-    let pages = ["labrpc/README.md", "labrpc/docs/exercises.md"].map(project_file);
+    let pages = ["labrpc/README.md", "labrpc/docs/exercises.md", "raft/docs/debugging.md"].map(project_file);
     let blocks = Vec::from_iter(pages.iter().flat_map(|page| page.split("```console\n$ cargo lab ").skip(1)));
     assert!(blocks.len() >= 5);
     for block in blocks {
