@@ -80,7 +80,7 @@ fn print_help(workspace: Option<&Path>, words: &[OsString]) -> ! {
     });
     let help = parser.help_template(template).after_help(match workspace {
         Some(_) => "Run `lab COMMAND --help` to see a command's options.",
-        None => "Most commands need a workspace. To get started:\n  lab starter my-raft && cd my-raft && lab watch",
+        None => "Most commands need a workspace. To get started:\n  lab starter my-raft\n  cd my-raft\n  lab watch",
     });
     let arguments = std::iter::once("lab".into()).chain(words.iter().cloned());
     help.try_get_matches_from(arguments).expect_err("clap returns help as an error").exit()

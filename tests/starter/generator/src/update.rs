@@ -141,7 +141,7 @@ impl Update {
                 let more = if others.is_empty() { String::new() } else { format!(" and {} more files", others.len()) };
                 Err(format!(
                     "{}{more} would be replaced, and uncommitted changes would be lost. \
-                     Commit first: git add --all && git commit -m \"before the update\"",
+                     Commit first: git add --all; git commit -m \"before the update\"",
                     first.display()
                 ))
             }

@@ -1,10 +1,12 @@
 //! Generates submissions for a sample class, and checks the grade that `lab grade` gives each student.
 //!
 //! ```sh
-//! cargo run -p course --example class -- make ../class     # canvas.zip, moodle.zip, gradescope.zip and folders
+//! cargo run -p course --example class -- make ../class
 //! cargo lab grade ../class/* --parts 2a,2b,2c,2d --out ../grades
 //! cargo run -p course --example class -- check ../grades
 //! ```
+//!
+//! The first command writes `canvas.zip`, `moodle.zip`, `gradescope.zip` and folders.
 //!
 //! The submissions include correct implementations, bugs from the catalog, harmless habits, and broken archives. The
 //! `many DIR N` subcommand creates a folder of N submissions for measuring how the grader scales.
