@@ -50,6 +50,22 @@ jobs:
           cat report.txt
           grep -q '^error.too-few-votes.' report.txt
           grep -q '= again: .*cargo test ' report.txt
+      - name: Plant a panic and an endless loop, whose lines come from stack traces
+        if: runner.os != 'Windows'
+        run: |
+          plant() {
+            perl -pi -e "s|(fn run_elections\(.*)|\$1 planted();|" raft/src/election.rs
+            echo "#[inline(never)] fn planted() { labsim::elapsed();" >>raft/src/election.rs
+            echo "$1 }" >>raft/src/election.rs
+            line=$(grep -c '' raft/src/election.rs)
+            if cargo lab run initial_election_2a --seeds 1 --no-shrink --verbose >report.txt; then exit 1; fi
+            git checkout raft/src/election.rs
+            cat report.txt
+            grep -q -- "--> raft/src/election.rs:$line" report.txt
+            grep -q 'run_elections at raft/src/election.rs:' report.txt
+          }
+          plant 'if std::hint::black_box(true) { panic!("on purpose") }'
+          plant 'while std::hint::black_box(true) {}'
       - name: Make a starter, whose tests say where to begin
         run: |
           cargo lab starter ../starter --parts 2a

@@ -223,7 +223,7 @@ pub use base::failure::{Failure, FailureKind, ThreadStack};
 pub use base::outcome::{Outcome, Trace, TraceStep};
 pub use base::scheduler::{Preemption, Scheduler};
 #[doc(hidden)]
-pub use base::stack_traces::set_provided_code;
+pub use base::stack_traces::{missing_lines_note, set_provided_code};
 #[doc(hidden)]
 pub use base::text;
 pub use base::tolerance_rules::{LeftBehind, Rules};

@@ -30,6 +30,19 @@ pub(crate) fn is_provided(place: &str) -> bool {
     IS_PROVIDED.get().is_some_and(|test| test(place))
 }
 
+/// Returns a note for failure reports if this program's location prevents its stacks from having source lines.
+pub fn missing_lines_note() -> Option<&'static str> {
+    missing_lines_note_for(std::env::consts::OS, &std::env::current_exe().ok()?)
+}
+
+/// On macOS, debug information stays in the libraries, and a program refers to it as `PATH/libraft.rlib(member.o)`. The
+/// `object` crate splits that text at the first parenthesis.
+fn missing_lines_note_for(system: &str, program: &Path) -> Option<&'static str> {
+    const NOTE: &str = "stack traces have no source lines on macOS if the workspace's path contains `(`; rename that \
+                        folder, and then run `cargo clean`";
+    (system == "macos" && program.to_string_lossy().contains('(')).then_some(NOTE)
+}
+
 /// The stack of one thread, innermost frame first.
 pub(crate) struct Stack {
     frames: Vec<Frame>,
@@ -207,7 +220,8 @@ impl Stack {
 /// Strips the module path from a function's name. A closure keeps the name of its enclosing function, if that is known.
 fn short_name(function: &str) -> &str {
     let mut suffixes = function.rmatch_indices("::").map(|(at, separator)| &function[at + separator.len()..]);
-    suffixes.find(|suffix| !suffix.starts_with('{')).unwrap_or(function)
+    // MSVC names a closure `closure$0`, and other toolchains use braces.
+    suffixes.find(|suffix| !suffix.starts_with('{') && !suffix.starts_with("closure$")).unwrap_or(function)
 }
 
 /// Removes the type arguments from a function's name: `<Queue<u8>>::map::<u64>` becomes `<Queue>::map`.
@@ -367,6 +381,11 @@ mod tests {
             ("raft::election::<impl raft::Raft>::campaign", "campaign"),
             ("<raft::Raft>::with_state::<u64, <raft::Raft>::start::{closure#0}>", "with_state"),
             ("raft::retry::<fn() -> alloc::vec::Vec<u8>>::{closure#0}", "retry::{closure#0}"),
+            ("raft::peer::impl$3::new::closure$0", "new::closure$0"),
+            (
+                "raft::retry::closure$1::closure$0<raft::peer::impl$3::new::closure_env$0>",
+                "retry::closure$1::closure$0",
+            ),
             ("<raft::Log<u8> as core::ops::Index<usize>>::index", "index"),
         ] {
             assert_eq!(short_name(&without_type_arguments(function)), expected);
@@ -388,5 +407,13 @@ mod tests {
             assert_eq!(is_students(file, function), expected, "{file}");
             assert_eq!(is_students(&file.replace('/', "\\"), function), expected, "{file} on Windows");
         }
+    }
+
+    #[test]
+    fn a_parenthesis_in_the_path_is_reported_only_on_macos() {
+        let note = |system, folder| missing_lines_note_for(system, &Path::new(folder).join("target/debug/lab"));
+        assert!(note("macos", "/Users/x/my-raft (1)").is_some_and(|note| note.contains("rename")));
+        assert_eq!(note("macos", "/Users/x/my-raft 1"), None);
+        assert_eq!(note("linux", "/home/x/my-raft (1)"), None);
     }
 }

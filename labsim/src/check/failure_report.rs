@@ -103,6 +103,9 @@ pub(super) fn details(outcome: &Outcome<()>, failure: &Failure) -> String {
     for ThreadStack { thread, stack } in &failure.stacks {
         let _ = write!(text, "the stack of {thread}:\n{stack}");
     }
+    if let Some(note) = crate::base::stack_traces::missing_lines_note() {
+        let _ = writeln!(text, "note: {note}");
+    }
     outcome.notes.iter().for_each(|note| _ = writeln!(text, "{note}"));
     text
 }

@@ -139,6 +139,11 @@ impl Mailbox {
         self.depth.store(depth + 1, Ordering::Relaxed);
     }
 
+    /// Discards all frames but the first. Called by a signal handler, after it has added a frame.
+    pub(super) fn keep_first_frame(&self) {
+        self.depth.store(1, Ordering::Relaxed);
+    }
+
     /// Stores the name and the node of the thread. Called by a signal handler.
     pub(super) fn set_thread(&self, name: &str, node: Option<u32>) {
         let bytes = name.len().min(NAME_BYTES);

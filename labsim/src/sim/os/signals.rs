@@ -19,7 +19,7 @@ use std::ptr;
 use std::sync::Once;
 use std::sync::atomic::{AtomicPtr, Ordering};
 
-use super::signal_mailbox::SignalKind;
+use super::signal_mailbox::{Mailbox, SignalKind};
 use crate::base::execution_mode::{Mode, mode};
 use crate::base::stack_traces::as_return_address;
 use crate::sim::current_simulation::with;
@@ -72,14 +72,14 @@ fn set_handler(signal: libc::c_int, handler: Handler, flags: libc::c_int) -> Opt
 
 /// Handles a fatal signal. If a simulated thread caused it, records the signal and sleeps forever. Otherwise, forwards
 /// the signal to the previous handler.
-extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, _context: *mut libc::c_void) {
+extern "C" fn on_fatal(signal: libc::c_int, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     if mode() == Mode::Simulated {
         // SAFETY: the kernel passes a valid `siginfo_t` to a handler installed with SA_SIGINFO. Its address is
         // meaningful for faults, and its sender for signals that were sent. In other cases, these fields are
         // meaningless but still safe to read.
         let (address, code, sender) = unsafe { ((*info).si_addr() as usize, (*info).si_code, (*info).si_pid()) };
         if let Some(kind) = classify(signal, code, address, sender) {
-            store_report(kind, None);
+            store_report(kind, interrupted_at(context));
             sleep_forever();
         }
     }
@@ -138,15 +138,21 @@ extern "C" fn on_sample_request(_signal: libc::c_int, _info: *mut libc::siginfo_
 }
 
 /// Returns the address of the instruction that a signal interrupted, given the third argument of its handler.
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[allow(unreachable_code, unused_variables, reason = "each system compiles at most one of the statements")]
 fn interrupted_at(context: *mut libc::c_void) -> Option<usize> {
-    // SAFETY: the kernel passes a valid `ucontext_t` to a handler that was installed with `SA_SIGINFO`.
-    let registers = unsafe { &(*context.cast::<libc::ucontext_t>()).uc_mcontext.gregs };
-    Some(registers[libc::REG_RIP as usize] as usize)
-}
-
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-fn interrupted_at(_context: *mut libc::c_void) -> Option<usize> {
+    // SAFETY: the kernel passes a valid `ucontext_t` to a handler that was installed with `SA_SIGINFO`. On macOS, its
+    // `uc_mcontext` points to the saved registers.
+    unsafe {
+        let saved = &(*context.cast::<libc::ucontext_t>()).uc_mcontext;
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return Some(saved.gregs[libc::REG_RIP as usize] as usize);
+        #[cfg(all(target_os = "linux", target_arch = "aarch64"))]
+        return Some(saved.pc as usize);
+        #[cfg(all(target_os = "macos", target_arch = "x86_64"))]
+        return Some((**saved).__ss.__rip as usize);
+        #[cfg(all(target_os = "macos", target_arch = "aarch64"))]
+        return Some((**saved).__ss.__pc as usize);
+    }
     None
 }
 
@@ -174,19 +180,33 @@ fn store_report(kind: SignalKind, interrupted_at: Option<usize>) {
         {
             mailbox.set_thread(&thread.name, thread.incarnation.map(|incarnation| incarnation.node.0));
         }
+        let mut add_frame = begin_stack(mailbox, interrupted_at);
         // SAFETY: the backtrace crate forbids concurrent calls because its unwinder is not thread-safe on some systems.
         // On Unix it uses `_Unwind_Backtrace`, which is thread-safe: it reads the calling thread's stack and the tables
         // of loaded objects. The interrupted code may already hold the lock on those tables (inside `dlopen`), but that
         // lock is recursive. The closure only writes to atomics. It does not resolve symbols, print or allocate.
         unsafe {
             backtrace::trace_unsynchronized(|frame| {
-                let address = frame.ip() as usize;
-                mailbox.add(if Some(address) == interrupted_at { as_return_address(address) } else { address });
+                add_frame(frame.ip() as usize);
                 true
             });
         }
         mailbox.finish();
     });
+}
+
+/// Starts a stack trace in `mailbox` with the interrupted instruction, and returns a function that adds each frame of a
+/// stack walk. A walk does not always find that instruction: on Apple silicon, it continues at the last call instead.
+fn begin_stack(mailbox: &Mailbox, interrupted_at: Option<usize>) -> impl FnMut(usize) {
+    if let Some(instruction) = interrupted_at {
+        mailbox.add(as_return_address(instruction));
+    }
+    let mut expected = interrupted_at;
+    move |address| match expected.take_if(|instruction| *instruction == address) {
+        // The walk's earlier frames belong to the signal handler.
+        Some(_) => mailbox.keep_first_frame(),
+        None => mailbox.add(address),
+    }
 }
 
 fn sleep_forever() -> ! {
@@ -282,5 +302,22 @@ mod tests {
             assert_eq!(classify(libc::SIGABRT, code, 0, own), Some(SignalKind::Abort));
             assert_eq!(classify(libc::SIGABRT, code, 0, own + 1), None);
         }
+    }
+
+    fn stack_of(interrupted_at: Option<usize>, walk: &[usize]) -> Vec<usize> {
+        let mailbox = Mailbox::new();
+        assert!(mailbox.begin(SignalKind::Sampled));
+        walk.iter().copied().for_each(begin_stack(&mailbox, interrupted_at));
+        mailbox.finish();
+        mailbox.take().expect("it is complete").addresses
+    }
+
+    #[test]
+    fn a_stack_begins_at_the_interrupted_instruction_even_if_the_walk_misses_it() {
+        let (handler, interrupted, caller) = (100, 200, 300);
+        let first = as_return_address(interrupted);
+        assert_eq!(stack_of(Some(interrupted), &[handler, caller]), [first, handler, caller]);
+        assert_eq!(stack_of(Some(interrupted), &[handler, interrupted, caller]), [first, caller]);
+        assert_eq!(stack_of(None, &[handler, caller]), [handler, caller]);
     }
 }

@@ -247,9 +247,9 @@ fn known_wait(mentions: impl Fn(&str) -> bool) -> Option<(&'static str, &'static
         // This entry comes first, because reading standard input may block on a mutex inside std.
         (&["Stdin"], "standard input", "a constant"),
         (&["Mutex", "lock_contended"], "a std::sync::Mutex", MUTEX),
-        // On macOS, std's Mutex wraps a pthread mutex. A stack may contain only one of these two frames.
-        (&["Mutex", "pthread_mutex"], "a std::sync::Mutex", MUTEX),
-        (&["psynch_mutexwait"], "a std::sync::Mutex", MUTEX),
+        // On macOS, std's Mutex wraps a pthread mutex. System functions may get wrong names there, so these are std's.
+        (&["sys::sync::mutex::pthread::Mutex"], "a std::sync::Mutex", MUTEX),
+        (&["sys::pal::unix::sync::mutex::Mutex"], "a std::sync::Mutex", MUTEX),
         (&["RwLock", "contended"], "a std::sync::RwLock", "labsim::sync::RwLock, as in `let guard = lock.read();`"),
         (&["std::sync::barrier"], "a std::sync::Barrier", "labsim::sync::Barrier"),
         (&["std::sync::mpsc"], "a std::sync::mpsc channel", CHANNEL),
@@ -266,11 +266,20 @@ fn known_wait(mentions: impl Fn(&str) -> bool) -> Option<(&'static str, &'static
 mod tests {
     #[test]
     fn a_wait_for_a_mutex_is_recognized_in_the_stacks_of_macos() {
-        for stack in
-            ["__psynch_mutexwait", "_pthread_mutex_firstfit_lock_slow std::sys::sync::mutex::pthread::Mutex::lock"]
-        {
+        // The names of system functions are unreliable there, so only std's frame counts.
+        for stack in [
+            "_os_unfair_lock_unlock std::sys::sync::mutex::pthread::Mutex::lock",
+            "_mach_msg _pthread_getspecific std::sys::pal::unix::sync::mutex::Mutex::lock",
+            "_mach_msg <std::sys::pal::unix::sync::mutex::Mutex>::lock",
+        ] {
             let wait = super::known_wait(|name| stack.contains(name));
             assert_eq!(wait.map(|(what, _)| what), Some("a std::sync::Mutex"), "{stack}");
         }
+    }
+
+    #[test]
+    fn a_misnamed_system_function_is_not_taken_for_a_mutex() {
+        let stack = "_pthread_mutex_init std::fs::File::read own::sync::mutex::Mutex::lock";
+        assert_eq!(super::known_wait(|name| stack.contains(name)), None);
     }
 }

@@ -150,6 +150,7 @@ pub(super) fn debug_command(report: &Report) -> Option<String> {
 /// Says why the command in the report may not repeat the run, or why the failure may not be the program's fault.
 pub(super) fn caveats(report: &Report) -> Vec<String> {
     let mut lines = Vec::from_iter(super::recurrence(report));
+    lines.extend(labsim::missing_lines_note().filter(|_| report.run.caused_by().is_some()).map(str::to_owned));
     if report.is_too_long {
         let run = report.command_arguments();
         lines.push(format!("this run is too long for a story; `cargo lab replay {run}` tries to record it anyway"));
