@@ -7,6 +7,9 @@ use std::path::Path;
 use crate::Files;
 use crate::git::git;
 
+/// The hidden files in which Finder and Windows Explorer store a folder's settings. A folder with only these is empty.
+const FOLDER_SETTINGS: [&str; 4] = [".DS_Store", ".localized", "Thumbs.db", "desktop.ini"];
+
 /// Writes the files into a new or empty folder, and commits them to a new git repository. If only git fails, returns
 /// `Ok` with git's error.
 ///
@@ -23,7 +26,9 @@ pub(crate) fn write(files: &Files, folder: &Path) -> Result<Option<String>, Stri
 pub(crate) fn write_new(files: &Files, folder: &Path, advice: &str) -> Result<(), String> {
     let failed = |path: &Path, error: std::io::Error| format!("{}: {error}", path.display());
     let is_free = match fs::read_dir(folder) {
-        Ok(mut entries) => entries.next().is_none(),
+        Ok(mut entries) => {
+            entries.all(|entry| entry.is_ok_and(|entry| FOLDER_SETTINGS.iter().any(|name| entry.file_name() == *name)))
+        }
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => true,
         Err(error) => return Err(failed(folder, error)),
     };
@@ -56,9 +61,10 @@ pub fn write_over(files: &Files, folder: &Path) -> Result<(), String> {
 /// Creates a git repository with one commit, so that `git diff` shows what the student has written.
 fn make_repository(folder: &Path) -> Result<(), String> {
     let commit = ["-c", "user.name=Raftlab", "-c", "user.email=raftlab@localhost", "commit", "--quiet"];
-    let steps: [&[&str]; 3] = [
+    let steps: [&[&str]; 4] = [
         &["init", "--quiet"],
         &["add", "--all", "--force"], // Include files that the user's global git settings ignore.
+        &[&["rm", "--cached", "--quiet", "--ignore-unmatch"][..], &FOLDER_SETTINGS].concat(),
         &[&commit[..], &["--no-verify", "--no-gpg-sign", "--message", "the starter"]].concat(),
     ];
     for step in steps {

@@ -396,6 +396,15 @@ fn a_starter_is_a_repository_of_its_own() {
 }
 
 #[test]
+fn a_folder_that_finder_has_opened_counts_as_empty() {
+    let workspace = Workspace::empty();
+    fs::write(workspace.0.path().join(".DS_Store"), "settings").expect("it can be written");
+    succeeds(&mut workspace.command());
+    assert!(workspace.has(".DS_Store") && !workspace.git(&["ls-files"]).contains(".DS_Store"));
+    assert_eq!(workspace.git(&["status", "--short"]), "");
+}
+
+#[test]
 fn a_folder_inside_the_repository_is_rejected() {
     rejects(lab_starter(root()).arg("target/inside"), "choose a folder outside it");
     assert!(!root().join("target/inside").exists());

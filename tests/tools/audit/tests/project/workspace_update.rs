@@ -99,7 +99,7 @@ fn a_students_work_stays_and_the_rest_is_todays() {
     assert!(manifest.contains(r#"parts = ["2a", "2b"]"#), "{manifest}");
     assert!(!workspace.has("tests/grading/Cargo.toml"));
     assert!(workspace.read("Cargo.lock").contains(lock.trim_start()));
-    assert_eq!(workspace.read(".gitignore"), "/target\ncluster-data/\n/grades\n*.swp\n");
+    assert_eq!(workspace.read(".gitignore"), "/target\ncluster-data/\n/grades\n.DS_Store\n*.swp\n");
     let starter = starter("2a,2b");
     for file in ["tests/suites/raft/checks/src/part_2a.rs", "raft/docs/working.md", ".vscode/launch.json"] {
         assert_eq!(workspace.read(file), text(&starter, file), "{file}");
