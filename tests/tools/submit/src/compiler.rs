@@ -65,9 +65,10 @@ impl Build {
         for dependency in &manifest.dependencies {
             let version = locked.iter().find_map(|entry| entry.strip_prefix(dependency)?.strip_prefix(' '));
             let dependency = dependency.replace('-', "_");
-            // Dependencies for other target platforms were not built.
-            let Some(library) = self.library(&dependency, version) else { continue };
-            rustc.arg("--extern").arg(format!("{dependency}={}", library.display()));
+            // Dependencies for other target platforms were not built, so they have no files.
+            for library in self.library_files(&dependency, version) {
+                rustc.arg("--extern").arg(format!("{dependency}={}", library.display()));
+            }
         }
         // The compiler also loads indirect dependencies, and each may be in a folder of its own.
         let libraries = self.artifacts.iter().flat_map(Artifact::libraries);
@@ -112,15 +113,22 @@ impl Build {
         Ok(())
     }
 
-    /// Returns the rlib of the named library. `version` selects one if the workspace uses several versions.
-    fn library(&self, name: &str, version: Option<&str>) -> Option<&Path> {
+    /// Returns the rlib of the named library, and its rmeta file, because some releases of cargo omit the metadata from
+    /// the rlib. `version` selects one library if the workspace uses several versions.
+    fn library_files(&self, name: &str, version: Option<&str>) -> Vec<&Path> {
         let has_version =
             |id: &str| version.is_none_or(|version| id.rsplit(['#', '@']).next() == version.split(' ').next());
         let named =
             self.artifacts.iter().filter(|artifact| artifact.target.name == name && has_version(&artifact.package_id));
-        let mut files = named.flat_map(Artifact::libraries);
-        files.find(|file| file.extension().is_some_and(|extension| extension == "rlib")).map(PathBuf::as_path)
+        let mut builds = named.map(Artifact::libraries);
+        let files = builds.find(|files| files.iter().any(|file| has_extension(file, "rlib"))).unwrap_or_default();
+        let is_needed = |file: &&Path| has_extension(file, "rlib") || has_extension(file, "rmeta");
+        files.iter().map(PathBuf::as_path).filter(is_needed).collect()
     }
+}
+
+fn has_extension(file: &Path, extension: &str) -> bool {
+    file.extension().is_some_and(|own| own == extension)
 }
 
 /// Reruns `rustc` on a copy of its inputs with words such as `unsafe` masked, as in the grader, if there are any.
@@ -187,6 +195,22 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn a_library_is_passed_with_its_metadata() {
+        let artifact = |version: &str, files: &[&str]| {
+            let target = serde_json::json!({ "name": "rand", "crate_types": ["lib"] });
+            let line =
+                serde_json::json!({ "package_id": format!("rand@{version}"), "target": target, "filenames": files });
+            serde_json::from_value(line).unwrap()
+        };
+        let artifacts =
+            vec![artifact("0.9.0", &["old.rlib"]), artifact("0.10.0", &["new.rlib", "new.so", "new.rmeta"])];
+        let build = Build { program: PathBuf::new(), artifacts };
+        assert_eq!(build.library_files("rand", Some("0.10.0")), ["new.rlib", "new.rmeta"].map(Path::new));
+        assert_eq!(build.library_files("rand", Some("0.9.0")), [Path::new("old.rlib")]);
+        assert!(build.library_files("winapi", None).is_empty());
+    }
 
     proptest! {
         #[test]
