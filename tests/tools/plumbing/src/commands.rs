@@ -29,7 +29,7 @@ pub const ALL: &[Subcommand] = &[
     row(Program::LAB, "shrink", "Find the smallest run that fails in the same way"),
     row(Program::LAB, "diff", "Show where two runs diverge"),
     row(Program::LAB, "scenario", "Print a run as a scenario file"),
-    row(Program::LAB, "explain", "Explain a rule, a finding code or a step"),
+    row(Program::LAB, "explain", "Explain a rule, a finding code, a test or a step"),
     row(Program::LAB, "history", "Check whether recorded client histories are linearizable"),
     row(Program::SUBMIT, "submit", "Test your work with extra seeds and package it for submission"),
     row(Program::GRADER, "grade", "Grade a class's submissions"),

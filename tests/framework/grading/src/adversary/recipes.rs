@@ -26,7 +26,7 @@ impl Recipe {
     }
 }
 
-/// The adversary's configuration for lab 2A: it tests elections with link cuts and delays, and offers no commands.
+/// The adversary's configuration for lab 2A.
 pub const RECIPE_2A: Recipe = Recipe {
     allowed: Allowed { commands: false, crashes: false, snapshots: false },
     servers: &[3, 5, 5, 7],
@@ -43,7 +43,7 @@ pub const RECIPE_2A: Recipe = Recipe {
     ],
 };
 
-/// The adversary's configuration for lab 2B: it tests log replication with link cuts and delays.
+/// The adversary's configuration for lab 2B.
 pub const RECIPE_2B: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: false, snapshots: false },
     servers: &[3, 5, 5, 5, 5],
@@ -61,8 +61,7 @@ pub const RECIPE_2B: Recipe = Recipe {
     ],
 };
 
-/// The adversary's configuration for lab 2C: it tests log replication and persistence with link cuts, delays and
-/// crashes.
+/// The adversary's configuration for lab 2C.
 pub const RECIPE_2C: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: false },
     servers: &[3, 5, 5, 5, 5],
@@ -81,7 +80,7 @@ pub const RECIPE_2C: Recipe = Recipe {
     ],
 };
 
-/// The adversary's configuration for lab 2D: it tests snapshots with link cuts, delays and crashes.
+/// The adversary's configuration for lab 2D.
 pub const RECIPE_2D: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: true },
     servers: &[3, 3, 5],
@@ -97,22 +96,21 @@ pub const RECIPE_2D: Recipe = Recipe {
     ],
 };
 
-/// The adversary's configuration for lab 2E: it tests membership changes with link cuts, delays, crashes and snapshots.
+/// The adversary's configuration for lab 2E.
 pub const RECIPE_2E: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: true },
     servers: &[5, 6, 7],
     bag: &[(InterruptedChange, 5), (RivalChanges, 2), (AllCrash, 1), (Churn, 1), (Flap, 1)],
 };
 
-/// The adversary's configuration for lab 3A: it tests the key-value service with client retries and unreachable
-/// leaders.
+/// The adversary's configuration for lab 3A.
 pub const RECIPE_3A: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: false },
     servers: &[3, 3, 5],
     bag: &[(OldLeader, 2), (Flap, 1), (AllCrash, 1), (Churn, 1), (OneWay, 1)],
 };
 
-/// The adversary's configuration for lab 3B: it tests the key-value service with snapshots.
+/// The adversary's configuration for lab 3B.
 pub const RECIPE_3B: Recipe = Recipe {
     allowed: Allowed { commands: true, crashes: true, snapshots: true },
     servers: &[3, 3, 5],

@@ -12,25 +12,25 @@ use crate::watch::Goal;
 pub const MAX_RAFT_STATE: Option<usize> = Some(1000);
 
 pub(super) const TESTS: &[LabTest] = &[
-    test(PART_2A, "adversary_2a", drawn(|seed| setup(&RECIPE_2A, seed)), |lab| run(lab, &RECIPE_2A))
+    test(PART_2A, "adversary_2a", drawn(|seed| setup(&RECIPE_2A, seed)), adversary_2a)
         .shows("elections under targeted partitions and delays")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote]),
-    test(PART_2B, "adversary_2b", drawn(|seed| setup(&RECIPE_2B, seed)), |lab| run_2b(lab, &RECIPE_2B))
+    test(PART_2B, "adversary_2b", drawn(|seed| setup(&RECIPE_2B, seed)), adversary_2b)
         .shows("log replication under targeted partitions and delays")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote, Goal::Conflict]),
-    test(PART_2C, "adversary_2c", drawn(|seed| setup(&RECIPE_2C, seed)), |lab| run(lab, &RECIPE_2C))
+    test(PART_2C, "adversary_2c", drawn(|seed| setup(&RECIPE_2C, seed)), adversary_2c)
         .shows("persistence under targeted crashes and network faults")
         .must_see(&[Goal::LeaderDeposed, Goal::SplitVote, Goal::Conflict]),
-    test(PART_2D, "adversary_2d", drawn(|seed| setup(&RECIPE_2D, seed)), |lab| run(lab, &RECIPE_2D))
+    test(PART_2D, "adversary_2d", drawn(|seed| setup(&RECIPE_2D, seed)), adversary_2d)
         .shows("snapshots under targeted crashes and network faults")
         .must_see(&[Goal::LeaderDeposed, Goal::Conflict, Goal::SnapshotInstalled]),
-    test(PART_2E, "adversary_2e", drawn(|seed| setup(&RECIPE_2E, seed)), |lab| run(lab, &RECIPE_2E))
+    test(PART_2E, "adversary_2e", drawn(|seed| setup(&RECIPE_2E, seed)), adversary_2e)
         .shows("membership changes interrupted by targeted faults")
         .must_see(&[Goal::LeaderDeposed, Goal::Conflict, Goal::SnapshotInstalled]),
-    test(PART_3A, "adversary_3a", drawn(|seed| key_value(&RECIPE_3A, seed)), |lab| run_service(lab, &RECIPE_3A))
+    test(PART_3A, "adversary_3a", drawn(|seed| key_value(&RECIPE_3A, seed)), adversary_3a)
         .shows("targeted faults, with duplicated and delayed client requests")
         .must_see(&[Goal::LeaderDeposed]),
-    test(PART_3B, "adversary_3b", drawn(|seed| key_value(&RECIPE_3B, seed)), |lab| run_service(lab, &RECIPE_3B))
+    test(PART_3B, "adversary_3b", drawn(|seed| key_value(&RECIPE_3B, seed)), adversary_3b)
         .shows("snapshots, with duplicated and delayed client requests")
         .must_see(&[Goal::LeaderDeposed, Goal::SnapshotInstalled]),
 ];
@@ -49,6 +49,45 @@ pub(super) fn scenarios(name: &str) -> Vec<&'static str> {
         names.extend(LAST_ROUNDS_2B.map(|(name, _)| name));
     }
     names
+}
+
+/// 2A. Tests elections in scenarios that cut links, start threads late, and lose, delay or duplicate messages. It
+/// offers no commands, and no server crashes.
+fn adversary_2a(lab: &Lab) {
+    run(lab, &RECIPE_2A);
+}
+
+/// 2B. Tests log replication in scenarios that cut links, start threads late, and lose, delay or duplicate messages. No
+/// server crashes.
+fn adversary_2b(lab: &Lab) {
+    run_2b(lab, &RECIPE_2B);
+}
+
+/// 2C. Tests log replication and persistence in scenarios that crash servers, cut links, start threads late, and lose,
+/// delay or duplicate messages.
+fn adversary_2c(lab: &Lab) {
+    run(lab, &RECIPE_2C);
+}
+
+/// 2D. Tests snapshots in scenarios that crash servers, cut links, start threads late, and lose, delay or duplicate
+/// messages.
+fn adversary_2d(lab: &Lab) {
+    run(lab, &RECIPE_2D);
+}
+
+/// 2E. Tests membership changes with link cuts, delays, crashes and snapshots.
+fn adversary_2e(lab: &Lab) {
+    run(lab, &RECIPE_2E);
+}
+
+/// 3A. Tests the key-value service with client retries and unreachable leaders.
+fn adversary_3a(lab: &Lab) {
+    run_service(lab, &RECIPE_3A);
+}
+
+/// 3B. Tests the key-value service with snapshots.
+fn adversary_3b(lab: &Lab) {
+    run_service(lab, &RECIPE_3B);
 }
 
 fn run_service(lab: &Lab, recipe: &Recipe) {

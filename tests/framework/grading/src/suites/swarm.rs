@@ -11,6 +11,9 @@ use crate::watch::Goal;
 /// The name of the swarm test that runs the key-value service during changes of membership.
 const SERVICE_2E: &str = "swarm_service_2e";
 
+/// A swarm test plays a script that it generates from the seed. A script may partition the network, cut links, pause
+/// servers, stall threads, and lose, hold, delay or duplicate messages. From part 2C on, it may also crash servers. Run
+/// `cargo lab scenario TEST --seed N` to print the script of one seed.
 macro_rules! swarm {
     ($part:ident, $name:expr, $title:literal) => {
         test($part, $name, Setup { drawn: Some(|seed| setup($part, $name, seed)), ..Setup::reliable(5) }, play)

@@ -21,8 +21,8 @@ pub(crate) const TESTS: &[LabTest] = &[
 /// them.
 pub(crate) const IDLE_CALLS_MAX: u64 = 3 * 20;
 
-/// 2A. Shows that a leader is elected, and that its heartbeats keep it in that role (§5.2). Based on MIT's
-/// `TestInitialElection`.
+/// 2A. Shows that a leader is elected, and that its heartbeats keep it in that role (§5.2). The test injects no faults.
+/// Based on MIT's `TestInitialElection`.
 fn initial_election(lab: &Lab) {
     lab.check_one_leader();
 
@@ -49,7 +49,8 @@ fn initial_election(lab: &Lab) {
 }
 
 /// 2A. Shows that a cut-off leader is replaced, a returning leader steps down, and a minority elects no leader (§5.2).
-/// Based on MIT's `TestReElection`.
+/// The test disconnects the leader and reconnects it, and then does the same to two servers. Based on MIT's
+/// `TestReElection`.
 fn reelection(lab: &Lab) {
     let first = lab.check_one_leader();
 
@@ -82,7 +83,8 @@ fn reelection(lab: &Lab) {
     lab.check_one_leader();
 }
 
-/// 2A. Shows that a majority has a leader, whichever servers are cut off (§5.2). Based on MIT's `TestManyElections`.
+/// 2A. Shows that a majority has a leader, whichever servers are cut off (§5.2). In each of nine rounds, the test
+/// disconnects up to three servers and reconnects them. Based on MIT's `TestManyElections`.
 fn many_elections(lab: &Lab) {
     const ROUNDS: u32 = 9;
 

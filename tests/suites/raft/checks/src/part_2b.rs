@@ -72,13 +72,15 @@ fn after(lab: &Lab, server: usize, steps: usize) -> usize {
 }
 
 /// 2B. Shows that three commands, submitted one after another, are committed at indexes 1, 2 and 3, apart from no-ops.
+/// The test injects no faults.
 fn basic_agree(lab: &Lab) {
     for count in 1..=3 {
         expect_index(lab, lab.one(command(100 * count), 3, Retry::No), count);
     }
 }
 
-/// 2B. Shows that a leader sends each entry to each peer once, and not the whole log each time.
+/// 2B. Shows that a leader sends each entry to each peer once, and not the whole log each time. The test injects no
+/// faults.
 fn rpc_bytes(lab: &Lab) {
     const COMMANDS: u64 = 10;
     const COMMAND_BYTES: u64 = 5000;
@@ -98,6 +100,7 @@ fn rpc_bytes(lab: &Lab) {
 }
 
 /// 2B. Shows that two of three servers keep committing without the third, and that the leader alone commits nothing.
+/// The test disconnects one follower, and later both.
 fn follower_failure(lab: &Lab) {
     lab.one(command(101), 3, Retry::No);
     let leader = lab.check_one_leader();
@@ -115,7 +118,8 @@ fn follower_failure(lab: &Lab) {
 }
 
 /// 2B. Shows that two of three servers keep committing without their leader, and that nothing is committed once all
-/// three are isolated, no matter which server receives the command.
+/// three are isolated, no matter which server receives the command. The test disconnects the leader, and later its
+/// successor.
 fn leader_failure(lab: &Lab) {
     lab.one(command(101), 3, Retry::No);
     lab.disconnect(lab.check_one_leader());
@@ -133,7 +137,7 @@ fn leader_failure(lab: &Lab) {
     applied.for_each(|(index, _)| lab.check_not_committed(index));
 }
 
-/// 2B. Shows that a reconnected follower gets the commands that were committed without it.
+/// 2B. Shows that a follower that is disconnected and reconnected gets the commands that were committed without it.
 fn fail_agree(lab: &Lab) {
     lab.one(command(101), 3, Retry::No);
     let leader = lab.check_one_leader();
@@ -152,8 +156,8 @@ fn fail_agree(lab: &Lab) {
     lab.one(command(107), 3, Retry::Yes);
 }
 
-/// 2B. Shows that a leader that reaches only one of its four peers commits nothing. When the others return, the
-/// commands that it accepted meanwhile may be replaced.
+/// 2B. Shows that a leader commits nothing while three of its four peers are disconnected. When they are reconnected,
+/// the commands that it accepted meanwhile may be replaced.
 fn fail_no_agree(lab: &Lab) {
     lab.one(command(10), 5, Retry::No);
     let leader = lab.check_one_leader();
@@ -196,7 +200,8 @@ fn in_one_term(lab: &Lab, body: impl Fn(usize) -> Option<()>) {
     lab.fail_waiting("NoLeader", Duration::ZERO, &all, &message)
 }
 
-/// 2B. Shows that when five threads submit commands to the leader concurrently, every command is committed.
+/// 2B. Shows that when five threads submit commands to the leader concurrently, every command is committed. The test
+/// injects no faults.
 fn concurrent_starts(lab: &Lab) {
     const THREADS: u64 = 5;
 
@@ -243,8 +248,9 @@ fn rejoin(lab: &Lab) {
     lab.one(command(105), 3, Retry::Yes);
 }
 
-/// 2B. Shows that logs that differ in many entries become equal within a few RPCs (§5.3). To make them differ, two
-/// leaders in a row each accept fifty commands that are never committed.
+/// 2B. Shows that logs that differ in many entries become equal within a few RPCs (§5.3). To make them differ, the test
+/// disconnects all but one follower of two leaders in a row. Each leader accepts fifty commands that are never
+/// committed.
 fn backup(lab: &Lab) {
     const COMMANDS: u32 = 50;
     let offer = |server: usize| {
@@ -294,7 +300,8 @@ fn backup(lab: &Lab) {
     lab.one(lab.any_command(), 5, Retry::Yes);
 }
 
-/// 2B. Shows that an election, agreement on commands and an idle cluster each stay within a limit on RPCs.
+/// 2B. Shows that an election, agreement on commands and an idle cluster each stay within a limit on RPCs. The test
+/// injects no faults.
 fn count(lab: &Lab) {
     const COMMANDS: u64 = 10;
     // MIT's test allows 30 RPCs. However, a candidate may resend unanswered requests (§5.1), and with split votes such

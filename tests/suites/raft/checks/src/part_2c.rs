@@ -71,8 +71,8 @@ fn persist1(lab: &Lab) {
     lab.one(command(16), 3, Retry::Yes);
 }
 
-/// 2C. Shows that the log survives while the set of running servers keeps changing. Three of the five are up, so each
-/// majority shares a server with the one before.
+/// 2C. Shows that the log survives five rounds in which servers crash and restart. Two followers crash, then the other
+/// three servers, and then they restart in stages, so each majority shares a server with the one before.
 fn persist2(lab: &Lab) {
     const ROUNDS: u32 = 5;
 
@@ -108,7 +108,7 @@ fn persist2(lab: &Lab) {
 }
 
 /// 2C. Shows that agreement continues after the leader and a follower crash. The leader restarts first, and its only
-/// peer is a server that has missed entries. The follower restarts last.
+/// peer is a server that has missed entries while it was disconnected. The follower restarts last.
 fn persist3(lab: &Lab) {
     lab.one(command(101), 3, Retry::Yes);
     let leader = lab.check_one_leader();
@@ -167,7 +167,8 @@ fn figure8(lab: &Lab) {
     lab.one(lab.any_command(), lab.count(), Retry::Yes);
 }
 
-/// 2C. Shows that many concurrent clients get their commands committed on a network that loses one message in ten.
+/// 2C. Shows that many concurrent clients get their commands committed on a network that loses one message in ten. No
+/// server is disconnected or crashes.
 fn unreliable_agree(lab: &Lab) {
     const ROUNDS: u32 = 49;
     const CLIENTS: u64 = 4;
@@ -189,8 +190,9 @@ fn unreliable_agree(lab: &Lab) {
     lab.one(command(100), lab.count(), Retry::Yes);
 }
 
-/// 2C. Shows that no committed entry is replaced when leaders are repeatedly disconnected and replies arrive seconds
-/// late. This is `figure8` with disconnections instead of crashes.
+/// 2C. Shows that no committed entry is replaced during a thousand rounds in which leaders may be disconnected soon
+/// after accepting a command (Figure 8, §5.4.2). After 200 rounds, the network also delays replies by up to 2.2
+/// seconds. No server crashes.
 fn figure8_unreliable(lab: &Lab) {
     /// The time limit for committing the test's final command. It is long because two replies in three arrive at least
     /// 200 ms late, so a correct leader that steps down when it loses contact with a majority is often replaced. With
@@ -211,7 +213,7 @@ fn figure8_unreliable(lab: &Lab) {
     lab.one_within(LAST_AGREEMENT, lab.any_command(), lab.count(), Retry::Yes);
 }
 
-/// 2C. Shows that every command that a client saw committed is in the final log, although servers are cut off and
+/// 2C. Shows that every command that a client saw committed is in the final log, although servers are disconnected and
 /// crashed at random.
 fn churn(lab: &Lab) {
     const CLIENTS: u64 = 3;

@@ -49,7 +49,8 @@ enum Fault {
 }
 
 /// 2D. Shows that logs stay short, and that a server catches up after missing entries that the others have compacted
-/// into snapshots.
+/// into snapshots. In each of 30 rounds, `Fault::Cut` disconnects one server and `Fault::Crash` crashes one, which is
+/// the leader in every third round. `Fault::None` injects no faults.
 fn snapshots(lab: &Lab, fault: Fault) {
     const ROUNDS: u32 = 30;
     const STARTS_MIN: u64 = 5;
@@ -122,7 +123,8 @@ fn snapshot_all_crash(lab: &Lab) {
     }
 }
 
-/// 2D. Shows that a snapshot survives two restarts in a row. Saving new entries between them must not erase it.
+/// 2D. Shows that a snapshot survives when all servers crash and restart twice in a row. Saving new entries between the
+/// crashes must not erase it.
 fn snapshot_init(lab: &Lab) {
     lab.one(lab.any_command(), 3, Retry::Yes);
     // Commit enough commands to trigger a snapshot.

@@ -43,10 +43,23 @@ pub(super) fn forward(root: &Path) -> Option<Result<ExitCode, String>> {
     let is_about_class = verb == "report" && words[1..].iter().any(|word| Path::new(word).is_dir());
     let verb = if is_about_class { "grade" } else { verb };
     let Some(command) = forwarded(root).find(|command| command.name == verb) else {
-        let advice = "a starter does not include the grader; use the installed `lab grade` or `lab report` instead";
-        return (verb == "grade" && !is_about_class).then(|| Err(advice.to_owned()));
+        return advice_for_missing(verb).filter(|_| !is_about_class).map(Err);
     };
     // The build may take minutes, so show cargo's progress on a terminal.
     let quiet = (!std::io::stderr().is_terminal()).then_some("--quiet");
     Some(command.program.run(cargo::command().arg("run").args(quiet), root, &words).map_err(cargo::unstarted))
+}
+
+/// Returns the error for a subcommand that a student's workspace lacks, but the installed `lab` provides.
+fn advice_for_missing(verb: &str) -> Option<String> {
+    let advice = match verb {
+        "grade" => "a starter does not include the grader; use the installed `lab grade` or `lab report` instead",
+        "starter" => {
+            "`cargo lab` cannot create or update a workspace from here; use the installed `lab` instead, as in \
+                      `lab starter . --update`"
+        }
+        "package" => "a starter cannot create packages; use the instructor's installed `lab package` instead",
+        _ => return None,
+    };
+    Some(advice.to_owned())
 }

@@ -1,4 +1,4 @@
-//! Implements `lab explain`, which prints the documentation for a rule, an error or warning code, or a handout step.
+//! Implements `lab explain`, which prints the documentation for a rule, a finding code, a test or a handout step.
 
 use std::process::ExitCode;
 
@@ -6,21 +6,21 @@ use clap::Args;
 
 use super::print;
 use super::test_selector::suggestion;
-use crate::report::step_explanation;
+use crate::report::test_description;
 use grading::check::{Class, Code, CodeDefinition, RuleId, sections};
-use grading::suites::handout_steps;
+use grading::suites::{LabTest, Registry};
 
-/// Explain a rule or finding code from a report, such as Leaders.4 or heartbeat-late, or show a step's hints
+/// Explain a rule or finding code from a report, such as Leaders.4 or heartbeat-late, or describe a test or a step
 #[derive(Args)]
 pub(super) struct Explain {
-    /// The codes, rules or steps to explain; partial names are accepted. Omit this to list all rules
-    #[arg(value_name = "RULE, CODE or STEP")]
-    rules: Vec<String>,
+    /// The codes, rules, tests or steps to explain; partial names are accepted. Omit this to list all rules
+    #[arg(value_name = "RULE, CODE, TEST or STEP")]
+    words: Vec<String>,
 }
 
 impl Explain {
-    pub(super) fn execute(self) -> Result<ExitCode, String> {
-        let text = if self.rules.is_empty() { list() } else { explained(&self.rules)? };
+    pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
+        let text = if self.words.is_empty() { list() } else { explained(registry, &self.words)? };
         print(&text);
         Ok(ExitCode::SUCCESS)
     }
@@ -40,7 +40,7 @@ fn codes() -> impl Iterator<Item = CodeDefinition> {
     CodeDefinition::all().filter(|code| !code.reason().is_empty())
 }
 
-fn explained(words: &[String]) -> Result<String, String> {
+fn explained(registry: &Registry, words: &[String]) -> Result<String, String> {
     let mut found: Vec<String> = Vec::new();
     for word in words {
         let lower = word.to_lowercase();
@@ -48,14 +48,18 @@ fn explained(words: &[String]) -> Result<String, String> {
         let rules =
             Vec::from_iter(RuleId::all().filter(|rule| is_meant(rule.as_str())).map(|rule| rule_text(rule, true)));
         let alike = Vec::from_iter(codes().filter(|code| is_meant(code.name())).map(code_text));
-        let steps = Vec::from_iter(handout_steps().filter(|step| is_meant(step.test.name)).map(step_explanation));
+        let test = registry.with_steps().find(|test| test.name == lower || test.name == word);
+        let steps: Vec<&LabTest> = registry.steps().map(|step| &step.test).filter(|test| is_meant(test.name)).collect();
+        let tests = Vec::from_iter(registry.all().filter(|test| is_meant(test.name)));
         // An exact code takes precedence over a rule: `deadlock` is a code, and `Deadlock` is a rule.
         match codes().find(|code| code.name() == word) {
             Some(code) => found.push(code_text(code)),
+            None if test.is_some() => found.extend(test.map(test_description)),
             None if !rules.is_empty() => found.extend(rules),
             None if !alike.is_empty() => found.extend(alike),
-            None if !steps.is_empty() => found.extend(steps),
-            None => return Err(unknown(word)),
+            None if !steps.is_empty() => found.extend(steps.into_iter().map(test_description)),
+            None if !tests.is_empty() => found.extend(tests.into_iter().map(test_description)),
+            None => return Err(unknown(registry, word)),
         }
     }
     found.dedup();
@@ -82,11 +86,13 @@ fn code_text(code: CodeDefinition) -> String {
     format!("{code} ({})\n\n{}\n{rule}", code.class().name(), code.reason())
 }
 
-fn unknown(word: &str) -> String {
+fn unknown(registry: &Registry, word: &str) -> String {
     let names = RuleId::all().map(RuleId::as_str).chain(codes().map(CodeDefinition::name));
-    let names = names.chain(handout_steps().map(|step| step.test.name));
+    let names = names.chain(registry.with_steps().map(|test| test.name));
     let hint = suggestion(&word.to_lowercase(), names.map(|name| (name.to_lowercase(), name)));
-    format!("unknown rule or code `{word}`; {hint}`cargo lab explain` lists the rules")
+    format!(
+        "unknown rule, code or test `{word}`; {hint}`cargo lab explain` lists the rules, and `cargo lab list` the tests"
+    )
 }
 
 #[cfg(test)]
@@ -96,7 +102,7 @@ mod tests {
     use grading::testbed::compat::says;
 
     fn explain(word: &str) -> Result<String, String> {
-        explained(&[word.to_owned()])
+        explained(&Registry::labs(), &[word.to_owned()])
     }
 
     /// The document from which `lab explain` prints has a section for each rule, which
@@ -138,7 +144,7 @@ mod tests {
         assert!(nearest.contains("did you mean Leaders.4?"), "{nearest}");
         assert_eq!(
             explain("qqq").expect_err("none"),
-            "unknown rule or code `qqq`; `cargo lab explain` lists the rules"
+            "unknown rule, code or test `qqq`; `cargo lab explain` lists the rules, and `cargo lab list` the tests"
         );
         assert!(explain("").is_err());
     }

@@ -6,11 +6,14 @@ use clap::Args;
 
 use super::print;
 use crate::report;
-use grading::suites::Registry;
+use grading::suites::{Part, Registry};
 
 /// List the lab parts, their tests and their points.
 #[derive(Args)]
 pub(super) struct List {
+    /// The parts to list, such as 2c [default: all parts]
+    #[arg(value_name = "PART", value_delimiter = ',')]
+    parts: Vec<String>,
     /// Print one JSON object per line: part, test, title, points
     #[arg(long)]
     json: bool,
@@ -22,7 +25,7 @@ pub(super) struct List {
 impl List {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
         let mut text = String::new();
-        for part in registry.parts {
+        for part in self.chosen_parts(registry)? {
             let tests: Vec<_> = registry.all().filter(|test| test.part.name == part.name).collect();
             let steps: Vec<_> = registry.steps().filter(|step| step.test.part.name == part.name).collect();
             if self.json {
@@ -48,5 +51,19 @@ impl List {
         }
         print(&text);
         Ok(ExitCode::SUCCESS)
+    }
+
+    /// Returns the parts to list, in course order.
+    fn chosen_parts(&self, registry: &Registry) -> Result<Vec<&'static Part>, String> {
+        let names = Vec::from_iter(registry.parts.iter().map(|part| part.name));
+        let wanted = Vec::from_iter(self.parts.iter().map(|name| name.to_lowercase()));
+        if let Some(unknown) = wanted.iter().find(|name| !names.contains(&name.as_str())) {
+            let advice = match registry.find(unknown) {
+                Some(test) => format!("to describe that test, run `cargo lab explain {}`", test.name),
+                None => format!("the parts are {}", names.join(", ")),
+            };
+            return Err(format!("unknown part `{unknown}`; {advice}"));
+        }
+        Ok(registry.parts.iter().filter(|part| wanted.is_empty() || wanted.contains(&part.name.to_owned())).collect())
     }
 }

@@ -139,7 +139,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
     };
     let runs_code =
         matches!(arguments.verb, Verb::Run(_) | Verb::Replay(_) | Verb::Why(_) | Verb::Shrink(_) | Verb::Diff(_));
-    if (runs_code || matches!(arguments.verb, Verb::Debug(_)))
+    if (runs_code || matches!(arguments.verb, Verb::Debug(_) | Verb::Explain(_)))
         && let Some(root) = forwarding_root.filter(|_| !submission::is_graded())
         && let Some(done) = own_test_commands::forward(root, &matches, registry).transpose()
     {
@@ -159,7 +159,7 @@ pub fn main_with(registry: &Registry) -> ExitCode {
         Verb::Shrink(shrink) => with_own_code().and_then(|()| shrink.execute(registry)),
         Verb::Diff(diff) => with_own_code().and_then(|()| diff.execute(registry)),
         Verb::Scenario(scenario) => with_own_code().and_then(|()| scenario.execute(registry)),
-        Verb::Explain(explain) => explain.execute(),
+        Verb::Explain(explain) => explain.execute(registry),
         Verb::History(history) => history.execute(),
         Verb::Worker => return worker::serve(registry),
     };

@@ -1,13 +1,13 @@
-//! Formats a handout step's task, test setup and hints for reports and for `lab explain`.
+//! Formats a handout step's task and situation for reports.
 
 use grading::suites::HandoutStep;
 use labsim::decision::{Kind, Taken};
 
-use super::diagnostic::{COLUMNS, Note, wrapped};
+use super::diagnostic::Note;
 use crate::run::Report;
 
 /// Formats the step's task number and its location in the handout, such as `task 3 of raft/docs/2a.md:19`.
-fn task(step: &HandoutStep) -> String {
+pub(super) fn task(step: &HandoutStep) -> String {
     let line = step.passage().map_or(String::new(), |passage| format!(":{}", passage.line));
     format!("task {} of {}{line}", step.task, step.page())
 }
@@ -30,12 +30,4 @@ fn lacks_faults(Report { run, original, .. }: &Report) -> bool {
     let faults = |decisions: &Taken| decisions.count(|kind| kind == Kind::Fault);
     run.stats.is_off_script
         || original.as_ref().is_some_and(|original| faults(&run.decisions) < faults(&original.decisions))
-}
-
-/// Formats a step's title, task, setup and hints for `cargo lab explain`.
-pub(crate) fn explanation(step: &HandoutStep) -> String {
-    let heading = format!("{}: {} ({})", step.test.name, step.test.title, task(step));
-    let hints = (1..).zip(step.hints).map(|(number, hint)| format!("Hint {number}: {hint}"));
-    let paragraphs = [heading, step.situation.to_owned()].into_iter().chain(hints).filter(|text| !text.is_empty());
-    Vec::from_iter(paragraphs.map(|text| wrapped(&text, COLUMNS, 0).join("\n") + "\n")).join("\n")
 }

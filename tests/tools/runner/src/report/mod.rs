@@ -11,6 +11,7 @@
 //! | `test_command.rs` | Builds the `cargo test` commands that reproduce a run |
 //! | `diagnostic.rs`, `source_excerpt.rs` | Render rustc-style diagnostics with source excerpts |
 //! | `duplicate_reports.rs` | Avoids repeating reports and remarks that have already been printed |
+//! | `test_description.rs`, `test_source.rs` | Describe a test, and find its declaration and doc comment |
 //! | `handout_step.rs` | Describes handout steps |
 //! | `harm.rs` | Formats the result of a harm search |
 //! | `shrink.rs`, `saved_run.rs` | Describe shrunk and saved runs |
@@ -48,6 +49,8 @@ mod shrink;
 mod source_excerpt;
 mod std_use_warnings;
 mod test_command;
+mod test_description;
+mod test_source;
 
 use std::io::Write;
 
@@ -58,7 +61,6 @@ pub(crate) use self::diagnostic::Style;
 pub use self::duplicate_reports::ReportDeduplicator;
 pub(crate) use self::duplicate_reports::remarks;
 pub(crate) use self::grouped_findings::{Bugs, warnings};
-pub(crate) use self::handout_step::explanation as step_explanation;
 pub(crate) use self::harm::{harm_line, harm_report};
 pub use self::history_page::write_history;
 pub use self::json::test_line;
@@ -75,6 +77,7 @@ pub(crate) use self::saved_run::{file_verdict, file_verdict_in, recurrence};
 pub(crate) use self::scenario::command as scenario_command;
 pub(crate) use self::std_use_warnings::{std_use_reminder, std_use_warnings};
 pub(crate) use self::test_command::{Runs, is_live, is_shrinking_wanted, is_uncaptured, run_name, test_command};
+pub(crate) use self::test_description::test_description;
 use crate::run::Run;
 
 /// Prints the test and seed to standard error before a run, so that they are known even if the process is killed.
