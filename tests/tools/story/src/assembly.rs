@@ -87,9 +87,11 @@ impl Story {
             Some(stall) => stall.measure(&group.layout),
             None => Measurement::of_run(&whole, &group.layout, &isolated),
         };
+        let act = explain::Act::of(&whole);
         let origin = (explain::origin(&whole).or_else(|| walk.find_origin()))
-            .or_else(|| stall.as_ref()?.origin())
-            .or_else(|| measurement.as_ref()?.mark.clone());
+            .or_else(|| stall.as_ref()?.origin(act.is_some()))
+            .or_else(|| measurement.as_ref()?.mark.clone())
+            .or_else(|| Some(act.as_ref()?.mark.clone()));
         let is_traced = walk.has_path();
         let mut story = match explained {
             Some(explained) if is_in_group => walk.added_to(explained).in_group(&group),
@@ -105,6 +107,9 @@ impl Story {
             story.steps = vec![whole.finding_step()];
         } else {
             needed_faults::add(&mut story.steps, &whole, is_traced, has_clues);
+        }
+        if let Some(act) = act.filter(|act| origin.as_ref() == Some(&act.mark)) {
+            act.add_to(&mut story.steps);
         }
         story.beside.extend(no_op(&of_group));
         story.beside.extend(explain::mistyped_calls::describe_unknown_method(&whole));

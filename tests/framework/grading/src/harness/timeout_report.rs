@@ -26,6 +26,15 @@ impl RaftGroup {
         self.end(self.timeout_finding(rule == Rule::NoLeader.id(), since, servers, message, None))
     }
 
+    /// Adds to `finding` the diagnosis that a graded test gives if it has waited for `servers` from the time `since` on.
+    #[doc(hidden)]
+    pub fn with_diagnosis(&self, mut finding: Finding, since: Duration, servers: &[usize]) -> Finding {
+        let diagnosed = self.timeout_finding(false, since, servers, "", None);
+        finding.notes.extend(diagnosed.notes);
+        finding.awaited = diagnosed.awaited;
+        finding.waited_since(since)
+    }
+
     /// Builds the finding for a wait that has timed out, with a diagnosis of why the servers made no progress, for
     /// [`fail_waiting`](Self::fail_waiting). `called_at` is the start time of a client's unanswered call, if any.
     pub(super) fn timeout_finding(
@@ -49,6 +58,7 @@ impl RaftGroup {
         finding.kind = if rule == Rule::Stuck { Kind::Stuck } else { Kind::Liveness };
         finding.node = diagnosis.server.map(u32::from);
         finding.peer = diagnosis.peer.map(u32::from);
+        finding.awaited = among.iter().map(|server| server.0).collect();
         finding.term = diagnosis.term;
         finding.index = diagnosis.index;
         finding.actual = diagnosis.interval.and_then(|interval| interval.as_millis().try_into().ok());

@@ -11,7 +11,7 @@ use labsim::watch::{Hazard, HazardKind};
 use labsim::{Failure, FailureKind};
 use serde::{Deserialize, Serialize};
 
-use super::{Class, Code, CodeDefinition, Kind, Rule, RuleId, Violation, WrongFact};
+use super::{Class, Code, CodeDefinition, Kind, LastAct, Rule, RuleId, Violation, WrongFact};
 use crate::topology::Topology;
 
 /// A violation of a rule, a missed goal or a warning.
@@ -90,6 +90,14 @@ pub struct Finding {
     /// The fact that the check found to be wrong, as set by [`wrong`](Self::wrong).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wrong_fact: Option<Box<WrongFact>>,
+    /// The servers that the test was waiting for. The list is empty if the test does not say.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "<[u32]>::is_empty")]
+    pub awaited: Box<[u32]>,
+    /// What the server `node` last did about the expectation that it has missed.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_act: Option<Box<LastAct>>,
 }
 
 /// What a check knows about the origin of a failure. If it has neither a time nor a place, the origin is unknown.
@@ -149,6 +157,8 @@ impl Finding {
             quoted: None,
             blame: None,
             wrong_fact: None,
+            awaited: Box::default(),
+            last_act: None,
         }
     }
 
@@ -355,6 +365,11 @@ impl Finding {
     /// Makes the report point to the source location `place`, which need not belong to a recorded event.
     pub fn origin_line(self, place: String, label: &str) -> Self {
         Self { blame: Some(Box::new(Blame { at: None, place: Some(place), label: label.to_owned() })), ..self }
+    }
+
+    /// Names the server that has missed an expectation, and what it last did on that matter.
+    pub fn missed_by(self, server: u32, act: LastAct) -> Self {
+        Self { node: Some(server), last_act: Some(Box::new(act)), ..self.by_omission() }
     }
 
     pub fn by_omission(self) -> Self {

@@ -13,6 +13,7 @@ pub(crate) mod built_in;
 mod definition;
 mod finding;
 mod finding_formatter;
+mod last_act;
 mod rule_book;
 mod violation;
 mod wrong_fact;
@@ -28,6 +29,8 @@ pub use self::finding::Blame;
 pub use self::finding::{Finding, Signature};
 #[doc(hidden)]
 pub use self::finding_formatter::at;
+#[doc(hidden)]
+pub use self::last_act::LastAct;
 #[doc(hidden)]
 pub use self::rule_book::{RULE_BOOKS, RuleBook};
 pub use self::rule_book::{RuleId, sections};

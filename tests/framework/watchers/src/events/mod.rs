@@ -31,7 +31,7 @@
 //! | `probe` | `server`, `lacks` (`vote`, `entry` or null), `index`, `since_us` | a server that publishes no views is started from a copy of its disk, to check a promise made at `since_us` |
 //! | `call`, `return` | `server`, `command`, `digest`; `index`, `term` | a client submits a command; the server accepts or rejects it |
 //! | `kill` | `server` | the test finishes and calls `Raft::kill` |
-//! | `diversion` | `call`, `leg`, `fate` (as text) | a scenario drops, delays or duplicates the message that was just sent |
+//! | `diversion` | `call`, `leg`, `fate` (as text), `by` | a scenario or a step drops, delays or duplicates the message that was just sent |
 //! | `recovery` | | the faults are over, and the final recovery check begins |
 //! | `recovered` | | that check has passed, and the test continues with histories of terms |
 //! | `clock` | `server`, `percent` | the speed of the server's clock changes (`due_us` is measured on that clock) |

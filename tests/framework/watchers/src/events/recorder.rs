@@ -8,6 +8,7 @@ use linear::Outcome;
 use raft_config::{Configuration, Servers};
 use raft_interface::{Bytes, Entry, Index, PeerProgress, RoleName, ServerId, Shown, Term, View};
 
+use testbed::TIME_LIMIT;
 use testbed::events::{describe_message, micros, shows};
 
 use super::value_formatting::role_name;
@@ -375,17 +376,19 @@ pub fn drifts(server: usize, rate_ppm: i32) {
     record::emit("clock", || vec![("server", server.into()), ("percent", percent.into())]);
 }
 
-/// Records that a scenario drops, delays or duplicates the message that is leaving in this `phase` of `call`.
+/// Records that a scenario or a step, as `by` says, drops, delays or duplicates the message that is leaving in this
+/// `phase` of `call`.
 #[doc(hidden)]
-pub fn diverts(call: u64, phase: labrpc::CallPhase, diversion: labrpc::Diversion) {
+pub fn diverts(by: &'static str, call: u64, phase: labrpc::CallPhase, diversion: labrpc::Diversion) {
     record::emit("diversion", || {
         let leg = if phase == labrpc::CallPhase::RequestLeaves { "request" } else { "reply" };
         let fate = match diversion {
+            labrpc::Diversion::Delay(delay) if delay >= TIME_LIMIT => format!("holds this {leg} back"),
             labrpc::Diversion::Delay(delay) => format!("delays this {leg} by {} ms", delay.as_millis()),
             labrpc::Diversion::Duplicate(_) => format!("duplicates this {leg}"),
             _ => format!("drops this {leg}"),
         };
-        vec![("call", call.into()), ("leg", leg.into()), ("fate", fate.into())]
+        vec![("call", call.into()), ("leg", leg.into()), ("fate", fate.into()), ("by", by.into())]
     });
 }
 

@@ -8,6 +8,9 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use serde::Serialize;
+use starter::Files;
+
+use super::report_accuracy::{functions_in, points_to};
 
 /// A function or a constant in a source file.
 #[derive(Clone, Debug, Serialize)]
@@ -140,4 +143,12 @@ impl Raft {
         assert_eq!(faulty("2"), [3..=5, 9..=9]);
         assert_eq!(faulty("3"), [11..=11, 12..=12]);
     }
+}
+
+/// Returns true if the line `place`, as in `FILE:LINE`, is in a function that contains `edit`, or in the nearest caller
+/// of one that takes a lock. `files` are the crate's sources with the edit applied.
+pub fn is_in_faulty_function(files: &Files, edit: &str, place: &str) -> bool {
+    let edited = functions_in(files);
+    let original = Vec::from_iter(edited.iter().filter(|function| !function.code.contains(edit)).cloned());
+    points_to(place, &faulty_functions(&original, &edited))
 }

@@ -169,7 +169,7 @@ fn missing_label(label: &str, report: &str) -> String {
     format!("this report lacks the label `{label}`; if it was renamed, update report_accuracy.rs\n{report}")
 }
 
-fn functions_in(files: &Files) -> Vec<Function> {
+pub(super) fn functions_in(files: &Files) -> Vec<Function> {
     let sources = files.iter().filter(|(path, _)| !path.to_string_lossy().ends_with("tests.rs"));
     let functions = sources.flat_map(|(path, bytes)| {
         Function::all_in(&path.to_string_lossy().replace('\\', "/"), &String::from_utf8_lossy(bytes))
@@ -178,7 +178,7 @@ fn functions_in(files: &Files) -> Vec<Function> {
 }
 
 /// Returns true if `text` contains a `FILE:LINE` in one of the `faulty` functions.
-fn points_to(text: &str, faulty: &[Function]) -> bool {
+pub(super) fn points_to(text: &str, faulty: &[Function]) -> bool {
     text.split(|letter: char| letter.is_whitespace() || "(`".contains(letter)).any(|word| {
         let Some((file, rest)) = word.split_once(':').filter(|(file, _)| file.ends_with(".rs")) else { return false };
         let line = rest.split(|letter: char| !letter.is_ascii_digit()).next().and_then(|line| line.parse().ok());

@@ -10,6 +10,7 @@
 mod alternative {
     mod blame;
     mod debugger;
+    mod expectations;
     mod no_ops;
     mod origins;
     mod sentences;

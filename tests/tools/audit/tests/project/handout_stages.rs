@@ -5,6 +5,7 @@
 //! restrict the slow tests to the skeleton in `kvraft.stages`.
 
 mod bugs;
+mod marks;
 
 use course::catalog::ScratchCopy;
 use course::habits::{Grade, Grader, StagedSkeleton};

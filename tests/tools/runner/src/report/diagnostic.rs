@@ -108,6 +108,12 @@ impl Note {
         Self { name, lines }
     }
 
+    /// Creates a note from separate facts. If there are several, continuation lines are indented to keep them apart.
+    pub(super) fn list<'a>(name: &'static str, facts: impl Iterator<Item = &'a str>) -> Self {
+        let facts = Vec::from_iter(facts);
+        Self::of(name, &facts, if facts.len() > 1 { 2 } else { 0 })
+    }
+
     /// Creates a note from lines that must not be wrapped, such as commands, paths and tables.
     pub(super) fn verbatim<T: AsRef<str>>(name: &'static str, lines: impl IntoIterator<Item = T>) -> Self {
         Self { name, lines: lines.into_iter().map(|line| line.as_ref().replace(char::is_control, " ")).collect() }

@@ -70,7 +70,7 @@ fn leading_warning(report: &Report, warning: Option<&Finding>, style: Style) -> 
     let title = if is_moved { warning.headline() } else { sentence.clone() };
     let facts = is_moved.then_some(&*sentence).into_iter().chain(warning.further_lines());
     let notes = vec![
-        Note::of("note", facts.map(str::trim), 2).at_most(WARNING_LINES_MAX),
+        Note::list("note", facts.map(str::trim)).at_most(WARNING_LINES_MAX),
         Note::of("why", [warning.definition().reason()], 0),
         Note::of("guess", &warning.guess, 0),
         Note::of("help", ["fix this warning first: it may cause the error below"], 0),
@@ -152,7 +152,7 @@ fn render(
     let mut notes = vec![
         Note::of("origin", report.origin.as_ref().filter(|_| place.is_none()).map(|origin| &origin.label), 0),
         Note::of("noticed after", noticed_after.filter(|_| !has_location || style.is_verbose), 0),
-        Note::of("note", facts.filter(|fact| !fact.is_empty()), 2).at_most(style.limit(DETAIL_LINES_MAX)),
+        Note::list("note", facts.filter(|fact| !fact.is_empty())).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
         Note::of("rule", account.and_then(|it| it.rule).map(RuleId::from).or(finding.rule_id()).map(rule_text), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.definition().reason()), 0),

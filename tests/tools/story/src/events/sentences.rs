@@ -3,6 +3,8 @@
 //! A sentence uses only information from its event and from linked events. It names its subject instead of using a
 //! pronoun, so that it stays correct when other lines are inserted or omitted.
 
+use std::time::Duration;
+
 use raft_interface::{EntryId, Index, RoleName};
 
 use super::What::{
@@ -12,6 +14,8 @@ use super::What::{
 use super::descriptions::{joined, of_terms, role_name, seconds, span};
 use super::{Body, Event, Message, ServerState, Trace};
 
+/// A reply within this time counts as immediate, because a story shows times in milliseconds.
+const AT_ONCE: Duration = Duration::from_millis(1);
 /// The maximum number of characters that a sentence quotes from a message or a value.
 const QUOTE_CHARS_MAX: usize = 64;
 /// How many characters a quote keeps before the first difference from another text.
@@ -103,7 +107,7 @@ impl<'a> Trace<'a> {
             _ => format!("{from} sends {to} a request of term {term}: {}", contents(message)),
         };
         text.extend(send.won_term().map(|term| format!("; this is its first request as the leader of term {term}")));
-        text.extend(send.diversion().map(|fate| format!("; the scenario {fate}")));
+        text.extend(send.diversion().map(|fate| format!("; {fate}")));
         text
     }
 
@@ -111,12 +115,13 @@ impl<'a> Trace<'a> {
     fn arrival(&'a self, arrival: Event<'a>, message: Message<'_>) -> String {
         let [from, to] = [message.from, message.to].map(|node| self.name(node));
         if message.is_request {
-            let outcome = match self.reply_to(arrival).and_then(|reply| reply.sent()).map(|reply| reply.body) {
-                Some(Body::VoteReply { granted: true }) => " and grants",
-                Some(Body::VoteReply { .. }) => " and denies",
-                Some(Body::AppendReply { success: true }) => " and accepts",
-                Some(Body::AppendReply { .. }) => " and rejects",
-                _ => "",
+            let reply = self.reply_to(arrival);
+            let verb = match reply.and_then(|reply| reply.sent()).map(|reply| reply.body) {
+                Some(Body::VoteReply { granted: true }) => Some("grants"),
+                Some(Body::VoteReply { .. }) => Some("denies"),
+                Some(Body::AppendReply { success: true }) => Some("accepts"),
+                Some(Body::AppendReply { .. }) => Some("rejects"),
+                _ => None,
             };
             let request = match message.body {
                 Body::VoteRequest { last } => {
@@ -125,7 +130,15 @@ impl<'a> Trace<'a> {
                 Body::Other(_) => format!("request: {}", says(message, None)),
                 _ => format!("request of term {}: {}", message.term, contents(message)),
             };
-            return format!("{to} receives{outcome} {from}'s {request}");
+            return match verb.zip(reply) {
+                Some((verb, reply)) if reply.at <= arrival.at + AT_ONCE => {
+                    format!("{to} receives and {verb} {from}'s {request}")
+                }
+                Some((verb, reply)) => {
+                    format!("{to} receives {from}'s {request}; it {verb} the request at {}", seconds(reply.at))
+                }
+                None => format!("{to} receives {from}'s {request}"),
+            };
         }
         let request = self.sending_of(message).and_then(|send| Some((send, send.sent()?)));
         let asked = request.map_or(String::new(), |(send, request)| match request.body {

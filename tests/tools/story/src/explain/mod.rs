@@ -8,12 +8,14 @@
 //! | `threads.rs` | Deadlocks, and threads that wait or run when they should not |
 //! | `timers.rs` | Election timers that expire too early or too late |
 //! | `calls.rs` | Client calls that did not return |
+//! | `last_act.rs` | The code that last acted for a server that has missed an expectation |
 //! | `timeouts.rs` | The fault that preceded a timeout |
 //! | `traffic.rs` | Messages that were sent too often, too late or never |
 //! | `waste.rs` | Logs that outgrow a limit, and other wasted resources |
 //! | `panics.rs`, `mistyped_calls.rs` | Panics, and calls that cannot succeed |
 
 mod calls;
+mod last_act;
 pub(crate) mod mistyped_calls;
 mod panics;
 mod threads;
@@ -25,6 +27,7 @@ mod waste;
 use grading::check::{Class, Code};
 use raft_interface::ServerId;
 
+pub(crate) use self::last_act::Act;
 use crate::events::{Event, What};
 use crate::facts::Run;
 use crate::walk::{Subject, Walk};

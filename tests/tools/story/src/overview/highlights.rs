@@ -48,7 +48,7 @@ fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<Step> {
         cluster.step(event);
         is_in_recovery |= matches!(event.what, What::Recovery);
         is_in_recovery &= !matches!(event.what, What::Recovered);
-        if let Some(text) = event.diversion().and_then(|_| trace.sentence(event)) {
+        if let Some(text) = event.is_diverted_by_scenario().then(|| trace.sentence(event)).flatten() {
             return Some((Topic::Diversion, step(event, text)));
         }
         if event.changes_partition() {

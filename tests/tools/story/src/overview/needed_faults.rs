@@ -89,7 +89,7 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
         let is_of_any = run.own.is_empty() && finding.waited_since.is_none();
         faults.retain(|fault| fault.event.number > since && (fault.weight == Weight::OwnFault || is_of_any));
     }
-    let diversions = run.described(|event| event.diversion().is_some());
+    let diversions = run.described(TypedEvent::is_diverted_by_scenario);
     if is_shrunk || diversions.len() <= LINES_MAX_UNSHRUNK {
         faults.extend(diversions);
     }
@@ -264,7 +264,7 @@ impl<'a> Faults<'a> {
                 return None;
             }
             let send = messages.rfind(|it| it.sent().is_some_and(|sent| !sent.is_request))?;
-            let reply = send.sent().filter(|_| send.diversion().is_none())?;
+            let reply = send.sent().filter(|_| send.diverted_by().is_none())?;
             let fate = match why {
                 LossCause::Dropped => "is lost",
                 _ if reply.is_of_raft() => return None,

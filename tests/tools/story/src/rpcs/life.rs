@@ -156,6 +156,7 @@ impl<'a> Rpcs<'a> {
             explained(Some(delay), &format!("the {leg} is delayed by {}", millis(delay.delay)))
         };
         let held = send.hold().map(|hold| explained(Some(hold), &format!("the {leg} waits")));
+        let first = first + &send.diversion().map_or(String::new(), |fate| format!("; {fate}"));
         [first].into_iter().chain(send.delays().into_iter().map(delayed)).chain(held).collect()
     }
 

@@ -157,6 +157,7 @@ impl<'a> Stall<'a> {
         let server = self.run.server();
         let is_warning = finding.class() == Class::Warning;
         clues.retain(|clue| !is_warning || server.is_none() || clue.node == server);
+        clues.retain(|clue| finding.last_act.is_none() || self.concerns_expectation(clue));
         let named = BTreeSet::from_iter(self.run.cited().map(|event| event.node).chain([server]));
         clues.sort_by_key(|clue| (clue.rank, !named.contains(&clue.node), clue.lines[0].event));
 
@@ -173,6 +174,21 @@ impl<'a> Stall<'a> {
             !clue.lines.is_empty()
         });
         clues
+    }
+
+    /// Returns true if `clue` is about the server that has missed an expectation, and about the awaited kind of request.
+    fn concerns_expectation(&self, clue: &Clue<'a>) -> bool {
+        let ends = [self.run.server(), self.run.peer()];
+        let awaited = self.run.cited().find_map(|event| event.sent()).map(|sent| sent.method);
+        let is_awaited = |send: Event<'_>| send.sent().is_some_and(|sent| Some(sent.method) == awaited);
+        let is_between_ends = |send: &Event<'_>| {
+            send.sent().is_some_and(|it| ends.contains(&Some(it.from)) && ends.contains(&Some(it.to)))
+        };
+        match clue.rank {
+            _ if !clue.repetitions.is_empty() => clue.repetitions.iter().any(is_between_ends),
+            Rank::Silence => clue.node == ends[0] && self.trace.event(clue.lines[0].event).is_some_and(is_awaited),
+            _ => clue.node.is_some() && ends.contains(&clue.node),
+        }
     }
 
     /// Measures where the time went, if the test was waiting for `group` and the group was still moving. The clues that
@@ -197,9 +213,17 @@ impl<'a> Stall<'a> {
         !self.clues.is_empty()
     }
 
-    pub(crate) fn origin(&self) -> Option<Origin> {
-        let mut clues = self.clues.iter().filter(|it| it.rank != Rank::Doubtful || self.run.finding.place.is_none());
-        clues.find_map(|clue| clue.mark.clone())
+    /// Returns the mark of the best clue. If the last act of an awaited server is known, a mark must be more specific
+    /// than that act: a blocked thread, or that server's part in a repeated exchange.
+    pub(crate) fn origin(&self, has_last_act: bool) -> Option<Origin> {
+        let is_on_server =
+            |mark: &Origin| self.trace.event(mark.event?)?.node.filter(|node| Some(*node) == self.run.server());
+        let is_usable = |clue: &&Clue<'a>| match clue.rank {
+            rank if rank <= Rank::PendingWork => true,
+            Rank::RaftExchange | Rank::Heartbeat if has_last_act => clue.mark.as_ref().and_then(is_on_server).is_some(),
+            rank => !has_last_act && (rank != Rank::Doubtful || self.run.finding.place.is_none()),
+        };
+        self.clues.iter().filter(is_usable).find_map(|clue| clue.mark.clone())
     }
 
     /// Returns the events that send the requests which the story describes as repeated.

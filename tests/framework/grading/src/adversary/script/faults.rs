@@ -50,7 +50,7 @@ impl Injector {
         let divert = |diversion| {
             if let Some((call, phase)) = context.message {
                 lab.network().divert(call, phase, diversion);
-                events::diverts(call, phase, diversion);
+                events::diverts("scenario", call, phase, diversion);
             }
         };
         lab.disturb();

@@ -7,7 +7,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use labrpc::CallPhase;
 use labsim::time::Duration;
+use parking_lot::Mutex;
 
 use super::cluster::{
     UnansweredAppend, client_at, client_at_leader, isolate_leader, leader, own_node, put_at_deposed_leader, wait_until,
@@ -16,7 +18,7 @@ use super::cluster::{
 use grading::harness::{Client, ELECTION_TIME, Lab};
 use grading::student::{Contents, student};
 use grading::suites::{HandoutStep, PART_3A, Setup, step};
-use testbed::check::{Code, Finding};
+use testbed::check::{Code, Finding, LastAct};
 use testbed::{Fault, FaultRule, Messages, WrongFact};
 
 const THREE: Setup = Setup::reliable(3).key_value(None);
@@ -165,10 +167,27 @@ fn submits(lab: &Lab) {
         }
     });
 
-    client_at_leader(lab, leader, |client| client.put("k", "v"));
-    lab.check(wait_until(lab, || is_sent.load(Ordering::Relaxed)), || {
-        "expected the put to add an entry to the log, but no server has sent any entries".to_owned()
+    let task = client_at_leader(lab, leader, |client| client.put("k", "v"));
+    let client = task.node();
+    let last_request = Arc::new(Mutex::new(None));
+    let observed = Arc::clone(&last_request);
+    lab.network().observe(move |message| {
+        if message.caller == client && message.moment == CallPhase::RequestArrives {
+            *observed.lock() = Some((message.to(), message.call));
+        }
     });
+
+    let since = labsim::elapsed();
+    if wait_until(lab, || is_sent.load(Ordering::Relaxed)) {
+        return;
+    }
+    let message = "expected the put to add an entry to the log, but no server has sent any entries";
+    let mut finding = Finding::quoting(Code::ExpectationMissed, message).waited_since(since);
+    let last_request = *last_request.lock();
+    if let Some((server, call)) = last_request.and_then(|(node, call)| Some((lab.layout().server(node.id())?, call))) {
+        finding = finding.missed_by(server, LastAct::HandledRequest(call));
+    }
+    lab.end(lab.with_diagnosis(finding, since, &[leader]))
 }
 
 fn waits(lab: &Lab) {

@@ -25,7 +25,7 @@ pub(super) enum Rpc {
 }
 
 /// Selects the calls of one RPC from one server to another.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Route {
     pub(super) rpc: Rpc,
     pub(super) from: usize,
@@ -119,6 +119,8 @@ pub(super) struct Call {
     pub(super) replies: Vec<Reply>,
     /// True once a reply has reached the caller.
     pub(super) has_returned: bool,
+    /// What the step does to the call.
+    pub(super) fate: Fate,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -127,6 +129,8 @@ pub(super) struct Reply {
     pub(super) term: Term,
     /// The reply's `granted` or `success`. It is true for a reply to an InstallSnapshot.
     pub(super) is_yes: bool,
+    /// The reply's `retry_at`, or 0 if it has none.
+    retry_at: Index,
 }
 
 impl Call {
@@ -136,6 +140,15 @@ impl Call {
 
     pub(super) fn is_accepted(&self) -> bool {
         self.replies.first().is_some_and(|reply| reply.is_yes)
+    }
+
+    pub(super) fn may_arrive(&self) -> bool {
+        !matches!(self.fate, Fate::Lost | Fate::Held)
+    }
+
+    /// Returns true if the first reply asks the leader to back up by more than one entry.
+    pub(super) fn skips(&self) -> bool {
+        self.replies.first().is_some_and(|reply| (1..self.entry.index).contains(&reply.retry_at))
     }
 
     /// Returns true if the first reply's term is higher than the request's.
@@ -191,12 +204,42 @@ impl Calls {
         self.of_paper.iter().filter(move |call| route.covers(call.route))
     }
 
-    /// Records a message. Returns its route if it is an outgoing request.
-    pub(super) fn record(&mut self, event: &MessageEvent<'_>) -> Option<Route> {
+    pub(super) fn fate_of(&self, number: u64) -> Option<Fate> {
+        self.of_paper.iter().rfind(|call| call.number == number).map(|call| call.fate)
+    }
+
+    /// Describes how the step has interfered with the calls to and from `server` since the time `since`, a line for each
+    /// route and fate.
+    pub(super) fn interference(&self, server: usize, since: Duration) -> Vec<String> {
+        let mut counts: Vec<((Route, Fate), usize)> = Vec::new();
+        let own = self.of_paper.iter().filter(|call| [call.route.from, call.route.to].contains(&server));
+        // A call that has no reply yet has not lost one.
+        let affected = own.filter(|call| call.sent_at >= since && (call.is_answered() || call.fate != Fate::ReplyLost));
+        for call in affected {
+            match counts.iter_mut().find(|(kind, _)| *kind == (call.route, call.fate)) {
+                Some((_, count)) => *count += 1,
+                None => counts.push(((call.route, call.fate), 1)),
+            }
+        }
+        let line = |((route, fate), count): ((Route, Fate), usize)| {
+            let deed = match fate {
+                Fate::Lost => "dropped",
+                Fate::Held => "held back",
+                Fate::ReplyLost => "dropped the reply to",
+                _ => return None,
+            };
+            let times = if count == 1 { "once".to_owned() } else { format!("{count} times") };
+            Some(format!("the step itself {deed} {route} {times}"))
+        };
+        counts.into_iter().filter_map(line).collect()
+    }
+
+    /// Records a message. If it is an outgoing request, returns the fate that `fate_of` assigns to its route.
+    pub(super) fn record(&mut self, event: &MessageEvent<'_>, fate_of: impl Fn(Route) -> Fate) -> Option<Fate> {
         let (rpc, sender, entry, entries, leader_commit) = match event.payload {
-            RaftMessage::Vote(reply) => return self.record_reply(event, reply.granted),
-            RaftMessage::Appended(reply) => return self.record_reply(event, reply.success),
-            RaftMessage::Installed(_) => return self.record_reply(event, true),
+            RaftMessage::Vote(reply) => return self.record_reply(event, reply.granted, 0),
+            RaftMessage::Appended(reply) => return self.record_reply(event, reply.success, reply.retry_at),
+            RaftMessage::Installed(_) => return self.record_reply(event, true, 0),
             _ if !event.leaves => return None,
             RaftMessage::RequestVote(args) => (Rpc::RequestVote, args.candidate, args.last, &[][..], 0),
             RaftMessage::AppendEntries(args) => {
@@ -205,6 +248,7 @@ impl Calls {
             RaftMessage::InstallSnapshot(args) => (Rpc::InstallSnapshot, args.leader, args.last_included, &[][..], 0),
         };
         let route = Route { rpc, from: event.from.0 as usize, to: event.to.0 as usize };
+        let fate = fate_of(route);
         self.of_paper.push(Call {
             number: event.call,
             route,
@@ -216,14 +260,15 @@ impl Calls {
             leader_commit,
             replies: Vec::new(),
             has_returned: false,
+            fate,
         });
-        Some(route)
+        Some(fate)
     }
 
-    fn record_reply(&mut self, event: &MessageEvent<'_>, is_yes: bool) -> Option<Route> {
+    fn record_reply(&mut self, event: &MessageEvent<'_>, is_yes: bool, retry_at: Index) -> Option<Fate> {
         let call = self.of_paper.iter_mut().rfind(|call| call.number == event.call)?;
         if event.leaves {
-            call.replies.push(Reply { sent_at: event.at, term: event.term(), is_yes });
+            call.replies.push(Reply { sent_at: event.at, term: event.term(), is_yes, retry_at });
         } else {
             call.has_returned = true;
         }

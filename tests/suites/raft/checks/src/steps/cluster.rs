@@ -1,4 +1,4 @@
-//! Helpers that the steps use to control the network, choose a leader, and check expectations.
+//! Helpers that the steps use to control the network and choose a leader. `expectations.rs` has their checks.
 //!
 //! A step never constructs messages itself, and only [`Cluster::raise_leader_commit`] changes one. To make a particular
 //! server the leader, a step speeds up that server's clock, so that the server reaches a higher term first, and drops
@@ -20,12 +20,13 @@ use labsim::time::Duration;
 use parking_lot::Mutex;
 use raft_interface::{AppendEntriesArgs, Bytes, EntryId, Index, RoleName, ServerId, Term};
 
-use super::calls::{ANY, Call, Calls, Fate, Route, Rpc, appends, votes};
+use super::awaited::{Awaited, Whom};
+use super::calls::{Call, Calls, Fate, Route, Rpc};
 use grading::events;
 use grading::harness::Lab;
 use grading::student::student;
 use grading::watch::MessageEvent;
-use testbed::check::{Code, Finding, Kind, at};
+use testbed::check::Code;
 
 pub(super) const S0: usize = 0;
 pub(super) const S1: usize = 1;
@@ -38,8 +39,6 @@ pub(super) const TIMEOUT_MAX: Duration = Duration::from_millis(2500);
 const POLL: Duration = Duration::from_millis(10);
 /// The extra time that scheduling delays may add to one round trip.
 const SLACK: Duration = Duration::from_millis(50);
-/// The minimum time that a step waits for an expectation. This is longer than a call over a cut link takes to fail.
-const PATIENCE_MIN: Duration = Duration::from_secs(10);
 /// How much a fast clock gains or a slow clock loses, in parts per million.
 const DRIFT_PPM: i32 = 900_000;
 
@@ -124,13 +123,21 @@ impl<'a> Cluster<'a> {
             if message.moment == CallPhase::RequestLeaves {
                 state.calls.requests.push((from as usize, labsim::elapsed()));
             }
-            let route = event.and_then(|event| state.calls.record(&event));
-            let diversion = route.and_then(|route| state.fate(route).diversion());
+            let mut calls = std::mem::take(&mut state.calls);
+            let fate = event.and_then(|event| calls.record(&event, |route| state.fate(route)));
+            // The record shows a diversion beside the message that it affects, which may be the reply.
+            let own_fate = fate.or_else(|| calls.fate_of(message.call).filter(|_| labsim::record::is_on()));
+            state.calls = calls;
             drop(state);
-            if let Some((phase, diversion)) = diversion
+            if let Some((phase, diversion)) = fate.and_then(Fate::diversion)
                 && let Some(lab) = weak.get()
             {
                 lab.network().divert(message.call, phase, diversion);
+            }
+            if let Some((phase, diversion)) =
+                own_fate.and_then(Fate::diversion).filter(|(phase, _)| *phase == message.moment)
+            {
+                events::diverts("step", message.call, phase, diversion);
             }
         });
         let shared = Arc::clone(&state);
@@ -255,7 +262,7 @@ impl<'a> Cluster<'a> {
     pub(super) fn offer(&self, leader: usize) -> Offer {
         let command = self.lab.any_command();
         let what = format!("the leader, S{leader}, to accept a command in `start`");
-        let (index, term) = self.expect(&what, None, || self.lab.start(leader, command.clone()));
+        let (index, term) = self.expect(&what, Awaited::Start(leader), || self.lab.start(leader, command.clone()));
         Offer { id: EntryId { term, index }, command }
     }
 
@@ -281,7 +288,7 @@ impl Cluster<'_> {
         self.view(server).map(|view| view.term)
     }
 
-    fn view(&self, server: usize) -> Option<Published> {
+    pub(super) fn view(&self, server: usize) -> Option<Published> {
         self.state.lock().views.get(&server).copied()
     }
 
@@ -304,13 +311,32 @@ impl Cluster<'_> {
         self.state.lock().calls.on(route).cloned().collect()
     }
 
+    /// Returns the server whose turn it is to do what is `awaited`.
+    pub(super) fn whom(&self, awaited: Awaited) -> Whom {
+        let first = self.connected().first().copied().unwrap_or(S0);
+        awaited.whom(&self.state.lock().calls, first)
+    }
+
+    /// Describes what the step has done to the messages of `server` since the time `since`.
+    pub(super) fn interference(&self, server: usize, since: Duration) -> Vec<String> {
+        let state = self.state.lock();
+        let mut lines = state.calls.interference(server, since);
+        lines.extend(state.cut_off.contains(&server).then(|| format!("the step itself has cut S{server} off")));
+        lines
+    }
+
+    /// Returns true if the step now delivers the calls on `route` normally.
+    pub(super) fn is_open(&self, route: Route) -> bool {
+        self.state.lock().fate(route) == Fate::Arrives
+    }
+
     /// Returns the time at which `server` last sent a request of any kind, including additional RPCs such as pre-votes.
     pub(super) fn last_request(&self, server: usize) -> Option<Duration> {
         self.state.lock().calls.requests.iter().rfind(|(from, _)| *from == server).map(|(_, at)| *at)
     }
 }
 
-// Waiting for conditions and checking expectations.
+// Letting the servers run.
 impl Cluster<'_> {
     /// Lets the servers run until `found` returns `Some` or `limit` has elapsed.
     pub(super) fn wait<T>(&self, limit: Duration, mut found: impl FnMut() -> Option<T>) -> Option<T> {
@@ -328,131 +354,4 @@ impl Cluster<'_> {
     pub(super) fn run_for(&self, duration: Duration) {
         self.wait(duration, || None::<()>);
     }
-
-    /// Waits until `found` returns `Some`, and fails the step if that takes too long. The failure report says
-    /// "expected" followed by `what`, and summarizes the calls on `route`.
-    pub(super) fn expect<T>(&self, what: &str, route: Option<Route>, found: impl FnMut() -> Option<T>) -> T {
-        let (since, patience) = (labsim::elapsed(), timeouts(10).max(PATIENCE_MIN));
-        let Some(result) = self.wait(patience, found) else {
-            let mut seen = vec![format!("the step started waiting at {}", at(since))];
-            let calls = route.map(|route| self.calls(route)).unwrap_or_default();
-            let shown = calls.iter().rfind(|call| call.is_answered() && call.sent_at >= since).or(calls.last());
-            let count = calls.iter().filter(|call| call.sent_at >= since).count();
-            seen.extend(route.map(|route| match count {
-                0 => format!("no {route} has been sent since"),
-                1 => format!("one {route} has been sent since"),
-                _ => format!("{route} has been sent {count} times since"),
-            }));
-            fail(self.lab, missed(what, &seen.join(", and "), shown).waited_since(since));
-        };
-        events::checks(|| format!("as expected: {what}"));
-        result
-    }
-
-    /// Waits for a call on `route` for which `is_meant` is true, as [`expect`](Self::expect) does.
-    pub(super) fn expect_call(&self, what: &str, route: Route, is_meant: impl Fn(&Call) -> bool) -> Call {
-        self.expect(what, Some(route), || self.find(route, &is_meant))
-    }
-
-    /// Fails the step if `holds` is false. The report shows `call`.
-    pub(super) fn check_call(&self, call: &Call, holds: bool, what: &str) {
-        if !holds {
-            fail(self.lab, missed(what, "", Some(call)));
-        }
-    }
-
-    /// Fails the step. The report shows `call`, and the [guess](Finding::guess) at the bug if there is one.
-    pub(super) fn fail_with_guess(&self, call: &Call, what: &str, guess: Option<&str>) -> ! {
-        let mut finding = missed(what, "", Some(call));
-        finding.guess = guess.map(str::to_owned);
-        fail(self.lab, finding)
-    }
-
-    /// Fails the step if `server` publishes a view for which `holds` is false. The report shows `call`.
-    ///
-    /// The bug may be only in `State::view`, so this failure is treated like any finding that depends on a view: a
-    /// student can choose to skip it, and a run that searches for harm continues after it.
-    pub(super) fn check_view(&self, server: usize, call: Option<&Call>, what: &str, holds: impl Fn(Published) -> bool) {
-        if self.view(server).is_none_or(holds) || self.lab.findings().goes_on_until_harm() {
-            return;
-        }
-        let seen = format!("S{server}'s `State::view` does not show this");
-        let mut finding = missed(what, &seen, call);
-        finding.rests_on_view = true;
-        fail(self.lab, finding);
-    }
-
-    /// Lets this server win an election, and waits until it is the leader.
-    pub(super) fn wins(&self, server: usize) {
-        self.favor(server);
-        let what = format!("S{server} to become the leader");
-        self.expect(&what, Some(votes(server, ANY)), || self.leads(server).then_some(()));
-    }
-
-    /// Lets `leader` win an election, and waits until each reachable peer has accepted a new AppendEntries from it.
-    pub(super) fn elect(&self, leader: usize) {
-        self.wins(leader);
-        let since = labsim::elapsed();
-        let what = format!("the followers to accept heartbeats from their leader, S{leader}");
-        self.expect(&what, Some(appends(leader, ANY)), || self.is_followed(leader, since).then_some(()));
-    }
-
-    /// Waits until some connected server is the leader and the others have accepted its requests. Returns that server.
-    pub(super) fn any_leader(&self) -> usize {
-        let leader = || self.connected().into_iter().find(|server| self.is_followed(*server, Duration::ZERO));
-        self.expect("a leader whose heartbeats the other servers accept", Some(appends(ANY, ANY)), leader)
-    }
-
-    fn is_followed(&self, leader: usize, since: Duration) -> bool {
-        let Some((term, true)) = self.lab.status(leader) else { return false };
-        let is_new = |call: &Call| call.term == term && call.sent_at >= since;
-        self.peers(leader).into_iter().map(|peer| appends(leader, peer)).all(|route| {
-            let is_reached = self.state.lock().fate(route) == Fate::Arrives;
-            !is_reached || self.find(route, |call| is_new(call) && call.is_accepted() && call.has_returned).is_some()
-        })
-    }
-
-    /// Waits until `follower` has accepted the log of `leader` up to the entry for `offer`.
-    pub(super) fn stores(&self, leader: usize, follower: usize, offer: &Offer) -> Call {
-        let EntryId { term, index } = offer.id;
-        let what = format!("S{follower} to accept S{leader}'s log up to entry {index}");
-        self.expect_call(&what, appends(leader, follower), |call| {
-            call.term >= term && call.reach() >= index && call.is_accepted()
-        })
-    }
-
-    /// Waits until the services of `servers` have received the command of `offer`, at the index that `start` returned.
-    pub(super) fn applies(&self, servers: &[usize], offer: &Offer) {
-        let index = offer.id.index;
-        for server in servers {
-            let what = format!("S{server}'s service to receive the commands up to index {index}");
-            let route = (!self.leads(*server)).then_some(appends(ANY, *server));
-            self.expect(&what, route, || (self.lab.applied(*server) >= index).then_some(()));
-        }
-        let what = format!("the command to be applied at the index that `start` returned ({index})");
-        check(self.lab, self.lab.is_agreed(index, &offer.command), &what, "the services received a different command");
-    }
-}
-
-/// Fails the step if `holds` is false. `what` describes what was expected, and `seen` describes what happened instead.
-pub(super) fn check(lab: &Lab, holds: bool, what: &str, seen: &str) {
-    if !holds {
-        fail(lab, missed(what, seen, None));
-    }
-}
-
-fn missed(what: &str, seen: &str, call: Option<&Call>) -> Finding {
-    let lines = [format!("expected {what}"), seen.to_owned(), call.map(Call::describe).unwrap_or_default()];
-    let message = Vec::from_iter(lines.into_iter().filter(|line| !line.is_empty())).join("\n");
-    let replies = call.iter().flat_map(|call| call.replies.first()).map(|reply| reply.sent_at);
-    let finding = Finding::quoting(Code::ExpectationMissed, message);
-    finding.evidence(call.map(|call| call.sent_at).into_iter().chain(replies)).by_omission()
-}
-
-fn fail(lab: &Lab, finding: Finding) -> ! {
-    let servers = lab.describe().lines().map(str::to_owned).collect();
-    let mut finding = finding;
-    finding.kind = Kind::Liveness;
-    finding.servers = servers;
-    lab.end(finding)
 }

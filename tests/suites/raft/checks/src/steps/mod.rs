@@ -2,8 +2,10 @@
 //!
 //! `cluster.rs` provides the helpers that the steps use. See `tests/docs/changing.md` for how to add a step.
 
+mod awaited;
 mod calls;
 mod cluster;
+mod expectations;
 pub(crate) mod part_2a;
 pub(crate) mod part_2b;
 pub(crate) mod part_2c;

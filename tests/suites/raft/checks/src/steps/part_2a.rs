@@ -5,8 +5,11 @@
 use labsim::time::Duration;
 use raft_interface::RoleName;
 
+use super::awaited::Awaited::{Answer, Kill, Reaction, Request};
+use super::awaited::Side::{Receiver, ReplyHandler, Sender};
 use super::calls::{ANY, Call, Fate, Reply, appends, votes};
-use super::cluster::{Cluster, S0, S1, S2, S3, TIMEOUT_MAX, check, heartbeats, timeouts};
+use super::cluster::{Cluster, S0, S1, S2, S3, TIMEOUT_MAX, heartbeats, timeouts};
+use super::expectations::check;
 use grading::harness::Lab;
 use grading::student::student;
 use grading::suites::PART_2A;
@@ -209,12 +212,12 @@ fn constants(lab: &Lab) {
 /// Waits for the first RequestVote, and checks that its sender does not start the next election immediately.
 fn first_request(cluster: &Cluster<'_>) -> Call {
     let what = "a server to time out and ask for votes";
-    let first = cluster.expect(what, Some(votes(ANY, ANY)), || cluster.calls(votes(ANY, ANY)).into_iter().next());
+    let first = cluster.expect(what, Request(votes(ANY, ANY)), || cluster.calls(votes(ANY, ANY)).into_iter().next());
     let candidate = first.route.from;
     let is_hasty = |call: &Call| call.term > first.term && call.sent_at < first.sent_at + heartbeats(0) / 2;
     if let Some(next) = cluster.wait(heartbeats(0) / 2, || cluster.find(votes(candidate, ANY), is_hasty)) {
         let what = format!("S{candidate} to wait for a new election timeout before it starts another election");
-        cluster.check_call(&next, false, &what);
+        cluster.check_call(Sender, &next, false, &what);
     }
     first
 }
@@ -224,20 +227,25 @@ fn asks_for_votes(lab: &Lab) {
     let first = first_request(&cluster);
     let (candidate, shortest) = (first.route.from, student().election_timeout().start);
     let what = format!("S{candidate} to wait for an election timeout (at least {shortest:?}) before asking for votes");
-    cluster.check_call(&first, first.sent_at >= shortest, &what);
-    cluster.check_call(&first, first.term > 0, &format!("S{candidate} to increment its term before asking for votes"));
+    cluster.check_call(Sender, &first, first.sent_at >= shortest, &what);
+    cluster.check_call(
+        Sender,
+        &first,
+        first.term > 0,
+        &format!("S{candidate} to increment its term before asking for votes"),
+    );
     let what = format!("S{candidate} to name itself as the candidate, not S{}", first.sender);
-    cluster.check_call(&first, first.sender == candidate, &what);
+    cluster.check_call(Sender, &first, first.sender == candidate, &what);
     // Skip the view checks if the request was only a pre-vote, since the server is then still in the previous term.
     if cluster.published_term(candidate) == Some(first.term) {
         let what = format!("S{candidate} to become a candidate before asking for votes");
-        cluster.check_view(candidate, Some(&first), &what, |view| view.role != RoleName::Follower);
+        cluster.check_view(Sender.of(&first), &what, |view| view.role != RoleName::Follower);
         let what = format!("S{candidate} to vote for itself by setting `voted_for`");
-        cluster.check_view(candidate, Some(&first), &what, |view| view.voted_for.is_some());
+        cluster.check_view(Sender.of(&first), &what, |view| view.voted_for.is_some());
     }
     for peer in cluster.peers(candidate) {
         let what = format!("S{candidate} to ask for S{peer}'s vote without waiting for another server's reply");
-        cluster.expect_call(&what, votes(candidate, peer), |call| call.term == first.term);
+        cluster.expect_call(&what, Request(votes(candidate, peer)), |call| call.term == first.term);
     }
 }
 
@@ -267,18 +275,23 @@ fn asks_again(lab: &Lab) {
         let mut gaps = Vec::from_iter(elections.windows(2).map(|pair| pair[1].sent_at - pair[0].sent_at));
         for (gap, call) in gaps.iter().zip(elections.iter().skip(1)) {
             let what = format!("S{server} to wait for a timeout between elections, but it waited only {gap:.0?}");
-            cluster.check_call(call, *gap >= range.start / 2, &what);
+            cluster.check_call(Sender, call, *gap >= range.start / 2, &what);
         }
         count += gaps.len();
         gaps.sort_unstable();
         repeated += gaps.iter().filter(|gap| gap.abs_diff(gaps[gaps.len() / 2]) < JITTER).count();
     }
     let last = cluster.find(votes(ANY, ANY), |_| true).unwrap_or(first);
-    cluster.check_call(&last, count > 0, "a candidate to start an election in a new term when its timer expires");
+    cluster.check_call(
+        Sender,
+        &last,
+        count > 0,
+        "a candidate to start an election in a new term when its timer expires",
+    );
     let is_constant = repeated * 5 >= count * 4;
     let is_random = !is_constant || count < ELECTIONS_MIN || range.end - range.start < RANGE_MIN;
     let seen = format!("{repeated} of {count} gaps between elections were within {JITTER:?} of their server's median");
-    check(lab, is_random, "a new random timeout for each election", &seen);
+    cluster.check(Sender.of(&last), is_random, "a new random timeout for each election", &seen);
 
     // From now on, RequestVote calls never return, not even with an error. The candidate must still start two more
     // elections.
@@ -286,7 +299,7 @@ fn asks_again(lab: &Lab) {
     let candidate = last.route.from;
     let term = cluster.term(candidate);
     let what = format!("S{candidate} to start another election while its calls have not returned");
-    cluster.expect(&what, Some(votes(candidate, ANY)), || (cluster.term(candidate) >= term + 2).then_some(()));
+    cluster.expect(&what, Request(votes(candidate, ANY)), || (cluster.term(candidate) >= term + 2).then_some(()));
 }
 
 /// Lets `candidate` run elections until `voter` votes for it. The candidate must not be able to reach any other voter,
@@ -294,9 +307,9 @@ fn asks_again(lab: &Lab) {
 fn gets_vote(cluster: &Cluster<'_>, candidate: usize, voter: usize) {
     let route = votes(candidate, voter);
     cluster.favor(candidate);
-    cluster.expect_call(&format!("S{voter} to vote for S{candidate}"), route, Call::is_accepted);
+    cluster.expect_call(&format!("S{voter} to vote for S{candidate}"), Answer(route), Call::is_accepted);
     // A pre-vote does not change the voter's term, so wait for the real vote.
-    cluster.expect(&format!("S{voter} to adopt the term in which it votes"), Some(route), || {
+    cluster.expect(&format!("S{voter} to adopt the term in which it votes"), Answer(route), || {
         cluster.find(route, Call::is_accepted).filter(|call| cluster.term(voter) >= call.term)
     });
 }
@@ -318,8 +331,8 @@ fn grants_vote(lab: &Lab) {
     let current_vote = || cluster.find(votes(S0, S1), Call::is_accepted).filter(is_current);
     if let Some(vote) = cluster.wait(timeouts(3), current_vote) {
         let what = "S1 to become a follower when it adopts a higher term";
-        cluster.check_view(S1, Some(&vote), what, |view| view.role == RoleName::Follower);
-        cluster.check_view(S1, Some(&vote), "S1 to record its vote in `voted_for`", |view| view.voted_for.is_some());
+        cluster.check_view(Receiver.of(&vote), what, |view| view.role == RoleName::Follower);
+        cluster.check_view(Receiver.of(&vote), "S1 to record its vote in `voted_for`", |view| view.voted_for.is_some());
     }
 }
 
@@ -337,7 +350,7 @@ fn check_timer_after_votes(cluster: &Cluster<'_>, candidate: usize, voter: usize
         let what = format!(
             "S{voter} to reset its election timer when it grants a vote, but it started an election {waited:.0?} later"
         );
-        cluster.check_call(&vote, !too_soon.contains(&waited), &what);
+        cluster.check_call(Receiver, &vote, !too_soon.contains(&waited), &what);
     }
 }
 
@@ -349,7 +362,7 @@ pub(super) fn two_candidates(lab: &Lab, meanwhile: fn(&Cluster<'_>)) -> Cluster<
     gets_vote(&cluster, S0, S2);
     cluster.favor(S1);
     meanwhile(&cluster);
-    cluster.expect_call("S2 to answer the second candidate, S1", votes(S1, S2), Call::is_answered);
+    cluster.expect_call("S2 to answer the second candidate, S1", Answer(votes(S1, S2)), Call::is_answered);
     cluster
 }
 
@@ -360,15 +373,16 @@ fn one_vote_per_term(lab: &Lab) {
 fn old_candidate(lab: &Lab) {
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(ANY, ANY), Fate::Late(timeouts(3)))]);
     cluster.favor(S0);
-    let late = cluster.expect_call("S0 to ask S1 for its vote", votes(S0, S1), |_| true);
+    let late = cluster.expect_call("S0 to ask S1 for its vote", Request(votes(S0, S1)), |_| true);
     // S0 receives no replies, so it advances to later terms.
     cluster.set(votes(S0, ANY), Fate::ReplyLost);
     let what = "S1 to answer the delayed request";
-    let late = cluster.expect_call(what, votes(S0, S1), |call| call.number == late.number && call.is_answered());
+    let late =
+        cluster.expect_call(what, Answer(votes(S0, S1)), |call| call.number == late.number && call.is_answered());
     let is_newer = |reply: &Reply| reply.term > late.term && reply.sent_at < late.replies[0].sent_at;
     if cluster.find(votes(S0, S1), |call| call.replies.iter().any(is_newer)).is_some() {
         let what = "S1 to reject the delayed request and reply with its own higher term";
-        cluster.check_call(&late, !late.is_accepted() && late.is_outdated(), what);
+        cluster.check_call(Receiver, &late, !late.is_accepted() && late.is_outdated(), what);
     }
 }
 
@@ -389,7 +403,12 @@ fn needs_majority(lab: &Lab) {
         cluster.connect(voter);
         cluster.run_for(timeouts(2));
         let seen = "`status` reported that S0 is the leader";
-        check(lab, !cluster.leads(S0), "S0 not to win with at most two of four votes", seen);
+        cluster.check(
+            cluster.whom(Reaction(votes(S0, ANY))),
+            !cluster.leads(S0),
+            "S0 not to win with at most two of four votes",
+            seen,
+        );
         cluster.cut_off(voter);
         // Wait for a new term. Otherwise a candidate that resends its requests could collect both votes in one term and
         // win legitimately.
@@ -404,7 +423,7 @@ fn old_votes(lab: &Lab) {
     let late = Fate::ReplyLate(timeouts(2));
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(ANY, ANY), late)]);
     cluster.favor(S0);
-    cluster.expect_call("a server to vote for S0", votes(S0, ANY), Call::is_accepted);
+    cluster.expect_call("a server to vote for S0", Answer(votes(S0, ANY)), Call::is_accepted);
     cluster.set(votes(S0, ANY), Fate::Lost);
     cluster.run_for(timeouts(2) + heartbeats(1));
     cluster.set(votes(S0, ANY), Fate::Arrives);
@@ -416,11 +435,12 @@ fn sends_heartbeats(lab: &Lab) {
     cluster.wins(S0);
     for peer in [S1, S2] {
         let route = appends(S0, peer);
-        let first = cluster.expect_call(&format!("the leader, S0, to send S{peer} a heartbeat"), route, |_| true);
+        let first =
+            cluster.expect_call(&format!("the leader, S0, to send S{peer} a heartbeat"), Request(route), |_| true);
         let what = format!("S0 to name itself as the leader, not S{}", first.sender);
-        cluster.check_call(&first, first.sender == S0, &what);
+        cluster.check_call(Sender, &first, first.sender == S0, &what);
         let what = format!("S0 to send S{peer} the next heartbeat without waiting for the previous call to return");
-        cluster.expect_call(&what, route, |call| call.number != first.number);
+        cluster.expect_call(&what, Request(route), |call| call.number != first.number);
     }
 
     // The watchers do not warn about S0's timing, because the step has changed its clock. Let another server win, so
@@ -438,16 +458,28 @@ fn follows(lab: &Lab) {
     let has_left = |server: &usize| cluster.term(*server) != term || *server == leader && !cluster.leads(leader);
     if let Some(server) = cluster.wait(timeouts(3), || cluster.connected().into_iter().find(has_left)) {
         let what = format!("S{leader} to remain the leader of term {term}, since nothing has failed");
-        let election = cluster.find(votes(ANY, ANY), |call| call.term > term);
-        election.iter().for_each(|call| cluster.check_call(call, false, &what));
-        check(lab, false, &what, &format!("S{server} changed its role or its term"));
+        if let Some(election) = cluster.find(votes(ANY, ANY), |call| call.term > term) {
+            // A follower should have restarted its timer when it handled its last heartbeat.
+            let candidate = election.route.from;
+            let heartbeat =
+                cluster.find(appends(leader, candidate), |call| call.is_answered() && call.sent_at < election.sent_at);
+            let whom = heartbeat.map_or_else(|| Sender.of(&election), |heartbeat| Receiver.of(&heartbeat));
+            cluster.check(whom, false, &what, &election.describe());
+        }
+        let whom = cluster.whom(Request(votes(server, ANY)));
+        cluster.check(whom, false, &what, &format!("S{server} changed its role or its term"));
     }
     let lasted = labsim::elapsed() - since;
     for peer in cluster.peers(leader) {
         let sent = cluster.calls(appends(leader, peer)).iter().filter(|call| call.sent_at >= since).count();
         let is_few = sent as f64 <= f64::from(HEARTBEATS_MAX) * lasted.as_secs_f64() + 3.0;
         let what = format!("at most {HEARTBEATS_MAX} heartbeats per second to each peer");
-        check(lab, is_few, &what, &format!("S{leader} sent {sent} heartbeats to S{peer} in {lasted:.1?}"));
+        cluster.check(
+            cluster.whom(Request(appends(leader, peer))),
+            is_few,
+            &what,
+            &format!("S{leader} sent {sent} heartbeats to S{peer} in {lasted:.1?}"),
+        );
     }
     let successor = follows_in_higher_term(&cluster, leader);
     follows_as_candidate(&cluster, successor);
@@ -461,7 +493,7 @@ fn follows_in_higher_term(cluster: &Cluster<'_>, old: usize) -> usize {
     cluster.set(appends(old, ANY), Fate::Lost);
     cluster.connect(old);
     let what = format!("the old leader, S{old}, to adopt term {term} from a heartbeat and become a follower");
-    cluster.expect(&what, Some(appends(new, old)), || (cluster.term(old) >= term).then_some(()));
+    cluster.expect(&what, Answer(appends(new, old)), || (cluster.term(old) >= term).then_some(()));
     cluster.set(appends(old, ANY), Fate::Arrives);
     cluster.any_leader()
 }
@@ -484,7 +516,7 @@ fn follows_as_candidate(cluster: &Cluster<'_>, leader: usize) {
     let Some(call) = cluster.wait(heartbeats(2), || cluster.find(route, is_accepted)) else { return };
     cluster.run_for(heartbeats(0));
     let what = format!("the candidate S{loser} to become a follower of the leader of its own term");
-    cluster.check_view(loser, Some(&call), &what, |view| view.term != term || view.role != RoleName::Candidate);
+    cluster.check_view(Receiver.of(&call), &what, |view| view.term != term || view.role != RoleName::Candidate);
 }
 
 /// Disconnects the leader, waits for a new one, and reconnects the old leader. From then on, `fate` applies to the old
@@ -513,15 +545,15 @@ fn old_leader(lab: &Lab) {
     for peer in cluster.peers(old) {
         let route = appends(old, peer);
         let what = format!("S{peer} to answer a heartbeat from the old leader, S{old}");
-        let answered = cluster.expect(&what, Some(route), || {
+        let answered = cluster.expect(&what, Answer(route), || {
             let call = cluster.find(route, |call| call.sent_at >= since && call.is_answered());
             (call.is_some() || !cluster.leads(old)).then_some(call)
         });
         let Some(call) = answered else { return };
         let what = format!("S{peer} to reject the old leader's heartbeat and reply with its own higher term");
-        cluster.check_call(&call, !call.is_accepted() && call.is_outdated(), &what);
+        cluster.check_call(Receiver, &call, !call.is_accepted() && call.is_outdated(), &what);
         let what = format!("S{new} to remain the leader after a heartbeat from an earlier term");
-        cluster.check_call(&call, peer != new || lab.status(new) == status, &what);
+        cluster.check_call(Receiver, &call, peer != new || lab.status(new) == status, &what);
     }
 
     // Only the old leader's heartbeats now reach the third server.
@@ -529,7 +561,8 @@ fn old_leader(lab: &Lab) {
     let since = labsim::elapsed();
     for follower in cluster.peers(old).into_iter().filter(|peer| *peer != new) {
         let what = format!("S{follower} to start an election, since its only heartbeats are from an earlier term");
-        cluster.expect(&what, Some(appends(old, follower)), || cluster.last_request(follower).filter(|at| *at > since));
+        cluster
+            .expect(&what, Answer(appends(old, follower)), || cluster.last_request(follower).filter(|at| *at > since));
     }
 }
 
@@ -539,11 +572,11 @@ fn steps_down(lab: &Lab) {
     let has_led_until_now = cluster.leads(old);
     let reconnected = labsim::elapsed();
     let what = format!("the old leader, S{old}, to step down when a reply has a higher term");
-    cluster.expect(&what, Some(appends(old, ANY)), || (!cluster.leads(old)).then_some(()));
+    cluster.expect(&what, Reaction(appends(old, ANY)), || (!cluster.leads(old)).then_some(()));
     let stepped_down = labsim::elapsed();
     let since = stepped_down + heartbeats(0);
     let what = format!("S{old} to start an election, since it has stepped down and receives no heartbeats");
-    cluster.expect(&what, Some(votes(old, ANY)), || cluster.last_request(old).filter(|at| *at > since));
+    cluster.expect(&what, Request(votes(old, ANY)), || cluster.last_request(old).filter(|at| *at > since));
 
     // The paper does not say when a deposed leader's timer starts. With check-quorum, it may have started earlier.
     let is_early = |call: &Call| {
@@ -569,7 +602,12 @@ fn candidate_learns(lab: &Lab) {
     let Some(call) = cluster.wait(timeouts(2), || cluster.find(votes(S2, ANY), is_rejected)) else { return };
     let term = call.replies[0].term;
     let adopts = cluster.wait(Duration::from_millis(100), || (cluster.term(S2) >= term).then_some(()));
-    cluster.check_call(&call, adopts.is_some(), &format!("S2 to adopt term {term} from the reply to its RequestVote"));
+    cluster.check_call(
+        ReplyHandler,
+        &call,
+        adopts.is_some(),
+        &format!("S2 to adopt term {term} from the reply to its RequestVote"),
+    );
 }
 
 /// Checks that killed servers stop making calls. As in the graded tests, a thread that waits forever causes only a
@@ -582,6 +620,11 @@ fn kill(lab: &Lab) {
     for server in cluster.connected() {
         let last = cluster.last_request(server).unwrap_or_default();
         let seen = format!("it was killed at {} but was still making calls at {}", at(killed), at(last));
-        check(lab, last + TIMEOUT_MAX < labsim::elapsed(), &format!("S{server}'s threads to exit"), &seen);
+        cluster.check(
+            cluster.whom(Kill(server)),
+            last + TIMEOUT_MAX < labsim::elapsed(),
+            &format!("S{server}'s threads to exit"),
+            &seen,
+        );
     }
 }

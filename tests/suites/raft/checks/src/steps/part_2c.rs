@@ -2,8 +2,10 @@
 //!
 //! The watchers check the servers' saved state, except in steps whose setup is marked `volatile`.
 
+use super::awaited::Awaited::Restart;
+use super::awaited::Side::{Receiver, ReplyHandler};
 use super::calls::{ANY, Fate, appends, votes};
-use super::cluster::{Cluster, S0, S1, S2, check, heartbeats, timeouts};
+use super::cluster::{Cluster, S0, S1, S2, heartbeats, timeouts};
 use super::part_2a::two_candidates;
 use super::part_2b::{add_lone_entries, repair};
 use grading::harness::Lab;
@@ -119,7 +121,12 @@ fn keeps_term(lab: &Lab) {
 
     cluster.cut_off(S0);
     cluster.restart(&[S0]);
-    check(lab, !cluster.leads(S0), "S0 to restart as a follower", "`status` reported that S0 is still the leader");
+    cluster.check(
+        cluster.whom(Restart(S0)),
+        !cluster.leads(S0),
+        "S0 to restart as a follower",
+        "`status` reported that S0 is still the leader",
+    );
 }
 
 /// Elects S0, reconnects `server` so that it learns S0's term from a reply, and checks that term after a restart.
@@ -145,7 +152,12 @@ fn restarts_in_leaders_term(cluster: &Cluster<'_>, server: usize) {
     cluster.restart(&[server]);
     let is_kept = cluster.wait(heartbeats(1), || (cluster.term(server) >= term).then_some(())).is_some();
     let seen = format!("`status` reported term {}", cluster.term(server));
-    check(cluster.lab, is_kept, &format!("S{server} to still be in term {term} after restarting"), &seen);
+    cluster.check(
+        cluster.whom(Restart(server)),
+        is_kept,
+        &format!("S{server} to still be in term {term} after restarting"),
+        &seen,
+    );
     cluster.connect(server);
 }
 
@@ -174,7 +186,12 @@ fn keeps_log(lab: &Lab) {
     cluster.elect(S1);
     let after = cluster.offer(S1);
     let what = format!("the log to continue after entry {}, which was committed before the crash", before.id.index);
-    check(lab, after.id.index > before.id.index, &what, &format!("`start` returned {:?}", after.id));
+    cluster.check(
+        cluster.whom(Restart(S1)),
+        after.id.index > before.id.index,
+        &what,
+        &format!("`start` returned {:?}", after.id),
+    );
     cluster.applies(&[S0, S1, S2], &after);
 
     // S0 replaces its last entry, which does not change the length of its log.
@@ -190,12 +207,19 @@ fn skips(lab: &Lab) {
     /// The number of conflicting entries in S0's log. The leader's log is longer by the same number.
     const ENTRIES: usize = 40;
 
-    let calls = repair(&Cluster::start(lab, &[]), ENTRIES, 2 * ENTRIES);
+    let cluster = Cluster::start(lab, &[]);
+    let calls = repair(&cluster, ENTRIES, 2 * ENTRIES);
     let rejected = calls.iter().filter(|call| call.is_answered() && !call.is_accepted() && !call.is_outdated());
-    let indexes = std::collections::BTreeSet::from_iter(rejected.map(|call| call.entry.index));
+    let indexes = std::collections::BTreeSet::from_iter(rejected.clone().map(|call| call.entry.index));
     let single = indexes.iter().filter(|index| indexes.contains(&(*index + 1))).count();
     let tried = indexes.len();
     let seen =
         format!("S0 rejected {tried} different `prev` indexes, and {single} of them were just one below another");
-    check(lab, single < ENTRIES * 3 / 4, "S2 to back up by more than one entry per rejection", &seen);
+    // The leader is to blame only if a rejection has offered it a longer step than it took.
+    let ignored = rejected.clone().rfind(|call| call.skips() && indexes.contains(&(call.entry.index - 1)));
+    let Some(whom) = ignored.map(|call| ReplyHandler.of(call)).or(rejected.map(|call| Receiver.of(call)).next_back())
+    else {
+        return;
+    };
+    cluster.check(whom, single < ENTRIES * 3 / 4, "S2 to back up by more than one entry per rejection", &seen);
 }

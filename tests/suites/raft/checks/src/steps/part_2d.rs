@@ -5,8 +5,10 @@
 use labsim::time::Duration;
 use raft_interface::{EntryId, Index};
 
+use super::awaited::Awaited::{Answer, Reaction, Request, Snapshot};
+use super::awaited::Side::{Receiver, Sender};
 use super::calls::{ANY, Call, Fate, appends, snapshots, votes};
-use super::cluster::{Cluster, Offer, S0, S1, S2, check, heartbeats, timeouts};
+use super::cluster::{Cluster, Offer, S0, S1, S2, heartbeats, timeouts};
 use super::part_2b::repeat_request;
 use crate::part_2d::{SNAPSHOT_EVERY, STATE_BYTES_MAX};
 use grading::harness::{Lab, TIME_LIMIT};
@@ -155,16 +157,17 @@ fn names_end_of_snapshot(cluster: &Cluster<'_>, candidate: usize, last: EntryId)
     let since = labsim::elapsed();
     cluster.favor(candidate);
     let what = format!("S{candidate} to ask for votes");
-    let call = cluster.expect_call(&what, votes(candidate, ANY), |call| call.term > term && call.sent_at >= since);
+    let call =
+        cluster.expect_call(&what, Request(votes(candidate, ANY)), |call| call.term > term && call.sent_at >= since);
     let what = format!("S{candidate} to set `last` to entry {index} of term {term}, where its snapshot ends");
-    cluster.check_call(&call, call.entry >= last, &what);
+    cluster.check_call(Sender, &call, call.entry >= last, &what);
 }
 
 fn drops_entries(lab: &Lab) {
     let cluster = Cluster::start(lab, &[]);
     let last = fill(&cluster, LONG_LOG).id;
     let what = "S0 to trim its log after a snapshot, so that `base` is past index 0";
-    cluster.check_view(S0, None, what, |view| view.base.index > 0);
+    cluster.check_view(cluster.whom(Snapshot(S0)), what, |view| view.base.index > 0);
 
     names_end_of_snapshot(&cluster, S1, last);
     cluster.elect(S1);
@@ -196,9 +199,14 @@ fn saves_snapshot(lab: &Lab) {
         for server in [S0, S1, S2] {
             let (snapshot, state) = (lab.snapshot_bytes(server), lab.state_bytes(server));
             let seen = format!("its `snapshot` file contains {snapshot} bytes, and its other files contain {state}");
-            check(lab, snapshot > 0, &format!("S{server} to save its snapshot to disk"), &seen);
+            cluster.check(
+                cluster.whom(Snapshot(server)),
+                snapshot > 0,
+                &format!("S{server} to save its snapshot to disk"),
+                &seen,
+            );
             let what = format!("S{server} to save at most {STATE_BYTES_MAX} bytes, not counting its snapshot");
-            check(lab, state as u64 <= STATE_BYTES_MAX, &what, &seen);
+            cluster.check(cluster.whom(Snapshot(server)), state as u64 <= STATE_BYTES_MAX, &what, &seen);
         }
     }
 }
@@ -237,26 +245,26 @@ fn leave_behind(lab: &Lab, fate: Fate) -> (Cluster<'_>, Offer) {
 fn sends_snapshot(lab: &Lab) {
     let (cluster, _) = leave_behind(lab, Fate::Lost);
     let route = snapshots(S0, S2);
-    cluster.expect("S0 to send its snapshot to S2, which needs an entry that S0 has discarded", Some(route), || {
+    cluster.expect("S0 to send its snapshot to S2, which needs an entry that S0 has discarded", Request(route), || {
         // An implementation may instead send snapshots in chunks, using its own RPC.
         (cluster.find(route, |call| call.entry.index > 0).is_some() || lab.applied(S2) >= SHORT_LOG).then_some(())
     });
 
     cluster.set(route, Fate::Held);
     let since = labsim::elapsed();
-    let resent = cluster.expect("S0 to resend the snapshot that was lost", Some(route), || {
+    let resent = cluster.expect("S0 to resend the snapshot that was lost", Request(route), || {
         let call = cluster.find(route, |call| call.sent_at > since);
         (call.is_some() || lab.applied(S2) >= SHORT_LOG).then_some(call)
     });
     let Some(held) = resent else { return };
     let is_later = |call: &Call| call.number > held.number;
     let what = "S0 to send S2 another request without waiting for its InstallSnapshot call to return";
-    cluster.expect(what, Some(route), || cluster.find(route, is_later).or(cluster.find(appends(S0, S2), is_later)));
+    cluster.expect(what, Request(route), || cluster.find(route, is_later).or(cluster.find(appends(S0, S2), is_later)));
 }
 
 fn expect_snapshot(cluster: &Cluster<'_>, last: &Offer) {
     let what = "S2's service to receive S0's snapshot";
-    cluster.expect(what, Some(snapshots(S0, S2)), || (cluster.lab.applied(S2) >= SHORT_LOG).then_some(()));
+    cluster.expect(what, Answer(snapshots(S0, S2)), || (cluster.lab.applied(S2) >= SHORT_LOG).then_some(()));
     cluster.applies(&[S2], last);
 }
 
@@ -264,16 +272,17 @@ fn installs(lab: &Lab) {
     let (cluster, last) = leave_behind(lab, Fate::ReplyLost);
     // The snapshot has to reach the service without the help of a later AppendEntries.
     let is_answered = || cluster.find(snapshots(S0, S2), Call::is_answered).is_some() || lab.applied(S2) >= SHORT_LOG;
-    cluster.expect("S2 to answer an InstallSnapshot", Some(snapshots(S0, S2)), || is_answered().then_some(()));
+    cluster.expect("S2 to answer an InstallSnapshot", Answer(snapshots(S0, S2)), || is_answered().then_some(()));
     cluster.set(appends(S0, S2), Fate::Lost);
     // If S2 has timed out, it rejects the snapshot, and S0 can find out only when the replies arrive again.
     let is_settled = || lab.applied(S2) >= SHORT_LOG || cluster.term(S2) > cluster.term(S0);
-    cluster.expect("S2's service to receive S0's snapshot", Some(snapshots(S0, S2)), || is_settled().then_some(()));
+    cluster.expect("S2's service to receive S0's snapshot", Answer(snapshots(S0, S2)), || is_settled().then_some(()));
     cluster.set(appends(S0, S2), Fate::Arrives);
     cluster.set(snapshots(S0, S2), Fate::Arrives);
     expect_snapshot(&cluster, &last);
     let what = "S0 to resume sending AppendEntries once S2 has answered its InstallSnapshot";
-    cluster.expect_call(what, appends(S0, S2), |call| call.reach() >= last.id.index && call.is_accepted());
+    let is_resumed = |call: &Call| call.reach() >= last.id.index && call.is_accepted();
+    cluster.expect(what, Reaction(snapshots(S0, S2)), || cluster.find(appends(S0, S2), is_resumed));
     fill(&cluster, LONG_LOG + 2);
 
     // S2 commits several commands together, and the next snapshot arrives before its service has received them.
@@ -330,7 +339,7 @@ fn install_over_conflict(cluster: &Cluster<'_>, index: Index) {
     cluster.connect(S2);
     if let Some(call) = answered_snapshot(cluster, index) {
         let adopts = cluster.wait(heartbeats(0), || (cluster.term(S2) >= call.term).then_some(()));
-        cluster.check_call(&call, adopts.is_some(), "S2 to adopt the term of the InstallSnapshot");
+        cluster.check_call(Receiver, &call, adopts.is_some(), "S2 to adopt the term of the InstallSnapshot");
     }
     cluster.set(appends(S0, S2), Fate::Arrives);
     cluster.applies(&[S2], &last);
@@ -472,7 +481,12 @@ fn send_in_earlier_term(cluster: &Cluster<'_>, index: Index) {
     cluster.run_for(heartbeats(2));
     if has_left && cluster.term(S0) == term {
         let what = format!("S2 to reject S0's snapshot, because S2 has already left term {term}");
-        check(lab, lab.applied(S2) == applied, &what, "S2's service received the snapshot");
+        cluster.check(
+            cluster.whom(Answer(snapshots(S0, S2))),
+            lab.applied(S2) == applied,
+            &what,
+            "S2's service received the snapshot",
+        );
         learns_term_from_snapshot_reply(cluster);
     }
 }
@@ -485,7 +499,7 @@ fn learns_term_from_snapshot_reply(cluster: &Cluster<'_>) {
     // Some leaders resend a snapshot only after a heartbeat is answered, so there may be no call to check.
     let has_returned = |call: &Call| call.sent_at > since && call.has_returned;
     let Some(call) = cluster.wait(heartbeats(4), || cluster.find(route, has_returned)) else { return };
-    cluster.check_call(&call, call.is_outdated(), "S2 to reply with its own higher term");
+    cluster.check_call(Receiver, &call, call.is_outdated(), "S2 to reply with its own higher term");
     let what = "S0 to adopt the higher term in the reply to its InstallSnapshot";
-    cluster.expect(what, Some(route), || (cluster.term(S0) > call.term).then_some(()));
+    cluster.expect(what, Reaction(route), || (cluster.term(S0) > call.term).then_some(()));
 }

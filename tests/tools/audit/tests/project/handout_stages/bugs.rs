@@ -14,7 +14,7 @@ use super::{borrowed, chosen_skeletons, seeds, skeletons, with_grader};
 /// The steps whose titles and hints name no bug, each with the reason.
 const WITHOUT_BUG: &[(&str, &str)] = &[];
 
-fn step_of(skeleton: &StagedSkeleton, bug: &StepBug) -> &'static HandoutStep {
+pub(super) fn step_of(skeleton: &StagedSkeleton, bug: &StepBug) -> &'static HandoutStep {
     let step = skeleton.steps().find(|step| step.test.name == bug.step);
     step.unwrap_or_else(|| panic!("{}: {} is not a step of {}", bug.name, bug.step, skeleton.program.name))
 }

@@ -13,6 +13,9 @@ use super::{Action, TypedEvent, What};
 /// The position of `Snapshot` among the variants of `ApplyMsg`.
 const SNAPSHOT_VARIANT: u64 = 1;
 
+/// What has diverted a message, if the record does not say. Earlier releases recorded only the diversions of scenarios.
+pub(super) const SCENARIO: &str = "scenario";
+
 /// The name of a field that links an event to another event or to a log entry. See [`events`](crate::events).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Key(pub(super) &'static str);
@@ -142,9 +145,18 @@ impl<'a> TypedEvent<'a> {
         Some(EntryId { index: self.get(Key::ENTRY)?, term: self.get(Key::ENTRY_TERM)? })
     }
 
-    /// Describes how a scenario dropped, delayed or duplicated the message that this event sends.
-    pub(crate) fn diversion(&self) -> Option<&'a str> {
-        self.raw.text_of("diverted")
+    /// If a scenario or a step diverts the message that this event sends, says so, as in `the step drops this reply`.
+    pub(crate) fn diversion(&self) -> Option<String> {
+        Some(format!("the {} {}", self.diverted_by()?, self.raw.text_of("diverted")?))
+    }
+
+    /// Returns `scenario` or `step` if one of them diverts the message that this event sends.
+    pub(crate) fn diverted_by(&self) -> Option<&'a str> {
+        self.raw.field("diverted").map(|_| self.raw.text_of("diverted_by").unwrap_or(SCENARIO))
+    }
+
+    pub(crate) fn is_diverted_by_scenario(&self) -> bool {
+        self.diverted_by() == Some(SCENARIO)
     }
 
     /// If this event delivers the rejection of an unknown method, returns the methods that the server does have.

@@ -8,7 +8,7 @@ use labsim::record::Event;
 use raft_config::Configuration;
 use raft_interface::{EntryId, PeerProgress, RoleName, ServerId, Shown, Term};
 
-use super::fields::{ending, is, moment, numbers, structure, texts};
+use super::fields::{SCENARIO, ending, is, moment, numbers, structure, texts};
 use super::{Action, Body, LossCause, Message, Promise, Wait, What, WholeState};
 use crate::events::state_replay::ServerState;
 
@@ -73,7 +73,8 @@ pub(super) fn decode(event: &Event) -> What<'_> {
         "duplicate" => What::Duplicate { call: number("call") },
         "no_reply" => What::NoReply { call: number("call"), why: loss_cause(text("cause")) },
         "diversion" => {
-            What::Diversion { call: number("call"), is_request: text("leg") == "request", fate: text("fate") }
+            let by = event.text_of("by").unwrap_or(SCENARIO);
+            What::Diversion { call: number("call"), is_request: text("leg") == "request", fate: text("fate"), by }
         }
         "cut" | "heal" | "link" => {
             let is_cut = event.kind == "cut" || event.field("up") == Some(&false.into());

@@ -17,7 +17,9 @@ pub(in crate::events) fn words(event: &Event) -> String {
         "no_reply" => format!("call {call} returns Lost ({})", cause()),
         "clock" => format!("its clock runs at {}% of normal speed", event.number_of("percent").unwrap_or_default()),
         "duplicate" => format!("call {call} has its request duplicated ({})", cause()),
-        "diversion" => format!("call {call}: the scenario {}", text("fate")),
+        "diversion" => {
+            format!("call {call}: the {} {}", event.text_of("by").unwrap_or(super::fields::SCENARIO), text("fate"))
+        }
         "recovery" => "the final recovery check begins".to_owned(),
         "recovered" => "the recovery check has passed".to_owned(),
         "return" => match event.number_of("index").zip(event.number_of("term")) {

@@ -94,7 +94,8 @@ pub(crate) enum What<'a> {
     Duplicate { call: u64 },
     /// A call returns `Lost`.
     NoReply { call: u64, why: LossCause },
-    Diversion { call: u64, is_request: bool, fate: &'a str },
+    /// `by` is `scenario` or `step`.
+    Diversion { call: u64, is_request: bool, fate: &'a str, by: &'a str },
     Link { from: ServerId, to: ServerId, is_cut: bool, is_held: Option<bool> },
     Write { file: &'a str, before: u64, after: u64 },
     Sync { files: Vec<&'a str> },

@@ -12,7 +12,7 @@ use crate::events::{ClusterState, GroupRecord, Trace, TypedEvent, What, node_of}
 const TOGETHER: Duration = Duration::from_micros(200);
 
 /// Adds derived fields to the events of a finished run: the resulting partition (`groups`), the effect of a timer
-/// (`led_to`), what a scenario did to a message (`diverted`), and which server answered a client with which log entry
+/// (`led_to`), what the test did to a message (`diverted`, `diverted_by`), and which server answered a client with which log entry
 /// (`answered_by`, `entry`). Existing fields are kept. A `pause` that is part of a crash gets the kind `freeze`.
 pub fn complete(record: &mut Record, servers: usize) {
     mark_freezes(record);
@@ -88,17 +88,21 @@ fn timers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
     led_to.into_iter().map(|(timer, effect)| (timer, ("led_to", effect.into()))).collect()
 }
 
-/// Returns a `diverted` field for the `send` event of each message that a scenario has dropped, delayed or duplicated.
+/// Returns the fields `diverted` and `diverted_by` for the `send` event of each message that a scenario or a step has
+/// dropped, delayed or duplicated.
 fn diversions(trace: &Trace<'_>) -> Vec<(u64, Field)> {
-    let mut fates: BTreeMap<u64, Vec<&str>> = BTreeMap::new();
+    let mut fates: BTreeMap<u64, (&str, Vec<&str>)> = BTreeMap::new();
     for event in &trace.events {
-        let What::Diversion { call, is_request, fate } = event.what else { continue };
+        let What::Diversion { call, is_request, fate, by } = event.what else { continue };
         let mut sends = trace.of_call(call).filter(is!(What::Send(message) if message.is_request == is_request));
         if let Some(sent) = sends.rfind(|sent| sent.number < event.number) {
-            fates.entry(sent.number).or_default().push(fate);
+            fates.entry(sent.number).or_insert((by, Vec::new())).1.push(fate);
         }
     }
-    fates.into_iter().map(|(sent, fates)| (sent, ("diverted", fates.join(" and ").into()))).collect()
+    let fields = |(sent, (by, fates)): (u64, (&str, Vec<&str>))| {
+        [(sent, ("diverted", fates.join(" and ").into())), (sent, ("diverted_by", by.to_owned().into()))]
+    };
+    fates.into_iter().flat_map(fields).collect()
 }
 
 /// Returns the `answered_by` and `entry` fields for each client result: the server that replied, and the entry that it

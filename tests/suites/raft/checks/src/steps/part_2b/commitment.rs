@@ -2,6 +2,8 @@
 
 use super::replication::{continues_without_s0, repairs_s0};
 use super::voting::{add_lone_entries, lone_entries};
+use crate::steps::awaited::Awaited::Reaction;
+use crate::steps::awaited::Side::{Receiver, Sender};
 use crate::steps::calls::{ANY, Call, Fate, appends};
 use crate::steps::cluster::{Cluster, S0, S1, S2, S3, heartbeats};
 use grading::harness::Lab;
@@ -13,7 +15,7 @@ fn commits_new_entry(cluster: &Cluster<'_>) {
     cluster.peers(S0).into_iter().for_each(|peer| drop(cluster.stores(S0, peer, &offer)));
     let what =
         format!("S0 to commit entry {}, which a majority has stored, and update `leader_commit`", offer.id.index);
-    cluster.expect_call(&what, appends(S0, S1), |call| call.leader_commit >= offer.id.index);
+    cluster.expect_call(&what, Reaction(appends(S0, S1)), |call| call.leader_commit >= offer.id.index);
 }
 
 pub(super) fn commits(lab: &Lab) {
@@ -25,7 +27,7 @@ pub(super) fn commits(lab: &Lab) {
     let early = || cluster.find(appends(S0, S1), |call| call.leader_commit >= offer.id.index);
     if let Some(call) = cluster.wait(heartbeats(3), early) {
         let what = format!("S0 not to commit entry {}, which at most two of four servers have", offer.id.index);
-        cluster.check_call(&call, false, &what);
+        cluster.check_call(Sender, &call, false, &what);
     }
     cluster.connect(S2);
     commits_new_entry(&cluster);
@@ -64,7 +66,7 @@ pub(super) fn applies(lab: &Lab) {
     let waiting = cluster.offer_many(S0, 10).id.index;
     let route = appends(S0, S1);
     let what = format!("S0 to tell S1 that entry {waiting} is committed");
-    let told = cluster.expect_call(&what, route, |call| call.leader_commit >= waiting);
+    let told = cluster.expect_call(&what, Reaction(route), |call| call.leader_commit >= waiting);
     cluster.run_for(heartbeats(0));
     let last = cluster.offer(S0);
     let call = cluster.stores(S0, S1, &last);
@@ -77,7 +79,7 @@ pub(super) fn applies(lab: &Lab) {
         };
         let guess = "the server sends on `apply` while it holds its lock, or on the thread that handles requests";
         let guess = cluster.find(route, has_waited).map(|_| guess);
-        cluster.fail_with_guess(&call, "S1 to accept a new entry while its service is busy", guess);
+        cluster.fail_with_guess(Receiver.of(&call), "S1 to accept a new entry while its service is busy", guess);
     }
     cluster.applies(&[S0, S1, S2], &last);
     lab.kill_all();

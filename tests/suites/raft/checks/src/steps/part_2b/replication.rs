@@ -1,6 +1,8 @@
 //! The steps for tasks 3 to 5 of part 2B: sending entries, storing them, and handling the replies.
 
 use super::voting::{add_lone_entries, lone_entries};
+use crate::steps::awaited::Awaited::{Answer, Reaction, Request};
+use crate::steps::awaited::Side::{Receiver, ReplyHandler};
 use crate::steps::calls::{ANY, Call, Fate, appends, votes};
 use crate::steps::cluster::{Cluster, Offer, S0, S1, S2, S3, S4, heartbeats, timeouts};
 use grading::harness::Lab;
@@ -10,7 +12,7 @@ pub(super) fn sends_entries(lab: &Lab) {
     cluster.offer(S0);
     for peer in [S1, S2] {
         let what = format!("S0 to send S{peer} its first command, as entry {}", id.index);
-        cluster.expect_call(&what, appends(S0, peer), |call| call.command_at(id.index) == Some(&command));
+        cluster.expect_call(&what, Request(appends(S0, peer)), |call| call.command_at(id.index) == Some(&command));
     }
 }
 
@@ -36,7 +38,7 @@ pub(super) fn stores(lab: &Lab) {
     if let Some(call) = cluster.wait(timeouts(3), || cluster.find(votes(S2, S1), is_answered)) {
         let what =
             format!("S1 to deny its vote, since its own log ends with entry {} of the same term", third.id.index);
-        cluster.check_call(&call, !call.is_accepted(), &what);
+        cluster.check_call(Receiver, &call, !call.is_accepted(), &what);
     }
 }
 
@@ -58,16 +60,16 @@ fn rejects_prev(cluster: &Cluster<'_>, leader: usize, successor: usize) {
     cluster.elect(successor);
     let term = cluster.term(successor);
     let what = format!("S0 to answer a heartbeat from S{successor}");
-    let call = cluster.expect_call(&what, route, |call| call.term >= term && call.is_answered());
+    let call = cluster.expect_call(&what, Answer(route), |call| call.term >= term && call.is_answered());
     if call.is_outdated() {
         return; // S0 has moved to a later term, so it rejects the request without checking `prev`.
     }
     let what = format!("S0 to reject the request, since it lacks entry {} of term {}", missed.id.index, missed.id.term);
-    cluster.check_call(&call, call.entry.index < missed.id.index || !call.is_accepted(), &what);
+    cluster.check_call(Receiver, &call, call.entry.index < missed.id.index || !call.is_accepted(), &what);
     let has_timed_out = cluster.wait(timeouts(2), || (cluster.term(S0) > call.term).then_some(()));
     let what =
         format!("S0 to stay in term {}, since even a mismatched `prev` must reset its election timer", call.term);
-    cluster.check_call(&call, has_timed_out.is_none(), &what);
+    cluster.check_call(Receiver, &call, has_timed_out.is_none(), &what);
 }
 
 pub(super) fn conflict(lab: &Lab) {
@@ -90,7 +92,7 @@ pub(in crate::steps) fn repeat_request(cluster: &Cluster<'_>, meanwhile: impl Fn
     cluster.set(appends(S0, S1), Fate::Arrives);
     meanwhile();
     let what = "S1 to answer the duplicate request";
-    cluster.expect_call(what, appends(S0, S1), |call| call.number == repeated && call.replies.len() > 1);
+    cluster.expect_call(what, Answer(appends(S0, S1)), |call| call.number == repeated && call.replies.len() > 1);
 }
 
 pub(super) fn late_request(lab: &Lab) {
@@ -103,14 +105,14 @@ pub(super) fn next_index(lab: &Lab) {
     let route = appends(S0, S1);
     cluster.elect(S0);
     let first = cluster.offer(S0);
-    cluster.stores(S0, S1, &first);
+    let acknowledged = cluster.stores(S0, S1, &first);
     cluster.run_for(heartbeats(1));
 
     cluster.set(route, Fate::ReplyLate(heartbeats(0)));
     let second = cluster.offer(S0);
     let delayed = cluster.stores(S0, S1, &second);
     let what = format!("S0 to advance past entry {}, which S1 has already stored", first.id.index);
-    cluster.check_call(&delayed, delayed.entry.index >= first.id.index, &what);
+    cluster.check(ReplyHandler.of(&acknowledged), delayed.entry.index >= first.id.index, &what, &delayed.describe());
 
     // The log grows before the reply arrives, and no follower receives the new entry until afterward.
     cluster.set(appends(S0, ANY), Fate::Lost);
@@ -237,7 +239,7 @@ pub(super) fn old_reply(lab: &Lab) {
             "S0 not to commit entry {}, which at most two of five servers have; S1's replies are from term {}",
             first.index, late.term
         );
-        cluster.check_call(&call, false, &what);
+        cluster.check(cluster.whom(Reaction(appends(S0, S1))), false, &what, &call.describe());
     }
 
     set_from_s0(&[S3, S4], Fate::Arrives);

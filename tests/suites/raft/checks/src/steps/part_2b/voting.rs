@@ -1,7 +1,9 @@
 //! The steps for tasks 1 and 2 of part 2B: accepting commands, and comparing logs in an election.
 
+use crate::steps::awaited::Awaited::{Answer, Exchange, Request, Start};
+use crate::steps::awaited::Side::{Receiver, Sender};
 use crate::steps::calls::{ANY, Fate, appends, votes};
-use crate::steps::cluster::{Cluster, Offer, S0, S1, S2, check, timeouts};
+use crate::steps::cluster::{Cluster, Offer, S0, S1, S2, timeouts};
 use grading::harness::Lab;
 
 /// Elects S0, and gives it `count` commands that reach no other server. Returns the last of them.
@@ -22,12 +24,18 @@ pub(super) fn start(lab: &Lab) {
     let (cluster, Offer { id: first, .. }) = lone_entries(lab, 1);
     let (second, term) = (cluster.offer(S0).id, cluster.term(S0));
     let seen = format!("S0 is the leader of term {term}, and `start` returned {first:?} and then {second:?}");
-    check(lab, first.index > 0, "log indexes to start at 1", &seen);
-    check(lab, second.index.checked_sub(1) == Some(first.index), "the second command to get the next index", &seen);
-    check(lab, [first.term, second.term] == [term; 2], "new entries to have the leader's term", &seen);
+    let check_start = |server, holds, what, seen: &str| cluster.check(cluster.whom(Start(server)), holds, what, seen);
+    check_start(S0, first.index > 0, "log indexes to start at 1", &seen);
+    check_start(
+        S0,
+        second.index.checked_sub(1) == Some(first.index),
+        "the second command to get the next index",
+        &seen,
+    );
+    check_start(S0, [first.term, second.term] == [term; 2], "new entries to have the leader's term", &seen);
     let is_rejected = lab.start(S1, lab.any_command()).is_none();
-    check(
-        lab,
+    check_start(
+        S1,
         is_rejected,
         "`start` to return `NotLeader` on a follower",
         "S1 accepted a command although S0 is the leader",
@@ -35,7 +43,12 @@ pub(super) fn start(lab: &Lab) {
 
     lab.kill_all();
     let is_rejected = lab.start(S0, lab.any_command()).is_none();
-    check(lab, is_rejected, "`start` to return `Killed` after `kill`", "S0 accepted a command although it was killed");
+    check_start(
+        S0,
+        is_rejected,
+        "`start` to return `Killed` after `kill`",
+        "S0 accepted a command although it was killed",
+    );
 }
 
 pub(super) fn last_entry(lab: &Lab) {
@@ -43,9 +56,9 @@ pub(super) fn last_entry(lab: &Lab) {
     cluster.set(votes(ANY, S0), Fate::Lost);
     cluster.elect(S1);
     cluster.favor(S0);
-    let call = cluster.expect_call("S0 to ask for votes again", votes(S0, ANY), |call| call.term > id.term);
+    let call = cluster.expect_call("S0 to ask for votes again", Request(votes(S0, ANY)), |call| call.term > id.term);
     let what = format!("S0 to set `last` to its last entry, which is entry {} of term {}", id.index, id.term);
-    cluster.check_call(&call, call.entry >= id, &what);
+    cluster.check_call(Sender, &call, call.entry >= id, &what);
     cluster.wins(S0);
 }
 
@@ -55,9 +68,10 @@ fn is_rejected(cluster: &Cluster<'_>, candidate: usize, voter: usize, last: &Off
     cluster.favor(candidate);
     let (index, term) = (last.id.index, last.id.term);
     let what = format!("S{voter} to answer the candidate S{candidate}");
-    let call = cluster.expect_call(&what, votes(candidate, voter), |call| call.term > term && call.is_answered());
+    let call =
+        cluster.expect_call(&what, Answer(votes(candidate, voter)), |call| call.term > term && call.is_answered());
     let what = format!("S{voter} to deny its vote, since its own log ends with entry {index} of term {term}");
-    cluster.check_call(&call, !call.is_accepted(), &what);
+    cluster.check_call(Receiver, &call, !call.is_accepted(), &what);
 }
 
 pub(super) fn short_log(lab: &Lab) {
@@ -74,7 +88,7 @@ pub(super) fn short_log(lab: &Lab) {
     cluster.favor(S2);
     cluster.run_for(timeouts(4));
     let what = "S0 to adopt the term of the candidate S2, even though it denies its vote";
-    cluster.expect(what, Some(votes(S2, S0)), || (cluster.term(S0) >= cluster.term(S2)).then_some(()));
+    cluster.expect(what, Answer(votes(S2, S0)), || (cluster.term(S0) >= cluster.term(S2)).then_some(()));
 }
 
 pub(super) fn later_term(lab: &Lab) {
@@ -86,5 +100,5 @@ pub(super) fn later_term(lab: &Lab) {
     is_rejected(&cluster, S0, S1, &cluster.offer(S1));
     cluster.favor(S1);
     let what = "S1, whose log is shorter but ends in a later term, to win with S0's vote";
-    cluster.expect(what, Some(votes(S1, S0)), || cluster.leads(S1).then_some(()));
+    cluster.expect(what, Exchange(votes(S1, S0)), || cluster.leads(S1).then_some(()));
 }

@@ -1,0 +1,129 @@
+//! Finds the code that last acted for a server that has missed an expectation. The finding says what kind of act it was.
+
+use grading::check::LastAct;
+use raft_interface::ServerId;
+
+use crate::events::Action::{Load, Lock};
+use crate::events::Event;
+use crate::events::What::{self, Call, Compact, Crash, Deliver, Flow, Kill, Restart, Return, Role, Send, Term};
+use crate::facts::Run;
+use crate::{Origin, Step};
+
+/// The place to start for a missed expectation.
+pub(crate) struct Act {
+    pub(crate) mark: Origin,
+    /// The story's line about the act.
+    pub(crate) line: Step,
+}
+
+impl Act {
+    pub(crate) fn of<'a>(run: &'a Run<'a>) -> Option<Self> {
+        let server = run.server()?;
+        match **run.finding.last_act.as_ref()? {
+            LastAct::SentRequest(call) => request(run, server, call),
+            LastAct::HandledRequest(call) => {
+                let arrival = run.trace.of_call(call).rfind(is!(Deliver(message) if message.is_request))?;
+                let deed = format!("handles the {} of call {call}", arrival.arrived()?.method);
+                Self::new(run, run.section_handling(arrival)?, &deed)
+            }
+            LastAct::HandledReply(call) => {
+                let arrival = run.trace.of_call(call).find(is!(Deliver(message) if !message.is_request))?;
+                let send = run.trace.sending_of(arrival.arrived()?)?;
+                let handling = Self::new(
+                    run,
+                    run.section_handling(arrival).unwrap_or(arrival),
+                    &format!("handles the reply to call {call}"),
+                );
+                handling.or_else(|| Self::new(run, send, &format!("makes call {call}, which gets a reply")))
+            }
+            LastAct::ChangedRole => role_change(run, server),
+            LastAct::ServedStart => {
+                served(run, run.before.iter().rfind(is!(Call { server: called, .. } if called == server))?, "start")
+            }
+            LastAct::ServedKill => served(run, run.last(server, is!(Kill))?, "kill"),
+            LastAct::ServedSnapshot => served(run, run.last(server, is!(Compact { .. }))?, "snapshot"),
+            LastAct::Restarted => restart(run, server),
+            _ => None,
+        }
+    }
+
+    /// Describes the student's line of `event`, in which its thread does `deed`. Returns `None` for provided code.
+    fn new<'a>(run: &Run<'a>, event: Event<'a>, deed: &str) -> Option<Self> {
+        let server = run.trace.name(run.server()?);
+        let mark = Origin::start(run.own_line(event)?, format!("{server} {deed}"), Some(event.number));
+        Some(Self { mark, line: run.line(event, format!("{server} {deed}")) })
+    }
+
+    /// Adds the act's line to a story, unless the story already has a line from that critical section.
+    pub(crate) fn add_to(&self, steps: &mut Vec<Step>) {
+        let is_told = steps.iter().any(|step| (step.at, &step.place) == (self.line.at, &self.line.place));
+        let later = steps.iter().position(|step| step.event > self.line.event);
+        if let Some(position) = later.filter(|_| !is_told) {
+            steps.insert(position, self.line.clone());
+        }
+    }
+}
+
+/// Returns the section that led to a request. If the test has waited in spite of that request, and the server has
+/// changed its role since, that change is the later act.
+fn request<'a>(run: &'a Run<'a>, server: ServerId, call: u64) -> Option<Act> {
+    let send = run.trace.of_call(call).find(is!(Send(_)))?;
+    let is_later_change = |act: &Act| run.finding.waited_since.is_some() && act.line.event > send.number;
+    let deed = format!("prepares the {} of call {call}", send.sent()?.method);
+    let section = run.section_before(send).and_then(|section| Act::new(run, section, &deed));
+    role_change(run, server)
+        .filter(is_later_change)
+        .or(section)
+        .or_else(|| Act::new(run, send, &format!("makes call {call}")))
+}
+
+/// Returns the section in which a server last changed its role or term, or else its first one since it started.
+fn role_change<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Act> {
+    let own = run.events_of(server).rev().take_while(|event| !matches!(event.what, Crash));
+    let is_change = |event: &Event<'_>| {
+        matches!(event.what, Role { .. } | Term { .. }) || event.candidacy().or(event.won_term()).is_some()
+    };
+    let Some(change) = own.clone().find(is_change) else {
+        let first = own.filter(|event| event.does(Lock) && run.own_place(event).is_some()).last()?;
+        return Act::new(run, first, "takes its lock for the first time");
+    };
+    let deed = match (&change.what, change.candidacy(), change.won_term()) {
+        (_, Some(term), _) | (&Role { role: raft_interface::RoleName::Candidate, term, .. }, ..) => {
+            format!("becomes a candidate in term {term}")
+        }
+        (.., Some(term)) => format!("becomes the leader of term {term}"),
+        (Role { term, .. }, ..) => format!("becomes a follower in term {term}"),
+        (Term { term, .. }, ..) => format!("enters term {term}"),
+        _ => return None,
+    };
+    // Without a view, only a request reveals the change, and it may have happened in any earlier section.
+    match change.sent() {
+        Some(request) => Act::new(
+            run,
+            run.section_before(change)?,
+            &format!("prepares its first {} of term {}", request.method, request.term),
+        ),
+        None => Act::new(run, change, &deed),
+    }
+}
+
+/// Returns the first critical section in the call of `function` that begins in the event `call`.
+fn served<'a>(run: &'a Run<'a>, call: Event<'a>, function: &str) -> Option<Act> {
+    let is_over = |event: Event<'_>| matches!(event.what, Return { .. } | Kill | Call { .. }) || event.is_input();
+    let section = run.trace.in_thread_after(call).take_while(|event| !is_over(event)).find(is!(Flow(Lock)))?;
+    Act::new(run, section, &format!("serves a call of `{function}`"))
+}
+
+/// Returns the last change of term before a crash if no write follows it, and otherwise the restart's first step.
+fn restart<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Act> {
+    let crash = run.last(server, is!(Crash))?;
+    let change = run.trace.since_restart(crash).find(is!(What::Term { .. }));
+    let unsaved = change.filter(|change| run.trace.is_complete() && run.disk_events_for(change).next().is_none());
+    if let Some((change, &Term { term, .. })) = unsaved.map(|change| (change, &change.what)) {
+        return Act::new(run, change, &format!("enters term {term}, and writes nothing until it crashes"));
+    }
+    let later = run.trace.on_node_after(run.last(server, is!(Restart))?);
+    let load =
+        later.clone().find(is!(Flow(Load))).and_then(|load| Act::new(run, load, "reads its disk after the crash"));
+    load.or_else(|| role_change(run, server))
+}
