@@ -57,20 +57,20 @@ fn adversary_2a(lab: &Lab) {
     run(lab, &RECIPE_2A);
 }
 
-/// 2B. Tests log replication in scenarios that cut links, start threads late, and lose, delay or duplicate messages. No
-/// server crashes.
+/// 2B. Tests log replication in scenarios that cut links, start threads late, and lose, delay or duplicate messages.
+/// One scenario stalls a call to `start` until its leader is deposed. No server crashes.
 fn adversary_2b(lab: &Lab) {
     run_2b(lab, &RECIPE_2B);
 }
 
-/// 2C. Tests log replication and persistence in scenarios that crash servers, cut links, start threads late, and lose,
-/// delay or duplicate messages.
+/// 2C. Tests log replication and persistence in scenarios that crash servers, cut links, slow down disks, start threads
+/// late, and lose, delay or duplicate messages.
 fn adversary_2c(lab: &Lab) {
     run(lab, &RECIPE_2C);
 }
 
-/// 2D. Tests snapshots in scenarios that crash servers, cut links, start threads late, and lose, delay or duplicate
-/// messages.
+/// 2D. Tests snapshots in scenarios that crash servers, cut links, slow down disks, start threads late, and lose, delay
+/// or duplicate messages.
 fn adversary_2d(lab: &Lab) {
     run(lab, &RECIPE_2D);
 }

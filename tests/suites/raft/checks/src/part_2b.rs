@@ -249,8 +249,8 @@ fn rejoin(lab: &Lab) {
 }
 
 /// 2B. Shows that logs that differ in many entries become equal within a few RPCs (§5.3). To make them differ, the test
-/// disconnects all but one follower of two leaders in a row. Each leader accepts fifty commands that are never
-/// committed.
+/// twice disconnects servers until the leader has only one follower. Each of these two leaders accepts fifty commands
+/// that are never committed.
 fn backup(lab: &Lab) {
     const COMMANDS: u32 = 50;
     let offer = |server: usize| {
