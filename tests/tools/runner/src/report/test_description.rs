@@ -60,7 +60,7 @@ fn setup(setup: &Setup) -> String {
     let sizes = BTreeSet::from_iter((0..SEEDS_SAMPLED).map(|seed| setup.under(seed).servers));
     let sizes = Vec::from_iter(sizes.iter().map(usize::to_string));
     let servers = match &sizes[..] {
-        [only] if only == "0" => "servers and clients that the test starts itself".to_owned(),
+        [only] if only == "0" => "the test itself starts any servers that it needs".to_owned(),
         [only] if only == "1" => "1 server".to_owned(),
         [smaller @ .., largest] if !smaller.is_empty() => format!("{} or {largest} servers", smaller.join(", ")),
         _ => format!("{} servers", sizes.concat()),
