@@ -13,8 +13,8 @@ use proc_macro2::{Delimiter, Group, TokenStream, TokenTree};
 /// The folder of the adversary and swarm tests of the Raft-based labs.
 const SHARED_TESTS: &str = "tests/framework/grading/src/suites";
 
-/// The functions and macros whose arguments declare a test. The last argument is usually the test's body.
-const DECLARING: [&str; 5] = ["test", "step", "lab_test", "lab_step", "swarm"];
+/// The functions, macros and struct whose arguments or fields declare a test.
+const DECLARING: [&str; 6] = ["test", "step", "lab_test", "lab_step", "swarm", "LabTest"];
 
 /// What the sources say about a test.
 #[derive(PartialEq, Eq, Debug)]
@@ -67,12 +67,14 @@ impl TestSource {
         }
         let (file, mention) = mentions.iter().min_by_key(|(_, mention)| mention.declaration.is_none())?;
 
-        let body = mention.declaration.as_ref().map_or(Vec::new(), |(_, arguments)| last_argument(arguments));
+        let body = mention.declaration.as_ref().map_or(Vec::new(), |(_, arguments)| body_among(arguments));
         let mut candidates = Vec::new();
         visit(body.iter().cloned().collect(), None, &mut |tokens, _| candidates.extend(words_of(tokens)));
         // A closure such as `|lab| play(lab, join)` names its most specific function last.
         candidates.reverse();
-        candidates.insert(0, name.to_owned());
+        // A struct names its body, and a function with the test's name is then only the `#[test]` that starts it.
+        let is_struct = mention.declaration.as_ref().is_some_and(|(_, group)| group.delimiter() == Delimiter::Brace);
+        candidates.insert(if is_struct { candidates.len() } else { 0 }, name.to_owned());
         candidates.extend(mention.declaration.as_ref().map(|(callee, _)| callee.clone()));
         let doc = candidates.iter().find_map(|item| doc_in_crate(&files, file, item)).unwrap_or_default();
 
@@ -105,7 +107,7 @@ fn visit(stream: TokenStream, call: Call<'_>, each: &mut dyn FnMut(&[TokenTree],
     for (at, token) in tokens.iter().enumerate() {
         let TokenTree::Group(group) = token else { continue };
         let callee = tokens[..at].iter().rfind(|token| !is_punct(Some(token), '!'));
-        let callee = callee.filter(|_| group.delimiter() == Delimiter::Parenthesis).map(ToString::to_string);
+        let callee = callee.filter(|_| group.delimiter() != Delimiter::Bracket).map(ToString::to_string);
         visit(group.stream(), callee.as_deref().map(|callee| (callee, group)), each);
     }
 }
@@ -122,10 +124,15 @@ fn mentions_in(tokens: &[TokenTree], call: Call<'_>, name: &str) -> impl Iterato
     found.map(|token| Mention { line: token.span().start().line, declaration }).into_iter()
 }
 
-fn last_argument(arguments: &Group) -> Vec<TokenTree> {
+/// Returns the tokens that usually name a test's body: the last argument of a call, or the `body` field of a struct.
+fn body_among(arguments: &Group) -> Vec<TokenTree> {
     let tokens = Vec::from_iter(arguments.stream());
-    let last = tokens.rsplit(|token| is_punct(Some(token), ',')).find(|argument| !argument.is_empty());
-    last.unwrap_or_default().to_vec()
+    let mut parts = tokens.rsplit(|token| is_punct(Some(token), ',')).filter(|part| !part.is_empty());
+    let body = match arguments.delimiter() {
+        Delimiter::Brace => parts.find(|field| field[0].to_string() == "body").and_then(|field| field.get(2..)),
+        _ => parts.next(),
+    };
+    body.unwrap_or_default().to_vec()
 }
 
 fn words_of(tokens: &[TokenTree]) -> impl Iterator<Item = String> {
@@ -188,6 +195,7 @@ mod tests {
             lab_test!(PART, named_xy, Setup::empty()),
             test(PART, "bare_xy", SETUP, bare),
             LabTest { name: "literal_xy", ..OTHER },
+            LabTest { name: "fields_xy", body: play, setup: empty() },
         ];
         /// Says "é",
         /// twice.
@@ -200,6 +208,7 @@ mod tests {
         fn play() {}
         /// Is named.
         fn named_xy() {}
+        fn fields_xy() {}
         /// Is empty.
         fn empty() {}
     "#;
@@ -211,12 +220,13 @@ mod tests {
 
     #[test]
     fn a_test_has_the_line_of_its_declaration_and_the_comment_of_its_function() {
-        let rows: [(&str, usize, Option<&str>, &[&str]); 5] = [
+        let rows: [(&str, usize, Option<&str>, &[&str]); 6] = [
             ("plain_xy", 4, None, &["Says \"é\", twice.", "And more."]),
             ("shared_xy", 7, Some("|lab| play(lab, Some(1), join)"), &["Joins."]),
             ("named_xy", 11, None, &["Is named."]),
             ("bare_xy", 12, None, &[]),
             ("literal_xy", 13, None, &[]),
+            ("fields_xy", 14, None, &["Plays."]),
         ];
         for list in [LIST.to_owned(), LIST.replace('\n', "\r\n")] {
             for (name, line, closure, doc) in rows {
