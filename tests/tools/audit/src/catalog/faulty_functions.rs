@@ -1,8 +1,7 @@
 //! Lists the functions that a report may point to for a planted bug.
 //!
 //! The list contains the edited functions and their nearest callers that take a lock. The list depends only on the
-//! edit, never on a report. Functions are found by their indentation and calls by their names, so the sources must be
-//! formatted.
+//! edit, never on a report. Functions are found by their braces, and calls by their names.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -36,7 +35,12 @@ impl Function {
                 owner = identifier(line.trim_end_matches([' ', '{']).rsplit(' ').next().unwrap_or_default());
             }
             let Some(name) = declared_name(line) else { continue };
-            let is_end = |end: &&str| indentation(end) == indentation(line) && end.ends_with(['}', ';']);
+            let mut depth = 0;
+            let is_end = |end: &&str| {
+                let code = end.split(" // ").next().unwrap_or_default();
+                depth += code.matches('{').count() as isize - code.matches('}').count() as isize;
+                depth <= 0 && code.ends_with(['}', ';'])
+            };
             let last = first + lines[first..].iter().position(is_end).unwrap_or(0);
             let code = lines[first..=last].iter().filter_map(|line| line.split("//").next());
             let code = Vec::from_iter(code).join("\n").replace("Self::", &format!("{owner}::"));
@@ -99,6 +103,14 @@ pub(super) fn faulty_functions(original: &[Function], edited: &[Function]) -> Ve
     faulty.into_iter().map(|at| edited[at].clone()).collect()
 }
 
+/// Returns true if the line `place`, as in `FILE:LINE`, is in a function that contains `edit`, or in the nearest caller
+/// of one that takes a lock. `files` are the crate's sources with the edit applied.
+pub fn is_in_faulty_function(files: &Files, edit: &str, place: &str) -> bool {
+    let edited = functions_in(files);
+    let original = Vec::from_iter(edited.iter().filter(|function| !function.code.contains(edit)).cloned());
+    points_to(place, &faulty_functions(&original, &edited))
+}
+
 fn declared_name(line: &str) -> Option<&str> {
     let code = line.split("//").next()?;
     let (_, rest) = code.split_once("fn ").or_else(|| code.split_once("const "))?;
@@ -133,6 +145,12 @@ impl Raft {
 }";
 
     #[test]
+    fn a_function_ends_at_its_closing_brace_whatever_its_indentation() {
+        let functions = Function::all_in("a.rs", "fn one() {\n    if so {\n}\n    two();\n  }\nfn two() {}");
+        assert_eq!(Vec::from_iter(functions.into_iter().map(|function| function.lines)), [1..=5, 6..=6]);
+    }
+
+    #[test]
     fn an_edit_reaches_the_nearest_critical_sections() {
         let faulty = |old| {
             let edited = Function::all_in("a.rs", &SOURCE.replace(old, "0"));
@@ -143,12 +161,4 @@ impl Raft {
         assert_eq!(faulty("2"), [3..=5, 9..=9]);
         assert_eq!(faulty("3"), [11..=11, 12..=12]);
     }
-}
-
-/// Returns true if the line `place`, as in `FILE:LINE`, is in a function that contains `edit`, or in the nearest caller
-/// of one that takes a lock. `files` are the crate's sources with the edit applied.
-pub fn is_in_faulty_function(files: &Files, edit: &str, place: &str) -> bool {
-    let edited = functions_in(files);
-    let original = Vec::from_iter(edited.iter().filter(|function| !function.code.contains(edit)).cloned());
-    points_to(place, &faulty_functions(&original, &edited))
 }

@@ -114,7 +114,7 @@ fn served<'a>(run: &'a Run<'a>, call: Event<'a>, function: &str) -> Option<Act> 
     Act::new(run, section, &format!("serves a call of `{function}`"))
 }
 
-/// Returns the last change of term before a crash if no write follows it, and otherwise the restart's first step.
+/// Returns the last change of term before a crash if no write follows it, and otherwise where the restart reads the disk.
 fn restart<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Act> {
     let crash = run.last(server, is!(Crash))?;
     let change = run.trace.since_restart(crash).find(is!(What::Term { .. }));
@@ -122,8 +122,6 @@ fn restart<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Act> {
     if let Some((change, &Term { term, .. })) = unsaved.map(|change| (change, &change.what)) {
         return Act::new(run, change, &format!("enters term {term}, and writes nothing until it crashes"));
     }
-    let later = run.trace.on_node_after(run.last(server, is!(Restart))?);
-    let load =
-        later.clone().find(is!(Flow(Load))).and_then(|load| Act::new(run, load, "reads its disk after the crash"));
-    load.or_else(|| role_change(run, server))
+    let mut later = run.trace.on_node_after(run.last(server, is!(Restart))?);
+    Act::new(run, later.find(is!(Flow(Load)))?, "reads its disk after the crash")
 }
