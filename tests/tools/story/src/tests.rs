@@ -5,12 +5,14 @@ mod of_commits;
 mod of_elections;
 mod of_faults;
 mod of_files;
+mod of_lives;
 mod of_origins;
 mod of_other_labs;
 mod of_servers;
 mod of_threads;
 mod of_timers;
 mod of_waits;
+mod raft_run;
 mod service_run;
 mod written;
 

@@ -15,7 +15,7 @@ impl Written {
     pub(crate) fn add(&mut self, node: u32, kind: &'static str, cause: u64, fields: &[(&'static str, Value)]) -> u64 {
         let number = self.0.len() as u64 + 1;
         let causes = Some(cause).filter(|cause| *cause > 0).into_iter().collect();
-        let (at, node) = (Duration::from_millis(number), Some(NodeId(node)));
+        let (at, node) = (self.now(), Some(NodeId(node)));
         self.0.push(Event {
             number,
             at,
@@ -26,6 +26,11 @@ impl Written {
             fields: fields.to_vec(),
         });
         number
+    }
+
+    /// Returns the time of the next event, which is a millisecond after the last one.
+    pub(crate) fn now(&self) -> Duration {
+        self.0.last().map_or(Duration::ZERO, |last| last.at) + Duration::from_millis(1)
     }
 
     /// Adds a `boot` event, in which a server starts as a follower in `term`, with a snapshot up to `base`.
