@@ -1,28 +1,21 @@
-//! Builds the story of a run by combining the results of the modules `walk`, `stall`, `time`, `explain` and `overview`.
+//! Builds the story of a run: it models the record, runs each analysis, and passes their results to `choice.rs`.
 
-use grading::check::{Class, Code, Finding, Kind, RuleId};
+use std::borrow::Cow;
+
+use grading::check::{Class, Code, Finding, Kind};
 use labsim::record::Record;
 
+use crate::choice::{Candidates, Chosen, choose};
 use crate::events::descriptions::seconds;
 use crate::events::sentences::entry;
-use crate::events::{Event, What};
-use crate::events::{GroupRecord, Trace, add_fields, server_id, topology};
-use crate::facts::Run;
+use crate::events::{Event, GroupRecord, Trace, What, add_faults, add_fields, server_id, topology};
+use crate::facts::{Awaited, Model, Run};
 use crate::findings::headline;
-use crate::overview::{fault_summary, highlights, needed_faults, server_table};
+use crate::overview::{fault_summary, highlights, server_table};
 use crate::stall::Stall;
 use crate::time::Measurement;
 use crate::walk::{Walk, is_about_raft};
-use crate::{Origin, Story, TimeAccount, explain};
-
-#[derive(Default)]
-struct Assembled {
-    story: Story,
-    origin: Option<Origin>,
-    account: Option<TimeAccount>,
-    /// The events that send the requests which the story describes as repeated.
-    repetitions: Vec<u64>,
-}
+use crate::{Origin, Story, TimeAccount, derived_fields, explain};
 
 impl Story {
     /// Builds the story of a recorded run: the events that led to `finding`, a failure or a warning, within the server
@@ -41,98 +34,88 @@ impl Story {
     /// Builds the story of `finding` and finds its origin, as [`of_finding`](Self::of_finding) and [`Origin::of`] do.
     #[doc(hidden)]
     pub fn with_origin(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
-        let Assembled { story, origin, .. } = Self::assemble(record, servers, finding);
+        let trace = Trace::new(record);
+        let model = Model::new(&trace, topology(record, servers));
+        let Chosen { story, origin, .. } =
+            Self::assemble(&model, GroupRecord::of_finding(record, servers, finding), finding);
         (story, origin)
     }
 
-    /// Like [`with_origin`](Self::with_origin), but also says where the time went, and adds the field `is_repetition` to
-    /// requests that a stall repeats.
+    /// Like [`with_origin`](Self::with_origin), but also says where the time went. It [completes](crate::events::complete)
+    /// the record, and adds the field `is_repetition` to requests that a stall repeats.
     #[doc(hidden)]
     pub fn for_report(
         record: &mut Record,
         servers: usize,
         finding: &Finding,
     ) -> (Self, Option<Origin>, Option<TimeAccount>) {
-        let Assembled { story, origin, account, repetitions } = Self::assemble(record, servers, finding);
-        add_fields(record, repetitions.into_iter().map(|send| (send, ("is_repetition", true.into()))).collect());
+        add_faults(record, servers);
+        let trace = Trace::new(record);
+        let model = Model::new(&trace, topology(record, servers));
+        let Chosen { story, origin, account, repetitions } =
+            Self::assemble(&model, GroupRecord::of_finding(record, servers, finding), finding);
+        let mut fields = derived_fields::of(&model);
+        fields.extend(repetitions.into_iter().map(|send| (send, ("is_repetition", true.into()))));
+        add_fields(record, fields);
         (story, origin, account)
     }
 
-    fn assemble(record: &Record, servers: usize, finding: &Finding) -> Assembled {
-        let group = GroupRecord::of_finding(record, servers, finding);
+    fn assemble(model: &Model<'_>, group: GroupRecord<'_>, finding: &Finding) -> Chosen {
         let mut local = finding.clone();
         if local.group.take() != group.layout.name {
             local.node = None; // The finding's server is not in this group.
         }
-        let [whole_trace, group_trace] = [record, &group.record].map(Trace::new);
-        let whole = Run::new(&whole_trace, topology(record, servers), finding);
-        let Some((whole, of_group)) = whole.zip(Run::new(&group_trace, group.topology(), &local)) else {
-            return Assembled {
-                story: Self { headline: headline(finding), ..Self::default() },
-                ..Assembled::default()
-            };
+        // A named group has a record of its own, in which its servers are the first nodes.
+        let group_trace = matches!(group.record, Cow::Owned(_)).then(|| Trace::new(&group.record));
+        let group_model = group_trace.as_ref().map(|trace| Model::new(trace, group.topology()));
+        let runs = Run::new(model, finding).zip(Run::new(group_model.as_ref().unwrap_or(model), &local));
+        let Some((whole, of_group)) = runs else {
+            return Chosen { story: Self { headline: headline(finding), ..Self::default() }, ..Chosen::default() };
         };
+        let isolated = group.nodes(&of_group.cluster.isolated()).into_iter().filter(|_| group.layout.is_raft);
+        let awaited = Awaited::of(&whole, isolated.map(server_id));
 
         // Raft's rules are traced within one group. A client call may span several groups, so it needs the whole run.
         let is_narrated = whole.cited().any(|event| event.narration().is_some());
-        let is_in_group = of_group.group.is_raft && is_about_raft(finding) && !is_narrated;
-        let mut walk = Walk::new(if is_in_group { &of_group } else { &whole });
-        let isolated = group.nodes(&of_group.cluster.isolated()).into_iter().filter(|_| group.layout.is_raft);
-        let isolated = Vec::from_iter(isolated.map(server_id));
+        let is_walk_in_group = of_group.group.is_raft && is_about_raft(finding) && !is_narrated;
+        let mut walk = Walk::new(if is_walk_in_group { &of_group } else { &whole });
+        let origin = explain::origin(&whole).or_else(|| walk.find_origin());
         let explained = explain::story(&of_group).filter(|_| !is_narrated);
         let has_lock_cycle = explained.as_ref().is_some_and(|story| !story.lock_orders.is_empty());
-        let mut stall =
-            Stall::of(&whole, isolated.iter().copied()).filter(|_| !has_lock_cycle && !cites_timer_reset(finding));
-        let measurement = match &mut stall {
-            Some(stall) => stall.measure(&group.layout),
-            None => Measurement::of_run(&whole, &group.layout, &isolated),
-        };
-        let act = explain::Act::of(&whole);
-        let origin = (explain::origin(&whole).or_else(|| walk.find_origin()))
-            .or_else(|| stall.as_ref()?.origin(act.is_some()))
-            .or_else(|| measurement.as_ref()?.mark.clone())
-            .or_else(|| Some(act.as_ref()?.mark.clone()));
-        let is_traced = walk.has_path();
-        let mut story = match explained {
-            Some(explained) if is_in_group => walk.added_to(explained).in_group(&group),
-            Some(explained) => walk.added_to(explained.in_group(&group)),
-            None if is_in_group => walk.into_story().in_group(&group),
-            None => walk.into_story(),
+        let stall = Stall::of(&whole, &awaited).filter(|_| !has_lock_cycle);
+        let since = stall.as_ref().map(|stall| stall.since);
+        let candidates = Candidates {
+            explained,
+            origin,
+            walk,
+            is_walk_in_group,
+            clues: stall.iter().flat_map(Stall::clues).collect(),
+            measurement: Measurement::of(&whole, &group.layout, since, &awaited),
+            act: explain::Act::of(&whole),
         };
 
-        stall.iter().for_each(|stall| stall.add_to(&mut story));
-        let has_clues = stall.as_ref().is_some_and(Stall::has_clues);
-        if measurement.is_some() && !has_clues {
-            // Earlier faults and single messages would distract from the account.
-            story.steps = vec![whole.finding_step()];
-        } else {
-            needed_faults::add(&mut story.steps, &whole, is_traced, has_clues);
-        }
-        if let Some(act) = act.filter(|act| origin.as_ref() == Some(&act.mark)) {
-            act.add_to(&mut story.steps);
-        }
+        let mut chosen = choose(&whole, &group, candidates);
+        let story = &mut chosen.story;
+        story.since_us = since.map_or(story.since_us, |since| since.as_micros().try_into().ok());
         story.beside.extend(no_op(&of_group));
         story.beside.extend(explain::mistyped_calls::describe_unknown_method(&whole));
         story.add_finding(finding, &local);
         if !is_narrated || finding.group.is_some() && finding.code != Code::Registered {
             story.add_state(&of_group, &group);
         }
-        let account = measurement.map(|measurement| measurement.account);
-        story.rule = account.as_ref().and_then(|account| RuleId::from(account.rule?).statement()).or(story.rule);
-        let repetitions = stall.iter().flat_map(Stall::repeated_requests).map(|send| send.number).collect();
-        Assembled { story, origin, account, repetitions }
+        chosen
     }
 
     /// Adapts a story about one server group to a run with several groups. It prefixes each line with the group's name,
     /// and converts the group's server numbers to the run's node numbers.
-    fn in_group(mut self, group: &GroupRecord<'_>) -> Self {
+    pub(crate) fn in_group(mut self, group: &GroupRecord<'_>) -> Self {
         self.steps.iter_mut().for_each(|step| step.text = group.named(&step.text));
         self.beside.iter_mut().for_each(|line| *line = group.named(line));
         self.facts.iter_mut().for_each(|fact| fact.server += u64::from(group.layout.first));
         self
     }
 
-    /// Adds the headline, the rule and the hint from `finding`. `local` is the same finding without its group name.
+    /// Adds the headline and the hint from `finding`. `local` is the same finding without its group name.
     fn add_finding(&mut self, finding: &Finding, local: &Finding) {
         if self.headline.is_empty() {
             self.headline = headline(local);
@@ -140,7 +123,6 @@ impl Story {
         if let Some(name) = finding.group.as_ref().filter(|_| finding.code != Code::Registered) {
             self.headline = format!("Group {name}: {}", self.headline);
         }
-        self.rule = finding.rule_id().and_then(|rule| rule.statement());
         self.hint = self.hint.take().or_else(|| finding.guess.clone());
     }
 
@@ -152,12 +134,6 @@ impl Story {
         let faults = is_late.then(|| fault_summary::last_faults(run.trace, run.before, group));
         self.faults = faults.filter(|faults| faults.len() > 1).unwrap_or_default();
     }
-}
-
-/// Returns true if an election is overdue because the server has reset its timer. Its threads are then idle, and not stalled.
-fn cites_timer_reset(finding: &Finding) -> bool {
-    let is_overdue = matches!(finding.code, Code::NoElection | Code::NoNewElection);
-    is_overdue && finding.moments.iter().any(|moment| Some(*moment) > finding.since && *moment < finding.at)
 }
 
 /// Returns a note about the run's first no-op if it has a command, or if the failure suggests that it was not applied.

@@ -4,17 +4,20 @@
 //! A story states only what the record proves. Guesses about the student's code appear only in [`Story::hint`]. An
 //! [`Origin`] is the source line that a report marks, and says whether the bug is proven to be there.
 //!
-//! | Module | Purpose | Uses |
+//! An event flows one way: from the record, through the model and the analyses, to the choice and the text.
+//!
+//! | Stage | Module | Purpose |
 //! |---|---|---|
-//! | [`events`] | Decodes, links and describes events, and reads and writes event files | |
-//! | `rpcs` | Follows each RPC from its request to its result | `events` |
-//! | `facts` | Answers questions about a run, such as where an entry came from | `events` |
-//! | `walk` | Tells the story of a broken rule, and finds its origin | `facts` |
-//! | `stall` | Finds what is blocked, what repeats and what is silent while a run makes no progress | `facts`, `rpcs` |
-//! | `time` | Follows the life of a log entry, and measures where a slow run's time went | `facts` |
-//! | `explain` | Explains deadlocks, timeouts, timers, traffic and panics | `walk` |
-//! | `overview` | Describes a run as a whole: its faults, its servers and its highlights | `facts` |
-//! | `assembly.rs` | Combines these into a story | all |
+//! | Record | [`events`] | Decodes and describes events, and reads and writes event files |
+//! | Model | `facts` | Answers questions about a run, such as what a server holds. Only this module infers such answers |
+//! | Analyses | `walk` | Tells the story of a broken rule, and finds its origin |
+//! | | `stall` | Finds what is blocked, what repeats and what is silent while a run makes no progress |
+//! | | `time` | Follows the life of a log entry, and measures where a slow run's time went |
+//! | | `rpcs` | Follows each RPC from its request to its result |
+//! | | `explain` | Explains deadlocks, timeouts, timers, traffic and panics |
+//! | | `overview` | Describes a run as a whole: its faults, its servers and its highlights |
+//! | Choice | `choice.rs` | Chooses what a report says, from the candidates that the analyses return |
+//! | Text | `story.rs`, `derived_fields.rs` | Hold the result for reports, and the model's answers for the page and for event files |
 //!
 //! Boundary: This crate selects and describes events. It does not decide whether a run is correct, and it does not
 //! parse a finding's message text.
@@ -27,7 +30,9 @@ macro_rules! is {
 }
 
 mod assembly;
+mod choice;
 mod compat;
+mod derived_fields;
 pub mod events;
 mod explain;
 mod facts;

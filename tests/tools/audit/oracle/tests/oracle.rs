@@ -36,7 +36,7 @@ const RARE_RUNS: [(&str, u64); 13] = [
     ("adversary_4c", 2), // Two clients submit the same command.
 ];
 /// The kinds of steps that the default runs must contain. Without them, the test would prove nothing.
-const KINDS: [&str; 10] = [
+const KINDS: [&str; 12] = [
     "election",
     "vote",
     "vote request",
@@ -47,6 +47,8 @@ const KINDS: [&str; 10] = [
     "snapshot of a service",
     "life",
     "step of a life",
+    "span",
+    "inferred entry",
 ];
 
 fn generated_runs(seeds: SeedRange) -> Vec<Job> {

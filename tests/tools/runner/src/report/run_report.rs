@@ -154,7 +154,7 @@ fn render(
         Note::of("noticed after", noticed_after.filter(|_| !has_location || style.is_verbose), 0),
         Note::list("note", facts.filter(|fact| !fact.is_empty())).at_most(style.limit(DETAIL_LINES_MAX)),
         Note::of("called by", run_facts::callers(&report.run).1.iter().take(style.limit(CALLERS_MAX)), 2),
-        Note::of("rule", account.and_then(|it| it.rule).map(RuleId::from).or(finding.rule_id()).map(rule_text), 0),
+        Note::of("rule", story::TimeAccount::rule_for(account, finding).map(rule_text), 0),
         Note::of("why", (finding.class() != Class::Failure).then(|| finding.definition().reason()), 0),
         Note::of("story", run_facts::steps(story), MOMENT_WIDTH),
         Note::of("slow", account.iter().flat_map(|account| &account.lines), 2),

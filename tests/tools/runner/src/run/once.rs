@@ -110,9 +110,11 @@ pub(crate) fn probe(job: Job, trial: Option<&Trial>, change: &Change) -> (Run, O
 
 /// Completes the record of a run. If the run has failed, returns its story, the line to mark, and where the time went.
 fn explain(run: &Run, record: &mut Record) -> (Option<Story>, Option<Origin>, Option<TimeAccount>) {
-    story::events::complete(record, run.stats.servers);
     super::provided_code::annotate(record, run);
-    let Some(finding) = run.finding() else { return (None, None, None) };
+    let Some(finding) = run.finding() else {
+        story::events::complete(record, run.stats.servers);
+        return (None, None, None);
+    };
     let (story, origin, account) = Story::for_report(record, run.stats.servers, finding);
     (Some(story), origin, account)
 }

@@ -21,6 +21,7 @@
 //! | Event | Added fields | Value |
 //! |---|---|---|
 //! | The last `cut`, `heal` or `link` at a given time | `groups` | The server group's new partition, if it changed |
+//! | `send` | `diverted`, `diverted_by` | What the test did to the message, and whether a `scenario` or a `step` did it |
 //! | `timer` | `led_to` | The event number of the first message or state change that the timer caused, or null |
 //! | `result` | `answered_by`, `entry` | The server that replied and the entry that it appended for the call, or null |
 //! | `deliver` (client request) | `entry`, `entry_term` | The log entry that the server appended for the request |
@@ -57,8 +58,7 @@ pub(crate) use self::decode::{
     server_id,
 };
 pub use self::descriptions::words;
-pub use self::links::derived_fields::complete;
-pub(crate) use self::links::derived_fields::{LinkChange, link_changes};
+pub(crate) use self::links::completion::{LinkChange, add_faults, link_changes};
 pub use self::log_filter::LogFilter;
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub(crate) use self::read::finding_of;
@@ -70,3 +70,4 @@ pub use self::text_log::{LogFormat, write_filtered_log, write_log};
 pub(crate) use self::trace::{Event, Trace};
 #[doc(hidden)]
 pub use crate::compat::{Fold, Life};
+pub use crate::derived_fields::complete;

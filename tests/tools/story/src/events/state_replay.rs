@@ -97,7 +97,11 @@ impl ClusterState {
     /// Returns whether the servers for which `counts` is true form a majority in the configuration of `server`, or
     /// `None` if the configuration is unknown.
     pub(crate) fn is_majority(&self, server: ServerId, counts: impl Fn(ServerId) -> bool) -> Option<bool> {
-        (!self.has_hidden_configuration).then(|| quorum::by_majority(&self.configuration(server), counts))
+        Some(quorum::by_majority(&self.known_configuration(server)?, counts))
+    }
+
+    pub(crate) fn known_configuration(&self, server: ServerId) -> Option<Configuration> {
+        (!self.has_hidden_configuration).then(|| self.configuration(server).into_owned())
     }
 
     /// Returns true if replaying `event` may change the result of [`is_majority`](Self::is_majority).

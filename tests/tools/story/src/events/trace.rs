@@ -1,12 +1,13 @@
 //! Provides the decoded events of a run, and finds those that are linked to a given event.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use grading::check::Finding;
 use labsim::record::Record;
 use raft_interface::{ServerId, Term};
 
-use super::{Key, LogFilter, Message, TypedEvent, What, cause_chains, descriptions, links};
+use super::{Action, Key, LogFilter, Message, TypedEvent, What, cause_chains, descriptions, links};
 
 pub(crate) type Event<'a> = &'a TypedEvent<'a>;
 
@@ -17,6 +18,8 @@ pub(crate) struct Trace<'a> {
     calls: BTreeMap<u64, Vec<usize>>,
     /// For each node, the indexes in `events` of its events.
     nodes: BTreeMap<Option<ServerId>, Vec<usize>>,
+    /// For each thread, the indexes in `events` of its events.
+    threads: BTreeMap<u32, Vec<usize>>,
 }
 
 impl<'a> Trace<'a> {
@@ -26,7 +29,9 @@ impl<'a> Trace<'a> {
         links::disk_owners::mark(&mut events);
         let mut calls = BTreeMap::<_, Vec<_>>::new();
         let mut nodes = BTreeMap::<_, Vec<_>>::new();
+        let mut threads = BTreeMap::<_, Vec<_>>::new();
         for (position, event) in events.iter().enumerate() {
+            threads.entry(event.thread).or_default().push(position);
             nodes.entry(event.node).or_default().push(position);
             if let What::Send(Message { call, .. }) | What::Deliver(Message { call, .. }) | What::Loss { call, .. } =
                 event.what
@@ -34,7 +39,7 @@ impl<'a> Trace<'a> {
                 calls.entry(call).or_default().push(position);
             }
         }
-        Self { record, events, calls, nodes }
+        Self { record, events, calls, nodes, threads }
     }
 
     /// Returns false if the recorder has dropped events. The absence of an event then proves nothing.
@@ -74,9 +79,7 @@ impl<'a> Trace<'a> {
         node: Option<ServerId>,
         end: u64,
     ) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
-        let own = self.positions_on(node);
-        let earlier = &own[..own.partition_point(|position| self.events[*position].number < end)];
-        earlier.iter().map(|position| &self.events[*position])
+        self.within(self.nodes.get(&node), 0..end)
     }
 
     /// Returns the earlier events on the node of `event`, the latest first.
@@ -86,13 +89,19 @@ impl<'a> Trace<'a> {
 
     /// Returns the later events on the node of `event`, in order.
     pub(crate) fn on_node_after(&'a self, event: Event<'a>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone {
-        let own = self.positions_on(event.node);
-        let later = &own[own.partition_point(|position| self.events[*position].number <= event.number)..];
-        later.iter().map(|position| &self.events[*position])
+        self.within(self.nodes.get(&event.node), event.number + 1..u64::MAX)
     }
 
-    fn positions_on(&self, node: Option<ServerId>) -> &[usize] {
-        self.nodes.get(&node).map_or(&[], Vec::as_slice)
+    /// Returns the events at `positions` that have one of these `numbers`, in order.
+    fn within(
+        &'a self,
+        positions: Option<&'a Vec<usize>>,
+        numbers: Range<u64>,
+    ) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+        let all = positions.map_or(&[][..], Vec::as_slice);
+        let [first, end] =
+            [numbers.start, numbers.end].map(|it| all.partition_point(|at| self.events[*at].number < it));
+        all[first..end].iter().map(|position| &self.events[*position])
     }
 
     /// Returns the earlier events on the node of `event` since its last restart, the latest first.
@@ -102,13 +111,13 @@ impl<'a> Trace<'a> {
 
     /// Returns the earlier events of the thread of `event`, the latest first.
     pub(crate) fn in_thread_before(&'a self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone {
-        let own = self.before(event).filter(move |other| other.thread == event.thread);
+        let own = self.within(self.threads.get(&event.thread), 0..event.number).rev();
         own.take_while(|other| !matches!(other.what, What::ThreadBegin))
     }
 
     /// Returns the later events of the thread of `event`, in order.
     pub(crate) fn in_thread_after(&'a self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone {
-        let own = self.after(event).filter(move |other| other.thread == event.thread);
+        let own = self.within(self.threads.get(&event.thread), event.number + 1..u64::MAX);
         own.take_while(|other| !matches!(other.what, What::ThreadEnd))
     }
 
@@ -135,6 +144,11 @@ impl<'a> Trace<'a> {
     /// Returns the event that sends the request to which `message` belongs.
     pub(crate) fn sending_of(&self, message: Message<'_>) -> Option<&TypedEvent<'a>> {
         self.of_call(message.call).find(|event| event.sent().is_some_and(|sent| sent.is_request))
+    }
+
+    /// Returns the `flow` event in which a thread makes the request that `send` sends.
+    pub(crate) fn step_sending(&'a self, send: Event<'a>) -> Option<Event<'a>> {
+        self.in_thread_before(send).next().filter(|step| step.does(Action::Request))
     }
 
     /// Returns the term of the request that `reply` answers, which may differ from the reply's own term.

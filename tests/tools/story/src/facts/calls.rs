@@ -1,17 +1,19 @@
 //! Links a client's call to its requests, their log entries and their replies.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Run;
-use crate::events::What::{self, Deliver, Flow, Invoke};
-use crate::events::{Action, Ending, Event, Key, LossCause, Message, TypedEvent};
+use crate::events::What::{self, Crash, Deliver, Flow, Invoke};
+use crate::events::{Action, Ending, Event, Key, LossCause, Message, Trace, TypedEvent};
 
 pub(crate) struct ClientCall<'a> {
     pub(crate) invoke: Event<'a>,
     pub(crate) client: u64,
     pub(crate) what: &'a str,
     pub(crate) result: Option<(Event<'a>, Ending<'a>)>,
+    /// The number of the event in which the call returns or its client crashes, or `u64::MAX`.
+    pub(crate) end: u64,
     /// All requests that the call sends, including preliminary ones such as a request for a session.
     pub(crate) requests: Vec<Request<'a>>,
     /// The `send` event of the last reply that reaches the client during the call.
@@ -27,10 +29,50 @@ pub(crate) struct Request<'a> {
     pub(crate) is_answered: bool,
 }
 
+/// The calls of a run's clients.
+#[derive(Default)]
+pub(crate) struct Calls<'a> {
+    by_invoke: BTreeMap<u64, ClientCall<'a>>,
+    /// The `invoke` event of the innermost call that makes each RPC. A lock's acquire, for example, makes reads.
+    invokes: BTreeMap<u64, u64>,
+}
+
+impl<'a> Calls<'a> {
+    pub(super) fn new(trace: &'a Trace<'a>) -> Self {
+        let mut calls = Self::default();
+        for call in trace.events.iter().filter_map(|event| ClientCall::new(trace, event)) {
+            let rpcs = call.requests.iter().filter_map(|request| request.send.call());
+            calls.invokes.extend(rpcs.map(|rpc| (rpc, call.invoke.number)));
+            calls.by_invoke.insert(call.invoke.number, call);
+        }
+        calls
+    }
+
+    /// Returns the calls in the order in which they begin.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &ClientCall<'a>> + Clone {
+        self.by_invoke.values()
+    }
+
+    /// Returns the call that makes the RPC with this number.
+    pub(crate) fn making(&self, rpc: u64) -> Option<&ClientCall<'a>> {
+        self.by_invoke.get(self.invokes.get(&rpc)?)
+    }
+}
+
+impl<'a> Request<'a> {
+    /// Returns the request that `send` sends. Replies are not examined, so `is_answered` is always false.
+    pub(crate) fn new(trace: &'a Trace<'a>, send: Event<'a>) -> Option<Self> {
+        let message = send.sent().filter(|message| message.is_request)?;
+        let arrivals = trace.of_call(message.call).filter(is!(Deliver(copy) if copy.is_request)).collect();
+        let digest = trace.step_sending(send).and_then(TypedEvent::digest);
+        Some(Self { send, digest, arrivals, is_answered: false })
+    }
+}
+
 impl<'a> Run<'a> {
     /// Returns the calls that a finding identifies by the time `moment`. The key-value labs use a call's start time,
     /// and other labs use its return time if it has returned. One call may start at the same time as another returns.
-    pub(crate) fn calls_at(&self, moment: Duration) -> Vec<ClientCall<'a>> {
+    pub(crate) fn calls_at(&self, moment: Duration) -> Vec<&'a ClientCall<'a>> {
         let events = self.before.iter().filter(|event| event.at == moment);
         let returned = events.clone().filter_map(|event| match event.what {
             What::Result { invoke, ending: Ending::Reply(_) } => self.call(self.trace.event(invoke)?),
@@ -43,46 +85,15 @@ impl<'a> Run<'a> {
     }
 
     /// Returns the calls that the finding cites, in the order of its citations.
-    pub(crate) fn cited_calls(&self) -> Vec<ClientCall<'a>> {
+    pub(crate) fn cited_calls(&self) -> Vec<&'a ClientCall<'a>> {
         let mut seen = BTreeSet::new();
         let calls = self.finding.moments.iter().flat_map(|moment| self.calls_at(*moment));
         calls.filter(|call| seen.insert(call.invoke.number)).collect()
     }
 
     /// Returns the call that begins in `invoke`, or `None` for any other kind of event.
-    pub(crate) fn call(&self, invoke: Event<'a>) -> Option<ClientCall<'a>> {
-        let Invoke { client, what } = invoke.what else { return None };
-        let mut call = ClientCall { invoke, client, what, result: None, requests: Vec::new(), reply: None };
-
-        // An event belongs to the call if it is in the caller's thread, or if such an event has caused it.
-        let mut own = BTreeSet::from([invoke.number]);
-        for event in self.trace.on_node_after(invoke) {
-            let is_caused = self.trace.cause(event).is_some_and(|cause| own.contains(&cause.number));
-            match event.what {
-                What::Result { invoke: of, ending } if of == invoke.number => {
-                    call.result = Some((event, ending));
-                    break;
-                }
-                Deliver(reply) if !reply.is_request => {
-                    let is_its =
-                        |request: &&mut Request<'_>| request.send.sent().is_some_and(|it| it.call == reply.call);
-                    let Some(request) = call.requests.iter_mut().rfind(is_its) else { continue };
-                    request.is_answered = true;
-                    call.reply = self.trace.cause(event);
-                }
-                _ if event.thread != invoke.thread && !is_caused => continue,
-                _ => call.requests.extend(self.request(event)),
-            }
-            own.insert(event.number);
-        }
-        Some(call)
-    }
-
-    /// Returns the request that `send` sends. Replies are not examined, so `is_answered` is always false.
-    pub(crate) fn request(&self, send: Event<'a>) -> Option<Request<'a>> {
-        let message = send.sent().filter(|message| message.is_request)?;
-        let arrivals = self.trace.of_call(message.call).filter(is!(Deliver(copy) if copy.is_request)).collect();
-        Some(Request { send, digest: self.request_digest(send), arrivals, is_answered: false })
+    pub(crate) fn call(&self, invoke: Event<'_>) -> Option<&'a ClientCall<'a>> {
+        self.model.calls.by_invoke.get(&invoke.number)
     }
 
     /// Returns the event in which the reply to `request` reaches its caller before the finding.
@@ -158,6 +169,38 @@ impl<'a> Run<'a> {
 }
 
 impl<'a> ClientCall<'a> {
+    fn new(trace: &'a Trace<'a>, invoke: Event<'a>) -> Option<Self> {
+        let Invoke { client, what } = invoke.what else { return None };
+        let mut call = Self { invoke, client, what, result: None, end: u64::MAX, requests: Vec::new(), reply: None };
+
+        // An event belongs to the call if it is in the caller's thread, or if such an event has caused it.
+        let mut own = BTreeSet::from([invoke.number]);
+        for event in trace.on_node_after(invoke) {
+            let is_caused = || trace.cause(event).is_some_and(|cause| own.contains(&cause.number));
+            match event.what {
+                What::Result { invoke: of, ending } if of == invoke.number => {
+                    return Some(Self { result: Some((event, ending)), end: event.number, ..call });
+                }
+                Crash => return Some(Self { end: event.number, ..call }),
+                Deliver(reply) if !reply.is_request => {
+                    let is_its = |request: &&mut Request<'_>| request.send.call() == Some(reply.call);
+                    let Some(request) = call.requests.iter_mut().rfind(is_its) else { continue };
+                    request.is_answered = true;
+                    call.reply = trace.cause(event);
+                }
+                _ if event.thread != invoke.thread && !is_caused() => continue,
+                _ => call.requests.extend(Request::new(trace, event)),
+            }
+            own.insert(event.number);
+        }
+        Some(call)
+    }
+
+    /// Returns the arrival of the request whose reply is the last to reach the client.
+    pub(crate) fn answered(&self, trace: &'a Trace<'a>) -> Option<Event<'a>> {
+        trace.request_for(self.reply?)
+    }
+
     /// Returns the request that got the last reply, or else the last request.
     pub(crate) fn last_request(&self) -> Option<&Request<'a>> {
         let answered = self.reply.and_then(|reply| reply.sent()).map(|reply| reply.call);

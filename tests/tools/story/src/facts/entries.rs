@@ -1,13 +1,12 @@
-//! Finds out where a server got a log entry, from its view or else from the digests in its messages.
+//! Finds out where a server got a log entry, and whether it may have the entries that its requests report.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use raft_interface::{EntryId, Index, ServerId, Shown, Term};
 
-use super::{Run, Verdict};
-use crate::events::What::{
-    Append, Apply, Call, Crash, Deliver, Flow, Invoke, Members, Membership, Restart, Return, Send,
-};
+use super::logs::{History, Holding};
+use super::{Intake, Run, Verdict};
+use crate::events::What::{Append, Apply, Call, Crash, Deliver, Invoke, Restart, Return};
 use crate::events::{Body, Event, Message};
 
 impl<'a> Run<'a> {
@@ -20,10 +19,8 @@ impl<'a> Run<'a> {
         digest: Option<u64>,
         until: Event<'a>,
     ) -> Option<Event<'a>> {
-        let since = self.oldest_source(server, index, digest, until);
-        let mut own = self.events_between(server, since, until);
-        let shown = own.find(|event| event.appended(index).is_some_and(|it| digest.is_none_or(|own| own == it.digest)));
-        shown.or_else(|| self.request_or_call_between(server, index, digest, since, until))
+        let shown = self.source_in(&self.logs.shown, (server, index), digest, until);
+        shown.or_else(|| self.request_or_call_with(server, index, digest, until))
     }
 
     /// Like [`source_of`](Self::source_of), but considers only requests and calls of `start`, and not the view.
@@ -34,55 +31,21 @@ impl<'a> Run<'a> {
         digest: Option<u64>,
         until: Event<'a>,
     ) -> Option<Event<'a>> {
-        self.request_or_call_between(server, index, digest, self.oldest_source(server, index, digest, until), until)
+        self.source_in(&self.logs.inferred, (server, index), digest, until).filter(|source| source.sent().is_none())
     }
 
-    fn request_or_call_between(
+    fn source_in(
         &self,
-        server: ServerId,
-        index: Index,
+        history: &History<'a>,
+        (server, index): (ServerId, Index),
         digest: Option<u64>,
-        since: u64,
         until: Event<'a>,
     ) -> Option<Event<'a>> {
-        let is_it = |own: Option<u64>| own.is_some() && digest.is_none_or(|_| own == digest);
-        let request = self.events_between(server, since, until).find(|event| {
-            is_it(self.entry_in(event, index).map(|entry| entry.digest)) && self.is_taken_in(event, until)
-        });
-        let start = self.starts(server, index, until).map(|(call, _)| call).find(|call| is_it(call.digest()));
-        let sources = request.into_iter().chain(start.filter(|start| start.number >= since));
-        let latest = sources.max_by_key(|source| source.number);
-        latest.filter(|source| digest.is_some() || !self.may_be_undone(source, until))
-    }
-
-    /// Returns true if `source` is a request whose server crashed before it replied and before `until`. The server may
-    /// then have restarted with either the request's entries or the ones that they replaced.
-    fn may_be_undone(&self, source: Event<'a>, until: Event<'a>) -> bool {
-        let mut later = self.trace.on_node_after(source).take_while(|event| event.number < until.number);
-        source.arrived().is_some() && self.trace.reply_to(source).is_none() && later.any(is!(Crash))
-    }
-
-    /// Returns the events of `server` from the number `since` to just before `until`, the latest first.
-    fn events_between(
-        &self,
-        server: ServerId,
-        since: u64,
-        until: Event<'a>,
-    ) -> impl Iterator<Item = Event<'a>> + use<'a> {
-        self.trace.on_node_until(Some(server), until.number).rev().take_while(move |event| event.number >= since)
-    }
-
-    /// Returns the lowest event number at which to look for the source of the entry at `index`. Any older entry was
-    /// replaced by a snapshot, or by a configuration entry, which a leader may create without a call of `start`.
-    fn oldest_source(&self, server: ServerId, index: Index, digest: Option<u64>, until: Event<'a>) -> u64 {
+        let is_earlier = |it: &&Holding<'a>| it.since.max(it.event.number) < until.number;
+        let is_it = |it: &&Holding<'a>| it.digest.is_some() && digest.is_none_or(|_| it.digest == digest);
+        let last = history.at(server, index).iter().filter(is_earlier).rfind(is_it)?;
         // A digest identifies the entry, so its source may be of any age.
-        if digest.is_some() {
-            return 0;
-        }
-        let replacement = self.events_between(server, 0, until).find(|event| {
-            brings_snapshot_with(event, index) || event.sends_configuration() && self.entry_in(event, index).is_some()
-        });
-        replacement.map_or(0, |replacement| replacement.number + 1)
+        (digest.is_some() || self.logs.lasts(server, index, last, until)).then_some(last.event)
     }
 
     /// Returns the AppendEntries requests that the server of `event` had begun to handle and did not reject, the latest
@@ -102,13 +65,8 @@ impl<'a> Run<'a> {
     }
 
     fn is_taken_in(&self, arrival: Event<'a>, until: Event<'a>) -> bool {
-        let is_handled = || {
-            let first_step = self.trace.in_thread_after(arrival).find(is!(Flow(_) | Send(_)));
-            first_step.is_some_and(|step| step.number < until.number)
-        };
-        matches!(arrival.what, Deliver(Message { body: Body::AppendRequest { .. }, .. }))
-            && !self.is_rejected(arrival)
-            && is_handled()
+        let intake = Intake::of(self.trace, arrival).filter(|it| matches!(it.request.body, Body::AppendRequest { .. }));
+        intake.and_then(|intake| intake.begin).is_some_and(|begin| begin.number < until.number)
     }
 
     pub(crate) fn is_rejected(&self, arrival: Event<'a>) -> bool {
@@ -166,11 +124,6 @@ impl<'a> Run<'a> {
             }
         }
         !open.is_empty()
-    }
-
-    /// Returns true if the logs may contain configurations. A leader creates some of these entries without a call.
-    pub(crate) fn may_have_configurations(&self) -> bool {
-        self.membership.iter().any(is!(Membership { .. } | Members { .. } | Send(_)))
     }
 
     /// Returns true if the test itself calls `start`. A service's calls are not recorded.

@@ -1,12 +1,15 @@
-//! Checks, from the replies that a leader received, whether a majority elected it or stored an entry.
+//! Decides what a majority is, and whether the replies that a leader received show one for its election or an entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use grading::model::quorum;
+use grading::topology::Topology;
+use raft_config::Configuration;
 use raft_interface::{EntryId, Index, ServerId, Term};
 
-use super::{Run, Verdict};
+use super::{Model, Run, Verdict};
 use crate::events::What::{self, Deliver};
-use crate::events::{Body, ClusterState, Event, Message};
+use crate::events::{Body, ClusterState, Event, Message, Trace};
 
 /// A server's election in one term.
 pub(crate) struct Election<'a> {
@@ -30,13 +33,49 @@ pub(crate) struct Support<'a> {
     pub(crate) verdict: Verdict,
 }
 
-impl<'a> Run<'a> {
+/// The configurations of the servers in a run's first group.
+pub(super) struct Memberships<'a> {
+    /// The events that show or change a configuration, in any group.
+    changes: Vec<Event<'a>>,
+    /// Each server's configuration, if it is known, from some event number on.
+    periods: Vec<(u64, Vec<Option<Configuration>>)>,
+}
+
+impl<'a> Memberships<'a> {
+    pub(super) fn new(trace: &'a Trace<'a>, topology: &Topology) -> Self {
+        let first = topology.groups.first().filter(|group| group.first == 0);
+        let mut cluster = ClusterState::new(first.map_or(0, |group| group.servers as usize));
+        let of_all = |cluster: &ClusterState| Vec::from_iter(cluster.ids().map(|id| cluster.known_configuration(id)));
+        let mut memberships = Self { changes: Vec::new(), periods: vec![(0, of_all(&cluster))] };
+        for event in trace.events.iter().filter(|event| ClusterState::affects_majorities(event)) {
+            cluster.step(event);
+            memberships.periods.push((event.number, of_all(&cluster)));
+            let is_change = matches!(event.what, What::Membership { .. } | What::Members { .. } | What::Send(_));
+            memberships.changes.extend(is_change.then_some(event));
+        }
+        memberships
+    }
+}
+
+impl Model<'_> {
     /// Checks whether `servers` are a majority in the configuration that the server of `event` has at that time.
     pub(crate) fn is_majority(&self, event: Event<'_>, servers: &BTreeSet<ServerId>) -> Verdict {
-        let Some(server) = event.node else { return Verdict::Unknown };
-        let mut cluster = ClusterState::new(self.group.servers as usize);
-        self.membership.iter().take_while(|other| other.number <= event.number).for_each(|other| cluster.step(other));
-        cluster.is_majority(server, |member| servers.contains(&member)).into()
+        let Memberships { changes, periods } = &self.memberships;
+        let Some((server, group)) = event.node.zip(self.group_of(event)) else { return Verdict::Unknown };
+        let (_, configurations) = &periods[periods.partition_point(|(since, _)| *since <= event.number) - 1];
+        let configuration = configurations.get(server.0 as usize).cloned().unwrap_or_else(|| {
+            let is_fixed = changes.iter().all(|change| self.group_of(change) != Some(group));
+            is_fixed.then(|| Configuration::Stable(quorum::servers_of(0..group.servers as usize)))
+        });
+        let counts = |member: ServerId| servers.contains(&ServerId(group.first + member.0));
+        configuration.map(|configuration| quorum::by_majority(&configuration, counts)).into()
+    }
+}
+
+impl<'a> Run<'a> {
+    /// Returns true if the logs may contain configurations. A leader creates some of these entries without a call.
+    pub(crate) fn may_have_configurations(&self) -> bool {
+        self.memberships.changes.first().is_some_and(|change| change.number < self.end.number)
     }
 
     pub(crate) fn election(&self, server: ServerId, term: Term) -> Election<'a> {
@@ -104,7 +143,7 @@ impl<'a> Run<'a> {
         let mut verdicts = Vec::new();
         for (first, servers) in holders.into_values().chain([alone]) {
             let changes =
-                self.membership.iter().copied().filter(|change| {
+                self.memberships.changes.iter().copied().filter(|change| {
                     change.node == shown.node && (first.number..shown.number).contains(&change.number)
                 });
             let moments = changes.filter(is!(What::Members { .. })).chain([first, shown]);

@@ -1,22 +1,21 @@
 //! Locates a finding in the record of its run, and reconstructs the state of the servers there.
 
-use std::collections::BTreeMap;
+use std::ops::Deref;
 
 use grading::check::Finding;
-use grading::topology::{GroupLayout, Topology};
-use labsim::node::NodeId;
-use raft_interface::{EntryId, Index, ServerId};
+use grading::topology::GroupLayout;
+use raft_interface::ServerId;
 
+use super::Model;
 use crate::events::What::{Boot, Crash, Duplicate, End, Flow, NoReply, Other, Restart, Role, Waits, Warning};
-use crate::events::{ClusterState, Event, ServerState, Trace, TypedEvent};
+use crate::events::{ClusterState, Event, ServerState, TypedEvent};
 
-/// The recorded events of a run, up to a finding.
+/// The [`Model`] of a run, up to a finding.
 ///
 /// Questions about Raft's state concern the first group of `topology`. To ask them about another group, create the run
 /// from its [`GroupRecord`](crate::events::GroupRecord).
 pub(crate) struct Run<'a> {
-    pub(crate) trace: &'a Trace<'a>,
-    pub(crate) topology: Topology,
+    pub(crate) model: &'a Model<'a>,
     pub(crate) group: GroupLayout,
     pub(crate) finding: &'a Finding,
     /// The events before the finding.
@@ -27,50 +26,43 @@ pub(crate) struct Run<'a> {
     pub(crate) cluster: ClusterState,
     /// The files that the course provides, or `None` for a record without `flow` events.
     provided: Option<Vec<&'a str>>,
-    /// The events in which the students' services receive each index, in order.
-    pub(super) receipts: BTreeMap<Index, Vec<Event<'a>>>,
-    /// The events in which `start` returns an entry, each with that entry.
-    pub(super) accepted_commands: Vec<(Event<'a>, EntryId)>,
-    /// The events before the finding that determine each server's cluster configuration.
-    pub(super) membership: Vec<Event<'a>>,
+}
+
+impl<'a> Deref for Run<'a> {
+    type Target = Model<'a>;
+
+    fn deref(&self) -> &Model<'a> {
+        self.model
+    }
 }
 
 impl<'a> Run<'a> {
     /// Finds the event at which `finding` was raised. Returns `None` if no event was recorded.
-    pub(crate) fn new(trace: &'a Trace<'a>, topology: Topology, finding: &'a Finding) -> Option<Self> {
-        let events = &trace.events;
+    pub(crate) fn new(model: &'a Model<'a>, finding: &'a Finding) -> Option<Self> {
+        let events = &model.trace.events;
         let is_its_warning = |event: Event<'_>| {
             let is_same = |other: Finding| (other.at, other.signature()) == (finding.at, finding.signature());
             matches!(event.what, Warning) && event.finding().is_some_and(is_same)
         };
         let position = events.iter().position(is_its_warning).or_else(|| events.iter().rposition(is!(End)));
         let position = position.or(events.len().checked_sub(1))?;
-
-        let mut receipts = BTreeMap::<_, Vec<_>>::new();
-        for (index, receipt) in events.iter().filter_map(|event| Some((event.received_index()?, event))) {
-            receipts.entry(index).or_default().push(receipt);
-        }
-        let group = topology.groups.first().cloned().unwrap_or_else(|| GroupLayout::unnamed(0));
+        let group = model.topology.groups.first().cloned().unwrap_or_else(|| GroupLayout::unnamed(0));
         let before = &events[..position];
         Some(Self {
-            trace,
-            topology,
+            model,
             cluster: folded(&group, before),
             group,
             finding,
             before,
             end: &events[position],
             provided: events.iter().filter(is!(End)).find_map(TypedEvent::provided_files),
-            receipts,
-            accepted_commands: events.iter().filter_map(|event| Some((event, event.returned_entry()?))).collect(),
-            membership: before.iter().filter(|event| ClusterState::affects_majorities(event)).collect(),
         })
     }
 
     /// Creates the `Run` for a record that has no finding. `end` is a placeholder finding. Such a record does not list
     /// the provided files, so the list is treated as empty.
-    pub(crate) fn passed(trace: &'a Trace<'a>, topology: Topology, end: &'a Finding) -> Option<Self> {
-        Some(Self { provided: Some(Vec::new()), ..Self::new(trace, topology, end)? })
+    pub(crate) fn passed(model: &'a Model<'a>, end: &'a Finding) -> Option<Self> {
+        Some(Self { provided: Some(Vec::new()), ..Self::new(model, end)? })
     }
 
     /// Returns true if the record has every event that is needed to follow a value through the student's code.
@@ -94,7 +86,7 @@ impl<'a> Run<'a> {
     /// if the finding is that something did not happen, because the running thread then merely detected the failure.
     pub(crate) fn server(&self) -> Option<ServerId> {
         let running = self.end.node.filter(|_| !self.finding.is_omission);
-        self.node_of(self.finding.node).or(running).filter(|node| self.topology.locate(NodeId(node.0)).is_some())
+        self.node_of(self.finding.node).or(running).filter(|node| self.group_with(*node).is_some())
     }
 
     /// Returns the other server that the finding is about.
@@ -106,11 +98,6 @@ impl<'a> Run<'a> {
     fn node_of(&self, server: Option<u32>) -> Option<ServerId> {
         let group = self.topology.groups.iter().find(|group| group.name == self.finding.group);
         Some(ServerId(group.map_or(0, |group| group.first).checked_add(server?)?))
-    }
-
-    /// Returns the group of the server on which `event` happened, or `None` for a client's event.
-    pub(crate) fn group_of(&self, event: Event<'_>) -> Option<&GroupLayout> {
-        Some(self.topology.locate(NodeId(event.node?.0))?.0)
     }
 
     pub(crate) fn has_views(&self) -> bool {

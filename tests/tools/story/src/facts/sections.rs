@@ -1,7 +1,7 @@
 //! Finds the critical sections that handled or produced a message, using the order of events within each thread.
 
 use super::Run;
-use crate::events::Action::{Lock, Put, Request, Spawn, Take};
+use crate::events::Action::{Lock, Put, Spawn, Take};
 use crate::events::What::{Call, Compact, Deadline, Deliver, Flow, Invoke, Restart, Timer};
 use crate::events::{Event, Key};
 
@@ -92,7 +92,7 @@ impl<'a> Run<'a> {
     /// it. If a thread was spawned to send the request, the list begins with the frames that spawned the thread.
     pub(crate) fn stack_of(&self, send: Event<'a>) -> Vec<(Event<'a>, &'a str)> {
         let spawn = self.trace.linked(send, Key::WAKER).filter(is!(Flow(Spawn)));
-        let steps = spawn.into_iter().chain(self.step_sending(send));
+        let steps = spawn.into_iter().chain(self.trace.step_sending(send));
         let lines = steps.flat_map(|event| event.stack().into_iter().map(move |line| (event, line)));
         lines.filter(|(_, line)| self.is_own(line)).collect()
     }
@@ -112,13 +112,5 @@ impl<'a> Run<'a> {
             self.stack_of(previous).iter().zip(&stack).position(|((_, theirs), (_, own))| theirs != own)
         });
         stack.get(depth.unwrap_or(0)).copied()
-    }
-
-    pub(crate) fn request_digest(&self, send: Event<'a>) -> Option<u64> {
-        self.step_sending(send)?.digest()
-    }
-
-    fn step_sending(&self, send: Event<'a>) -> Option<Event<'a>> {
-        self.trace.in_thread_before(send).next().filter(is!(Flow(Request)))
     }
 }

@@ -147,7 +147,7 @@ impl<'a> Faults<'a> {
     /// remain because the run shrank poorly, or if `is_traced` is true, keeps only those that affect the story's own
     /// servers and callers after its first event.
     fn keep_those_of_the_service(&self, faults: &mut Vec<Fault<'a>>, is_traced: bool) {
-        let Run { finding, topology, .. } = self.run;
+        let (finding, topology) = (self.run.finding, &self.run.topology);
         let receiver = |fault: &Fault<'_>| if let Loss { to, .. } = fault.event.what { Some(to) } else { None };
         let is_to_a_server =
             |fault: &Fault<'_>| receiver(fault).is_some_and(|to| topology.locate(NodeId(to.0)).is_some());

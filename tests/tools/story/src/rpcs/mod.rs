@@ -3,21 +3,21 @@
 //! | File | Purpose |
 //! |---|---|
 //! | `list.rs` | Lists calls, one on each line |
-//! | `life.rs` | Describes each stage of one call, for `lab why` and the HTML page |
+//! | `stages.rs` | Describes each stage of one call, for `lab why` and the HTML page |
 //!
 //! Boundary: This module reports what labrpc has recorded. It interprets no method, except to format Raft's replies.
 
-mod life;
 mod list;
+mod stages;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use raft_interface::ServerId;
 
-pub use self::life::explain_call;
-pub(crate) use self::life::fields_for_page;
 pub use self::list::write_calls;
+pub use self::stages::explain_call;
+pub(crate) use self::stages::fields_for_page;
 use crate::events::What::{Crash, Deliver, Duplicate, Loss, NoReply, Resume, Send};
 use crate::events::descriptions::shortened;
 use crate::events::{Body, Event, Message, Trace};

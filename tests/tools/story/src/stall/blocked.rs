@@ -8,11 +8,11 @@ use grading::check::Code;
 
 use super::threads::{Thread, times};
 use super::{Clue, Rank, Stall};
-use crate::Origin;
 use crate::events::Action::{Lock, Put, Request, Take};
 use crate::events::What::{self, Deliver, Flow, Kill, Loss, ThreadEnd, Waits};
 use crate::events::descriptions::{seconds, source_line};
 use crate::events::{Event, Wait};
+use crate::{Origin, facts};
 
 /// The maximum number of threads that a line lists as waiting for a lock.
 const WAITERS_SHOWN: usize = 2;
@@ -91,7 +91,7 @@ impl<'a> Stall<'a> {
             let request = self.unanswered_request(thread).filter(is_needed);
             let is_waiting = self.last_waits(thread).is_some();
             let is_named = self.run.finding.thread.is_some() && last.place() == self.run.finding.place.as_deref();
-            let is_expected = self.is_expected(last) || last.node == self.run.server();
+            let is_expected = self.awaited.is_expected(last) || last.node == self.run.server();
             let rank = match last.wait() {
                 Some(Wait::Lock) => Rank::Doubtful,
                 _ if receivers.contains(&last.thread) && is_expected && is_waiting => Rank::PendingWork,
@@ -127,7 +127,7 @@ impl<'a> Stall<'a> {
 
     fn awaits_lost_call(&self, thread: Thread<'_, 'a>) -> bool {
         let last = thread.iter().rfind(is!(What::Send(_) | ThreadEnd));
-        last.and_then(|send| self.run.request(send)).is_some_and(|request| request.arrivals.is_empty())
+        last.and_then(|send| facts::Request::new(self.trace, send)).is_some_and(|request| request.arrivals.is_empty())
     }
 
     /// Returns the `deliver` event of the request that `thread` handles, if it has been unanswered for a long time.

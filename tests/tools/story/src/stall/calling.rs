@@ -42,7 +42,8 @@ impl<'a> Stall<'a> {
         }
 
         let mut by_server = BTreeMap::<_, Vec<_>>::new();
-        for rpc in rpcs.iter().filter(|rpc| rpc.send.number < self.run.end.number && self.is_expected(rpc.send)) {
+        for rpc in rpcs.iter().filter(|rpc| rpc.send.number < self.run.end.number && self.awaited.is_expected(rpc.send))
+        {
             if rpc.send.site().is_some_and(|site| sites.contains(site)) {
                 by_server.entry(rpc.request.from).or_default().extend(self.holdup(rpc, &times));
             }
@@ -85,7 +86,8 @@ impl<'a> Stall<'a> {
             Outcome::Unknown => return None,
             _ => rpc.end().map_or(Duration::MAX, |end| end.at).min(self.run.end.at),
         };
-        let peers = self.peers_of(send).into_iter().filter(|peer| *peer != request.to && !self.excused.contains(peer));
+        let peers =
+            self.peers_of(send).into_iter().filter(|peer| *peer != request.to && self.awaited.can_progress(*peer));
         let waits = peers.filter_map(|peer| {
             let sent = times.get(&(request.from, peer, request.term)).map_or(&[][..], Vec::as_slice);
             let earlier = sent.partition_point(|at| *at <= send.at);

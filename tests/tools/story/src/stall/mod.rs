@@ -27,26 +27,23 @@ use std::ops::Range;
 use std::time::Duration;
 
 use grading::check::{Class, Code, Kind, WrongFact};
-use grading::topology::GroupLayout;
 use raft_interface::ServerId;
 
-use crate::events::What::{self, Check, Crash, Kill, Pause, Resume, Return};
+use crate::events::What::{self, Check, Crash, Return};
 use crate::events::{Event, Trace};
-use crate::facts::Run;
-use crate::time::{Measurement, has_calls_until_time_limit};
-use crate::{Origin, Step, Story};
+use crate::facts::{Awaited, Run};
+use crate::time::has_calls_until_time_limit;
+use crate::{Origin, Step};
 
 /// A wait or a silence counts as long if it lasts this long or a third of the stall, whichever is shorter.
 const LONG: Duration = Duration::from_secs(5);
 /// If a run made progress within this time before reaching its time limit, it is considered slow rather than stalled.
 const STALL_MIN: Duration = Duration::from_secs(1);
 const CLUE_LINES_MAX: usize = 3;
-/// The maximum number of lines in a story with clues, not counting those that `needed_faults.rs` adds.
-const LINES_MAX: usize = 6;
 
 /// The kinds of clues, from most to least likely to be the root cause. Each kind can cause those that follow it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Rank {
+pub(crate) enum Rank {
     HeldLock,
     Exit,
     /// A thread waits for one peer's reply before it calls the next peer.
@@ -65,13 +62,13 @@ enum Rank {
     Doubtful,
 }
 
-struct Clue<'a> {
-    rank: Rank,
+pub(crate) struct Clue<'a> {
+    pub(crate) rank: Rank,
     node: Option<ServerId>,
-    lines: Vec<Step>,
-    mark: Option<Origin>,
+    pub(crate) lines: Vec<Step>,
+    pub(crate) mark: Option<Origin>,
     /// The events that send a repeated request.
-    repetitions: Vec<Event<'a>>,
+    pub(crate) repetitions: Vec<Event<'a>>,
 }
 
 impl Clue<'_> {
@@ -86,16 +83,14 @@ impl Clue<'_> {
 pub(crate) struct Stall<'a> {
     run: &'a Run<'a>,
     trace: &'a Trace<'a>,
-    since: Duration,
+    pub(crate) since: Duration,
     /// How long a wait or a silence must last to be a clue.
     long: Duration,
     /// The events of each node since its last crash, including those before the stall.
     events: Vec<Event<'a>>,
     /// The same events, by thread.
     threads: BTreeMap<u32, Vec<Event<'a>>>,
-    /// The servers that cannot make progress, because they are killed, paused or cut off from a majority.
-    excused: BTreeSet<ServerId>,
-    clues: Vec<Clue<'a>>,
+    awaited: &'a Awaited,
 }
 
 /// Returns the time at which the stall began, or `None` if the run's finding is not about missing progress.
@@ -104,6 +99,11 @@ fn start(run: &Run<'_>) -> Option<Duration> {
     let progress = run.before.iter().rfind(is!(What::Result { .. } | Return { .. } | Check));
     let last_progress = progress.map_or(Duration::ZERO, |event| event.at);
     let is_overdue = finding.is_omission && matches!(finding.kind, Kind::Liveness | Kind::Stuck);
+    // If an election is overdue because the server has reset its timer, its threads are idle and not stalled.
+    let is_reset = |moment: &Duration| Some(*moment) > finding.since && *moment < finding.at;
+    if matches!(finding.code, Code::NoElection | Code::NoNewElection) && finding.moments.iter().any(is_reset) {
+        return None;
+    }
     if let Some(WrongFact::StuckCall(called_at)) = finding.wrong_fact.as_deref() {
         return finding.waited_since.or(Some(*called_at));
     }
@@ -121,29 +121,19 @@ fn start(run: &Run<'_>) -> Option<Duration> {
 }
 
 impl<'a> Stall<'a> {
-    /// Analyzes the stall that `run` ends with, if any. `isolated` lists the servers that cannot reach a majority.
-    pub(crate) fn of(run: &'a Run<'a>, isolated: impl Iterator<Item = ServerId>) -> Option<Self> {
+    /// Analyzes the stall that `run` ends with, if any.
+    pub(crate) fn of(run: &'a Run<'a>, awaited: &'a Awaited) -> Option<Self> {
         let since = start(run)?;
         let long = LONG.min(run.end.at.saturating_sub(since) / 3);
         let crashes = BTreeMap::from_iter(run.before.iter().filter(is!(Crash)).map(|crash| (crash.node, crash.number)));
         let events = Vec::from_iter(run.before.iter().filter(|event| crashes.get(&event.node) < Some(&event.number)));
         let mut threads = BTreeMap::<_, Vec<_>>::new();
-        let mut excused = BTreeSet::new();
-        for &event in &events {
-            threads.entry(event.thread).or_default().push(event);
-            match event.what {
-                Kill | Pause => excused.extend(event.node),
-                Resume => excused.retain(|node| Some(*node) != event.node),
-                _ => {}
-            }
-        }
-        excused.extend(isolated.filter(|server| Some(*server) != run.server()));
-        let mut stall = Self { run, trace: run.trace, since, long, events, threads, excused, clues: Vec::new() };
-        stall.clues = stall.best_clues();
-        Some(stall)
+        events.iter().for_each(|&event| threads.entry(event.thread).or_default().push(event));
+        Some(Self { run, trace: run.trace, since, long, events, threads, awaited })
     }
 
-    fn best_clues(&self) -> Vec<Clue<'a>> {
+    /// Returns the clues that fit into a report, the best first.
+    pub(crate) fn clues(&self) -> Vec<Clue<'a>> {
         // A held lock or a blocking call can explain any missed deadline. The other clues apply only to real stalls.
         let mut clues = self.held_locks();
         clues.extend(self.blocking_calls());
@@ -191,69 +181,6 @@ impl<'a> Stall<'a> {
         }
     }
 
-    /// Measures where the time went, if the test was waiting for `group` and the group was still moving. The clues that
-    /// the measurement explains better are removed.
-    pub(crate) fn measure(&mut self, group: &GroupLayout) -> Option<Measurement> {
-        self.run.finding.waited_since.filter(|_| group.is_raft)?;
-        let measurement = Measurement::of_wait(self.run, group, self.since, &|server| !self.excused.contains(&server))?;
-        let has_mark = self.clues.iter().any(|clue| clue.rank != Rank::Doubtful && clue.mark.is_some());
-        let last_kept = match measurement.mark {
-            Some(_) => Rank::BlockingCall,
-            None if has_mark && !measurement.excuses_elections => return None,
-            None => Rank::PendingWork,
-        };
-        let keeps_exchanges = measurement.depends_on_round_trips;
-        self.clues.retain(|clue| clue.rank <= last_kept || keeps_exchanges && clue.rank == Rank::RaftExchange);
-        // The account needs the room that the details of an exchange would take.
-        self.clues.iter_mut().filter(|clue| clue.rank == Rank::RaftExchange).for_each(|clue| clue.lines.truncate(1));
-        Some(measurement)
-    }
-
-    pub(crate) fn has_clues(&self) -> bool {
-        !self.clues.is_empty()
-    }
-
-    /// Returns the mark of the best clue. If the last act of an awaited server is known, a mark must be more specific
-    /// than that act: a blocked thread, or that server's part in a repeated exchange.
-    pub(crate) fn origin(&self, has_last_act: bool) -> Option<Origin> {
-        let is_on_server =
-            |mark: &Origin| self.trace.event(mark.event?)?.node.filter(|node| Some(*node) == self.run.server());
-        let is_usable = |clue: &&Clue<'a>| match clue.rank {
-            rank if rank <= Rank::PendingWork => true,
-            Rank::RaftExchange | Rank::Heartbeat if has_last_act => clue.mark.as_ref().and_then(is_on_server).is_some(),
-            rank => !has_last_act && (rank != Rank::Doubtful || self.run.finding.place.is_none()),
-        };
-        self.clues.iter().filter(is_usable).find_map(|clue| clue.mark.clone())
-    }
-
-    /// Returns the events that send the requests which the story describes as repeated.
-    pub(crate) fn repeated_requests(&self) -> impl Iterator<Item = Event<'a>> {
-        self.clues.iter().flat_map(|clue| clue.repetitions.iter().copied())
-    }
-
-    /// Adds the clues to a story. They replace any steps about the same events, and middle steps if it gets too long.
-    pub(crate) fn add_to(&self, story: &mut Story) {
-        story.since_us = self.since.as_micros().try_into().ok();
-        if !self.has_clues() {
-            return;
-        }
-        let lines = Vec::from_iter(self.clues.iter().flat_map(|clue| clue.lines.iter().cloned()));
-        let last = story.steps.pop_if(|last| last.event == self.run.end.number);
-        let is_told = |step: &Step| lines.iter().any(|line| line.event == step.event || line.text == step.text);
-        // Keep the steps about individual client requests only if the main clue is a blocked handler.
-        let is_request = |step: &Step| self.trace.event(step.event)?.sent().map(|sent| !sent.is_of_raft());
-        let needs_requests = self.clues[0].rank == Rank::BlockedHandler;
-        story.steps.retain(|step| !is_told(step) && (needs_requests || is_request(step) != Some(true)));
-        while story.steps.len() + lines.len() >= LINES_MAX {
-            story.steps.remove(1);
-        }
-        story.steps.extend(lines);
-        story.steps.sort_by_key(Step::event_number);
-        story.steps.push(last.unwrap_or_else(|| self.run.finding_step()));
-        let note = "the run is too long to record completely, so the story covers only recorded events";
-        story.beside.extend((!self.trace.is_complete()).then(|| note.to_owned()));
-    }
-
     /// Returns true if `event` happened long before the end of the stall.
     fn is_old(&self, event: Event<'_>) -> bool {
         event.at + self.long <= self.run.end.at
@@ -268,11 +195,6 @@ impl<'a> Stall<'a> {
             reached = reached.max(period.end);
         }
         total
-    }
-
-    /// Returns true if the node of `event` should be making progress.
-    fn is_expected(&self, event: Event<'_>) -> bool {
-        event.node.is_none_or(|node| !self.excused.contains(&node))
     }
 
     fn events_of(&self, node: Option<ServerId>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone {

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use grading::check::Code;
-use labsim::node::NodeId;
-use raft_interface::{Index, ServerId};
+use raft_interface::Index;
 
 use super::repeating::Exchange;
 use super::{Clue, Rank, Stall};
@@ -22,13 +21,6 @@ pub(super) fn differs(one: Message<'_>, other: Message<'_>) -> bool {
 }
 
 impl<'a> Stall<'a> {
-    /// Returns the event in which a server in the group of `server` won the election with the highest term.
-    pub(super) fn latest_leader(&self, server: ServerId) -> Option<Event<'a>> {
-        let (group, _) = self.run.topology.locate(NodeId(server.0))?;
-        let won = self.run.before.iter().filter(|it| it.won_term().is_some() && self.run.group_of(it) == Some(group));
-        won.max_by_key(|event| event.won_term())
-    }
-
     /// Describes the silence of a server that should ask for votes, or of a leader that should send to a follower.
     pub(super) fn overdue_raft_request(&self) -> Option<Clue<'a>> {
         let server = self.run.server()?;
@@ -40,7 +32,7 @@ impl<'a> Stall<'a> {
             return self.silence(last.filter(|_| !is_reset)?, "");
         }
         let peer = self.run.peer()?;
-        let won = self.latest_leader(server).filter(|won| won.node == Some(server))?;
+        let won = self.run.latest_win(server, self.run.end).filter(|won| won.node == Some(server))?;
         // Skip the late request that ended the silence, if that is the event at which the finding was reported.
         let mut earlier = own.filter(|event| event.at < self.run.end.at);
         let last = earlier.rfind(is!(Send(request) if request.is_request && request.to == peer))?;
@@ -58,7 +50,7 @@ impl<'a> Stall<'a> {
             return None;
         }
         let has_peers = self.run.group_of(won).is_some_and(|group| group.servers > 1);
-        if !has_peers || !self.is_expected(won) || deposed.at < won.at + SILENCE_MIN {
+        if !has_peers || !self.awaited.is_expected(won) || deposed.at < won.at + SILENCE_MIN {
             return None;
         }
 
@@ -111,7 +103,11 @@ impl<'a> Stall<'a> {
         let mark = match request.body {
             // Blame the candidate if the check measured equal timeouts, or if elections repeat although they succeed.
             Body::VoteRequest { .. } if self.run.finding.actual.is_some() => sender,
-            Body::VoteRequest { .. } if self.latest_leader(request.to).is_some_and(|won| !self.is_old(won)) => sender,
+            Body::VoteRequest { .. }
+                if self.run.latest_win(request.to, self.run.end).is_some_and(|won| !self.is_old(won)) =>
+            {
+                sender
+            }
             Body::VoteRequest { .. } if is_rejected => handler,
             // Blame the follower if its retry hint does not move the leader to an earlier index.
             Body::AppendRequest { prev, .. } if is_rejected && last.answer?.retry_hint() > Some(prev.index) => handler,
@@ -146,7 +142,7 @@ impl<'a> Stall<'a> {
     /// Completes the clue for a repeated client request by marking the client's or the service's code, whichever should
     /// have ended the repetition. Only the leader's replies are considered.
     pub(super) fn repeated_service_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
-        let won = self.latest_leader(all[0].request.to)?;
+        let won = self.run.latest_win(all[0].request.to, self.run.end)?;
         clue.lines[0].text += &format!("; the latest leader is {}", self.trace.actor(won));
         let (served, others): (Vec<_>, Vec<_>) = all.iter().partition(|it| Some(it.request.to) == won.node);
         let Some(served) = served.iter().find(|it| it.answer.is_some() && it.send.at >= won.at.max(self.since)) else {
@@ -192,7 +188,7 @@ impl<'a> Stall<'a> {
         let other_work = self.events.iter().filter(is!(Send(_) | Flow(Spawn) | Sync { .. }));
         let otherwise_busy = BTreeSet::from_iter(other_work.map(|event| self.trace.thread_name(event)));
         let clues = self.permanent_threads().into_iter().filter_map(|thread| {
-            let due = *overdue.get(&thread[0].node).filter(|due| self.is_expected(due))?;
+            let due = *overdue.get(&thread[0].node).filter(|due| self.awaited.is_expected(due))?;
             // If no thread has applied anything yet, any thread that has done no other work may be the applier.
             let last = thread.last().filter(|last| last.is_in_raft() && last.wait() != Some(Wait::Send))?;
             let name = self.trace.thread_name(last);

@@ -3,14 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use labsim::node::NodeId;
-
 use super::{Clue, Rank, Stall};
 use crate::Origin;
-use crate::events::What::{self, Invoke};
+use crate::events::What::Invoke;
 use crate::events::descriptions::without_numbers;
 use crate::events::sentences::gist;
 use crate::events::{Event, Message, Wait};
+use crate::facts::ClientCall;
 
 /// How often a request must be sent to one server to count as repeated.
 const REPEATS_MIN: usize = 3;
@@ -28,27 +27,24 @@ pub(super) struct Exchange<'a> {
 
 impl<'a> Stall<'a> {
     pub(super) fn repetitions(&self) -> Vec<Clue<'a>> {
-        let mut series = BTreeMap::<_, BTreeMap<_, Vec<_>>>::new();
-        let mut open_calls = BTreeMap::new();
-        for &event in &self.events {
-            let is_in_stall = event.at >= self.since || open_calls.contains_key(&event.node);
-            match event.what {
-                // Calls may be nested (a lock's acquire makes reads). Only the outer return is progress.
-                Invoke { .. } => _ = open_calls.entry(event.node).or_insert(event.number),
-                What::Result { invoke, .. } if open_calls.get(&event.node) == Some(&invoke) => {
-                    open_calls.remove(&event.node);
-                    series.remove(&event.node);
-                }
-                What::Send(request) if request.is_request && is_in_stall => {
-                    let group = self.run.topology.locate(NodeId(request.to.0)).map(|(group, _)| group.first);
-                    let receivers = if request.is_of_leader() { Some(request.to.0) } else { group };
-                    series.entry(event.node).or_default().entry((receivers, request.method)).or_default().push(event);
-                }
-                _ => {}
-            }
+        // Calls may be nested (a lock's acquire makes reads). Only the outer return is progress.
+        let mut outer_calls = BTreeMap::<_, &ClientCall<'_>>::new();
+        for call in self.run.calls.iter().filter(|call| call.invoke.number < self.run.end.number) {
+            let last = outer_calls.entry(call.invoke.node).or_insert(call);
+            *last = if last.end < call.invoke.number { call } else { last };
         }
-        let series = series.into_values().flat_map(BTreeMap::into_values);
-        series.filter_map(|sends| self.repetition(&sends)).collect()
+        let mut series = BTreeMap::<_, Vec<_>>::new();
+        for &send in &self.events {
+            let Some(request) = send.sent().filter(|sent| sent.is_request) else { continue };
+            let is_in_stall = match outer_calls.get(&send.node) {
+                Some(call) if call.end >= self.run.end.number => send.number > call.invoke.number,
+                call => send.at >= self.since && call.is_none_or(|call| send.number > call.end),
+            };
+            let group = self.run.group_with(request.to).map(|group| group.first);
+            let receivers = if request.is_of_leader() { Some(request.to.0) } else { group };
+            series.entry((send.node, receivers, request.method)).or_default().extend(is_in_stall.then_some(send));
+        }
+        series.values().filter_map(|sends| self.repetition(sends)).collect()
     }
 
     fn exchange(&self, send: Event<'a>) -> Option<Exchange<'a>> {
@@ -59,7 +55,7 @@ impl<'a> Stall<'a> {
 
     /// Returns a clue if `sends` ends with a series of requests that make no progress.
     fn repetition(&self, sends: &[Event<'a>]) -> Option<Clue<'a>> {
-        self.run.own_line(sends[0]).filter(|_| self.is_expected(sends[0]))?;
+        self.run.own_line(sends.first()?).filter(|_| self.awaited.is_expected(sends[0]))?;
         let all = Vec::from_iter(sends.iter().filter_map(|send| self.exchange(send)));
         let last = all.last().filter(|last| !self.is_old(last.send) || last.answer.is_none())?;
         let usual = BTreeSet::from_iter(all[all.len() / 2..].iter().map(|it| &it.outcome).chain([&None]));
@@ -75,7 +71,7 @@ impl<'a> Stall<'a> {
         if last.request.is_of_raft() {
             return self.repeated_raft_request(repeated, clue);
         }
-        if self.latest_leader(last.request.to).is_some() {
+        if self.run.latest_win(last.request.to, self.run.end).is_some() {
             return self.repeated_service_request(repeated, clue);
         }
         // Blame a client's retry loop, because a client decides when its call ends. A machine that makes no client

@@ -38,7 +38,7 @@ impl<'a> Stall<'a> {
         let permanent = BTreeSet::from_iter(threads.iter().map(|thread| thread[0].thread));
         let of_others = self.events.iter().filter(|it| it.wait().is_some() && !permanent.contains(&it.thread));
         let shared = BTreeSet::from_iter(of_others.map(|wait| (wait.node, wait.place())));
-        threads.retain(|thread| thread.iter().any(is!(ThreadEnd)) && self.is_expected(thread[0]));
+        threads.retain(|thread| thread.iter().any(is!(ThreadEnd)) && self.awaited.is_expected(thread[0]));
         threads.retain(|thread| {
             thread.iter().find(|it| it.is_input()).is_some_and(|it| !shared.contains(&(it.node, it.place())))
         });
@@ -54,7 +54,7 @@ impl<'a> Stall<'a> {
         for &event in self.events.iter().filter(|event| event.message().is_some_and(|message| message.is_request)) {
             if !self.is_old(event) {
                 last_sends.remove(&event.node);
-            } else if event.sent().is_some() && self.run.group_of(event).is_some() && self.is_expected(event) {
+            } else if event.sent().is_some() && self.run.group_of(event).is_some() && self.awaited.is_expected(event) {
                 last_sends.insert(event.node, event);
             }
         }

@@ -118,9 +118,11 @@ fn a_timer_names_its_first_effect() {
 fn a_result_names_its_server_and_entry() {
     let mut written = Written::default();
     let invoke = written.add(5, "invoke", 0, &[]);
-    let request = written.message("deliver", (5, 2), ("Put", "request", 1), invoke, &[]);
+    let send = written.message("send", (5, 2), ("Put", "request", 1), invoke, &[]);
+    let request = written.message("deliver", (5, 2), ("Put", "request", 1), send, &[]);
     written.appends(2, request, 8, &[1]);
-    let reply = written.message("deliver", (2, 5), ("Put", "reply", 1), 0, &[("delivery", request.into())]);
+    let sent = written.message("send", (2, 5), ("Put", "reply", 1), request, &[("delivery", request.into())]);
+    let reply = written.message("deliver", (2, 5), ("Put", "reply", 1), sent, &[]);
     let result = written.add(5, "result", reply, &[("invoke", invoke.into())]);
     // The next call returns without any reply from a server.
     let next = written.add(5, "invoke", result, &[]);

@@ -237,7 +237,7 @@ fn a_stale_term_in_a_reply_has_the_request_and_the_adopted_term() {
     written.message("send", (0, 1), ("RequestVote", "reply", 1), 0, &numbers([("term", 0), ("delivery", arrival)]));
     let found = finding(Code::ReplyTermStale, 0).peer(S1).subject("a RequestVote").actual(0).expected(4);
     let steps = [
-        "S0 receives and denies S1's vote request for term 4, which reports an empty log",
+        "S0 receives S1's vote request for term 4, which reports an empty log; it denies the request at 0.006",
         "S0 is a follower in term 4",
     ];
     check(written, &found, &steps, &["S0 replied to a RequestVote from S1 with term 0", "it had already seen term 4"]);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use grading::check::{Code, Finding, Rule};
+use grading::check::{Code, Finding, Rule, RuleId};
 use grading::measurement_labels::CALL_MS;
 use grading::topology::GroupLayout;
 use raft_interface::{Index, ServerId};
@@ -16,7 +16,7 @@ use super::tally::Tally;
 use crate::Origin;
 use crate::events::What;
 use crate::events::descriptions::seconds;
-use crate::facts::Run;
+use crate::facts::{Awaited, Run};
 
 /// The most waits that an account lists.
 const SHARES_MAX: usize = 3;
@@ -48,8 +48,18 @@ pub(crate) struct Measurement {
 }
 
 impl Measurement {
-    /// Measures a run that has exceeded its time limit, or a limit on many calls. Returns `None` for other failures.
-    pub(crate) fn of_run<'a>(run: &'a Run<'a>, group: &GroupLayout, isolated: &[ServerId]) -> Option<Self> {
+    /// Measures a test's wait for `group` that has stalled `since` some time, a run that has exceeded its time limit, or
+    /// a limit on many calls. Returns `None` for other failures.
+    pub(crate) fn of<'a>(
+        run: &'a Run<'a>,
+        group: &GroupLayout,
+        since: Option<Duration>,
+        awaited: &Awaited,
+    ) -> Option<Self> {
+        if let Some(since) = since {
+            run.finding.waited_since.filter(|_| group.is_raft)?;
+            return Self::of_wait(run, group, since, awaited);
+        }
         let Finding { code, figure, .. } = run.finding;
         let is_about_calls = matches!(code, Code::TooSlow | Code::TimeLimit)
             || figure.as_deref() == Some(CALL_MS)
@@ -58,25 +68,25 @@ impl Measurement {
             return is_about_calls.then(|| slow_calls::measure(run, &Timeline::new(run.trace)))?;
         }
         let is_about_entries = *code == Code::TimeLimit && group.is_raft;
-        is_about_entries.then(|| Self::of_wait(run, group, Duration::ZERO, &|server| !isolated.contains(&server)))?
+        is_about_entries.then(|| Self::of_wait(run, group, Duration::ZERO, awaited))?
     }
 
     /// Measures a test's wait for `group` since the time `since`. Returns `None` if the servers were standing still.
-    pub(crate) fn of_wait<'a>(
-        run: &'a Run<'a>,
-        group: &GroupLayout,
-        since: Duration,
-        is_expected: &dyn Fn(ServerId) -> bool,
-    ) -> Option<Self> {
+    fn of_wait<'a>(run: &'a Run<'a>, group: &GroupLayout, since: Duration, awaited: &Awaited) -> Option<Self> {
         let timeline = &Timeline::new(run.trace);
-        let progress = &Progress::new(run.trace, group);
-        let expected = progress.servers().filter(|server| is_expected(*server)).collect();
+        let progress = &Progress::new(run.model, group);
+        let expected = progress.servers().filter(|server| awaited.can_progress(*server)).collect();
         let wait = TestWait { run, timeline, progress, since, expected };
         wait.measure_silences().or_else(|| wait.measure_entries())
     }
 }
 
 impl TimeAccount {
+    /// Returns the rule that a report on `finding` cites.
+    pub fn rule_for(account: Option<&Self>, finding: &Finding) -> Option<RuleId> {
+        account.and_then(|account| account.rule).map(RuleId::from).or(finding.rule_id())
+    }
+
     /// Summarizes `tally`. `subject` is what passes through the stages. `typical` is an entry and its group's leader.
     pub(super) fn of(
         run: &Run<'_>,

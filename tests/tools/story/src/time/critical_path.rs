@@ -19,7 +19,7 @@ const DEPTH_MAX: usize = 8;
 
 /// What a span of time is spent on.
 #[derive(Clone, Copy)]
-pub(super) enum Cause<'a> {
+pub(crate) enum Cause<'a> {
     /// The wait that begins in this event. In provided code, only its `timer` event is recorded.
     Wait(Event<'a>),
     /// A thread waits in the call that this event sends, and gets no reply in that time.
@@ -31,7 +31,7 @@ pub(super) enum Cause<'a> {
     Other,
 }
 
-pub(super) type Span<'a> = (Cause<'a>, Range<Duration>);
+pub(crate) type Span<'a> = (Cause<'a>, Range<Duration>);
 
 /// The events of a run by thread.
 pub(crate) struct Timeline<'a> {
@@ -77,7 +77,7 @@ impl<'a> Timeline<'a> {
     }
 
     /// Returns the spans between `since` and `event`, the latest first.
-    pub(super) fn spans_before(&self, event: Event<'a>, since: Duration) -> Vec<Span<'a>> {
+    pub(crate) fn spans_before(&self, event: Event<'a>, since: Duration) -> Vec<Span<'a>> {
         Path::new(self, since..event.at).walk(event)
     }
 

@@ -10,10 +10,10 @@ use raft_interface::Index;
 use super::critical_path::{Cause, Timeline};
 use super::life::{Life, LifeStep, Milestone, Scope};
 use super::progress::Progress;
-use super::slow_calls::Calls;
 use super::tally::Tally;
 use crate::events::descriptions::{joined, millis, seconds, source_line};
 use crate::events::{Trace, What, find_server, topology};
+use crate::facts::Model;
 
 /// The shortest stage for which the largest wait is shown.
 const EXPLAINED_MIN: Duration = Duration::from_millis(1);
@@ -29,12 +29,12 @@ pub fn explain_entry(record: &Record, servers: usize, server: Option<&str>, inde
     let groups = chosen_groups(record, servers, server)?;
     let trace = &Trace::new(record);
     let timeline = &Timeline::new(trace);
-    let calls = Calls::new(trace);
+    let model = &Model::new(trace, topology(record, servers));
     let mut texts = Vec::new();
     let mut highest = 0;
     for group in &groups {
-        let progress = &Progress::new(trace, group);
-        let lives = progress.lives_with(index, Scope::First, &calls);
+        let progress = &Progress::new(model, group);
+        let lives = progress.lives(index, Scope::First);
         texts.extend(lives.iter().map(|life| Narrator { timeline, progress, life }.describe()));
         highest = progress.entries.iter().map(|(entry, _)| entry.index).fold(highest, Index::max);
     }
@@ -130,7 +130,8 @@ impl<'a> Narrator<'_, 'a> {
             Milestone::Answered => format!("{server} answers {other}"),
             Milestone::Returned => format!("{actor}'s call returns"),
             Milestone::Replaced => {
-                let new = self.progress.holding(step.server, self.life.entry.index, step.event).and_then(|it| it.term);
+                let changes = self.progress.model.logs.of(step.server).at(step.server, self.life.entry.index);
+                let new = changes.iter().find(|it| it.event.number == step.event.number).and_then(|it| it.term);
                 format!("{server} replaces it with the entry of term {}", new.unwrap_or_default())
             }
         }

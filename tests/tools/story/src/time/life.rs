@@ -2,13 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
-use std::ops::Range;
 
 use grading::check::Rule;
 use raft_interface::{EntryId, Index, ServerId, Term};
 
-use super::progress::{Advance, Climb, Progress};
-use super::slow_calls::Calls;
+use super::progress::{Climb, Progress};
 use crate::events::{Event, What};
 
 /// The kinds of steps, in the order in which they happen for one server.
@@ -53,7 +51,7 @@ pub(crate) struct Life<'a> {
 
 /// Which of a server's incarnations, and which of its leaders, count toward a life.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Scope {
+pub(crate) enum Scope {
     /// Each step is the first of its kind in the run.
     First,
     /// Like `First`, but ignores the terms and incarnations outside these two event numbers, which is quicker.
@@ -158,11 +156,7 @@ impl<'a> Life<'a> {
 
 impl<'a> Progress<'a> {
     /// Returns the life of each entry that has had this index, by term.
-    pub(crate) fn lives(&self, index: Index) -> Vec<Life<'a>> {
-        self.lives_with(index, Scope::First, &Calls::default())
-    }
-
-    pub(super) fn lives_with(&self, index: Index, scope: Scope, calls: &Calls<'a>) -> Vec<Life<'a>> {
+    pub(crate) fn lives(&self, index: Index, scope: Scope) -> Vec<Life<'a>> {
         let named = self.named_steps.range((index, 0)..=(index, Term::MAX));
         let mut steps = BTreeMap::from_iter(named.map(|((_, term), steps)| (*term, steps.clone())));
 
@@ -170,7 +164,7 @@ impl<'a> Progress<'a> {
         // as after a snapshot, they belong to the committed entry.
         let covering = self.covering_steps(index, scope);
         let commits = covering.iter().filter(|step| step.milestone.implies_commit());
-        let only = steps.keys().next().copied().filter(|_| steps.len() == 1 && self.trace.is_complete());
+        let only = steps.keys().next().copied().filter(|_| steps.len() == 1 && self.model.trace.is_complete());
         let committed = commits.filter_map(|step| self.term_in(*step, index)).next().or(only);
         for step in covering {
             if let Some(own) = self.term_in(step, index).or(committed).and_then(|term| steps.get_mut(&term)) {
@@ -178,14 +172,15 @@ impl<'a> Progress<'a> {
             }
         }
         for server in self.servers() {
-            for pair in self.holdings.get(&(index, server)).map_or(&[][..], Vec::as_slice).windows(2) {
-                if let Some(own) = pair[0].term.filter(|_| pair[1].term.is_some()).and_then(|term| steps.get_mut(&term))
-                {
+            let changes = self.model.logs.of(server).at(server, index);
+            let stored = Vec::from_iter(changes.iter().filter(|it| it.term.is_some() && it.is_ever_settled()));
+            for pair in stored.windows(2).filter(|pair| pair[0].term != pair[1].term) {
+                if let Some(own) = pair[0].term.and_then(|term| steps.get_mut(&term)) {
                     own.push(LifeStep::new(Milestone::Replaced, server, pair[1].event));
                 }
             }
         }
-        steps.into_iter().map(|(term, steps)| self.life(EntryId { index, term }, steps, scope, calls)).collect()
+        steps.into_iter().map(|(term, steps)| self.life(EntryId { index, term }, steps, scope)).collect()
     }
 
     /// Returns the steps in which an index, such as a commit index, reaches `index`, in order.
@@ -212,30 +207,33 @@ impl<'a> Progress<'a> {
     /// Returns the term of the entry that the server which acts in `step` has at `index`, if the record shows it.
     fn term_in(&self, step: LifeStep<'a>, index: Index) -> Option<Term> {
         // An acknowledgment is about the entry that the leader had when it sent the request.
-        let request = step.event.arrived().and_then(|message| self.trace.sending_of(message));
+        let request = step.event.arrived().and_then(|message| self.model.trace.sending_of(message));
         let event = if step.milestone == Milestone::Acknowledged { request? } else { step.event };
-        let holding = self.holding(event.node?, index, event)?;
-        let snapshot = self.highest_snapshot(event.node?, holding.since..event.number + 1);
-        holding.term.filter(|_| snapshot.is_none_or(|last| last < index))
+        self.model.logs.holding(event.node?, index, event)?.term
     }
 
-    /// Returns the highest index of the snapshots that `server` receives in the events with these `numbers`.
-    fn highest_snapshot(&self, server: ServerId, numbers: Range<u64>) -> Option<Index> {
-        let climbs = self.climbs.get(&(Milestone::InSnapshot, server))?;
-        let last_of = |advances: &[Advance<'a>]| {
-            let last = advances[..advances.partition_point(|it| it.event.number < numbers.end)].last()?;
-            numbers.contains(&last.event.number).then_some(last.index)
-        };
-        Climb::during(climbs, &numbers).iter().filter_map(|climb| last_of(&climb.advances)).max()
+    /// Returns the steps of the client whose request arrives in `submitted`.
+    fn steps_of_client(&self, submitted: LifeStep<'a>) -> Vec<LifeStep<'a>> {
+        let trace = self.model.trace;
+        let call = submitted.event.call().and_then(|rpc| self.model.calls.making(rpc));
+        let ended = call.filter(|call| call.answered(trace).is_some_and(|it| it.number == submitted.event.number));
+        let events = [
+            (Milestone::Requested, call.map(|call| call.invoke)),
+            (Milestone::Answered, trace.reply_to(submitted.event)),
+            (Milestone::Returned, ended.and_then(|call| Some(call.result?.0))),
+        ];
+        events.into_iter().filter_map(|(it, event)| Some(LifeStep::new(it, submitted.server, event?))).collect()
     }
 
     /// Orders the steps of `entry`, keeps the first of each kind, and adds those of its client.
-    fn life(&self, entry: EntryId, mut steps: Vec<LifeStep<'a>>, scope: Scope, calls: &Calls<'a>) -> Life<'a> {
+    fn life(&self, entry: EntryId, mut steps: Vec<LifeStep<'a>>, scope: Scope) -> Life<'a> {
         let submitted = steps.iter().find(|step| step.milestone == Milestone::Submitted).copied();
-        steps.extend(submitted.map(|step| calls.steps_around(self.trace, step)).unwrap_or_default());
+        // A test that waits for the servers does not wait for a client's reply.
+        steps.extend(submitted.filter(|_| scope != Scope::Latest).into_iter().flat_map(|it| self.steps_of_client(it)));
         steps.sort_by_key(LifeStep::order);
 
-        let creator = self.leader_of(entry.term).or(submitted.map(|step| step.server));
+        let win = self.model.wins_in(&self.group, u64::MAX).find(|win| win.won_term() == Some(entry.term));
+        let creator = win.and_then(|win| win.node).or(submitted.map(|step| step.server));
         let mut seen = BTreeSet::new();
         steps.retain(|step| {
             use Milestone::{Acknowledged, Announced, Applied, Committed, InSnapshot, Sent, Stored};

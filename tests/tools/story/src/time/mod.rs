@@ -31,10 +31,9 @@ mod tally;
 
 pub(crate) use self::account::Measurement;
 pub use self::account::TimeAccount;
-pub(crate) use self::critical_path::Timeline;
+pub(crate) use self::critical_path::{Cause, Timeline};
 pub use self::entry_text::explain_entry;
-pub(crate) use self::life::{Life, LifeStep, Milestone};
+pub(crate) use self::life::{Life, LifeStep, Milestone, Scope};
 pub(crate) use self::progress::Progress;
 pub(crate) use self::silent_leaders::SILENCE_MIN;
 pub(crate) use self::slow_calls::has_calls_until_time_limit;
-pub(crate) use self::tally::Tally;

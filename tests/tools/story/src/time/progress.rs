@@ -8,7 +8,8 @@ use labsim::node::NodeId;
 use raft_interface::{EntryId, Index, ServerId, Term};
 
 use super::life::{LifeStep, Milestone};
-use crate::events::{Action, Body, Event, Message, Trace, What};
+use crate::events::{Body, Event, Message, What};
+use crate::facts::{Intake, Model};
 
 /// An event that moves one of a server's indexes, such as its commit index.
 #[derive(Clone, Copy)]
@@ -37,26 +38,8 @@ impl<'a> Climb<'a> {
     }
 }
 
-/// An event that shows which entry a server has at some index.
-#[derive(Clone, Copy)]
-pub(super) struct Holding<'a> {
-    pub(super) event: Event<'a>,
-    /// The entry's term, or `None` if a request that was never answered may have replaced the entry.
-    pub(super) term: Option<Term>,
-    /// The term of the request that shows the entry, or 0 if a view shows it.
-    shown_in: Term,
-    /// The number of the event from which the server may have had the entry. A view shows it only at the next unlock.
-    pub(super) since: u64,
-}
-
-impl<'a> Holding<'a> {
-    fn new(event: Event<'a>, term: Option<Term>, shown_in: Term) -> Self {
-        Self { event, term, shown_in, since: event.number }
-    }
-}
-
 pub(crate) struct Progress<'a> {
-    pub(super) trace: &'a Trace<'a>,
+    pub(super) model: &'a Model<'a>,
     pub(super) group: GroupLayout,
     /// The entries, in the order in which they first appear in the record.
     pub(crate) entries: Vec<(EntryId, Event<'a>)>,
@@ -64,42 +47,32 @@ pub(crate) struct Progress<'a> {
     pub(super) named_steps: BTreeMap<(Index, Term), Vec<LifeStep<'a>>>,
     /// The steps whose events cover all entries up to some index, by the server that they concern.
     pub(super) climbs: BTreeMap<(Milestone, ServerId), Vec<Climb<'a>>>,
-    pub(super) holdings: BTreeMap<(Index, ServerId), Vec<Holding<'a>>>,
     /// For each follower, the replies that bring its leader closer: acknowledgments, and rejections of a lower `prev`.
     pub(super) exchanges: BTreeMap<ServerId, Vec<Advance<'a>>>,
-    /// The event in which each term's leader first shows that it has won.
-    pub(super) wins: BTreeMap<Term, Event<'a>>,
-    /// The servers that publish a view.
-    pub(super) with_views: Vec<ServerId>,
     /// True if the record shows what the services receive. Otherwise, only a view shows what is applied.
     has_receipts: bool,
     /// True if the test itself records what it receives. No receipt then has to be inferred from a channel.
     has_test_service: bool,
-    /// The last event in which each thread has taken a lock.
-    locks: BTreeMap<u32, Event<'a>>,
-    /// The indexes that the latest requests of a term have carried, by `(is sent, receiver, term)`.
-    carried: BTreeMap<(bool, ServerId, Term), Range<Index>>,
+    /// The indexes that the latest requests of a term have carried, by their receiver and that term.
+    carried: BTreeMap<(ServerId, Term), Range<Index>>,
     /// The term and the `prev` of the lowest request that each follower has rejected since it last accepted one.
     rejections: BTreeMap<ServerId, (Term, Index)>,
 }
 
 impl<'a> Progress<'a> {
-    pub(crate) fn new(trace: &'a Trace<'a>, group: &GroupLayout) -> Self {
+    pub(crate) fn new(model: &'a Model<'a>, group: &GroupLayout) -> Self {
+        let trace = model.trace;
         let is_receipt =
             |event: Event<'_>| matches!(event.what, What::Apply { .. }) || event.received_index().is_some();
         let mut progress = Self {
-            trace,
+            model,
             group: group.clone(),
             entries: Vec::new(),
             named_steps: BTreeMap::new(),
             climbs: BTreeMap::new(),
-            holdings: BTreeMap::new(),
             exchanges: BTreeMap::new(),
-            wins: BTreeMap::new(),
-            with_views: Vec::new(),
             has_receipts: trace.events.iter().any(is_receipt),
             has_test_service: trace.events.iter().any(is!(What::Apply { .. })),
-            locks: BTreeMap::new(),
             carried: BTreeMap::new(),
             rejections: BTreeMap::new(),
         };
@@ -115,10 +88,6 @@ impl<'a> Progress<'a> {
 
     pub(super) fn is_member(&self, node: ServerId) -> bool {
         self.group.server(NodeId(node.0)).is_some()
-    }
-
-    pub(super) fn leader_of(&self, term: Term) -> Option<ServerId> {
-        self.wins.get(&term)?.node
     }
 
     /// Returns the events that move `server` toward the step `milestone` of a later entry, in order.
@@ -142,31 +111,18 @@ impl<'a> Progress<'a> {
 
     fn note(&mut self, event: Event<'a>) {
         if let What::Return { call, entry: Some(entry) } = event.what {
-            return self.note_start(call, entry, event);
+            return self.note_start(call, entry);
         }
         let Some(server) = event.node.filter(|node| self.is_member(*node)) else { return };
-        if let Some(term) = event.won_term() {
-            self.wins.entry(term).or_insert(event);
-        }
         match event.what {
-            What::Boot(ref whole) => {
-                self.with_views.extend((!self.with_views.contains(&server)).then_some(server));
-                for (index, entry) in whole.state.log.entries() {
-                    self.hold(server, index, Holding::new(event, Some(entry.term), 0));
-                }
-            }
             What::Append { from, ref entries } => {
-                let lock = self.locks.get(&event.thread).filter(|lock| lock.place() == event.place());
-                let since = lock.map_or(event.number, |lock| lock.number);
                 for (index, entry) in (from..).zip(entries) {
-                    self.hold(server, index, Holding { since, ..Holding::new(event, Some(entry.term), 0) });
                     self.add(EntryId { index, term: entry.term }, Milestone::Stored, server, event);
                 }
             }
             What::Commit { index, .. } => _ = self.rise(Milestone::Committed, server, 0, Advance { event, index }),
             What::Applied { index, .. } if !self.has_receipts => self.note_applied(server, event, index),
             What::Apply { index, .. } | What::Installed { index } => self.note_applied(server, event, index),
-            What::Flow(Action::Lock) => _ = self.locks.insert(event.thread, event),
             What::Flow(_) if !self.has_test_service => {
                 event.received_index().into_iter().for_each(|index| self.note_applied(server, event, index))
             }
@@ -186,22 +142,19 @@ impl<'a> Progress<'a> {
         self.rise(Milestone::Applied, server, 0, Advance { event, index });
     }
 
-    /// Notes that the test's call of `start` in the event `call` returns `entry` in the event `end`.
-    fn note_start(&mut self, call: u64, entry: EntryId, end: Event<'a>) {
-        let Some(call) = self.trace.event(call) else { return };
+    /// Notes that the test's call of `start` in the event `call` returns `entry`.
+    fn note_start(&mut self, call: u64, entry: EntryId) {
+        let Some(call) = self.model.trace.event(call) else { return };
         if let What::Call { server, .. } = call.what
             && self.is_member(server)
         {
             self.add(entry, Milestone::Submitted, server, call);
-            self.hold_by_message(server, entry.index, Holding::new(end, Some(entry.term), entry.term));
         }
     }
 
     fn note_request(&mut self, send: Event<'a>, request: Message<'a>) {
-        for entry in self.fresh_entries(true, request) {
+        for entry in self.fresh_entries(request) {
             self.add(entry, Milestone::Sent, request.to, send);
-            let holding = Holding::new(send, Some(entry.term), request.term);
-            self.hold_by_message(request.from, entry.index, holding);
         }
         // A follower commits only up to the last entry that the request covers.
         let index = request.commit().min(request.end().index);
@@ -209,40 +162,17 @@ impl<'a> Progress<'a> {
     }
 
     fn note_arrival(&mut self, arrival: Event<'a>, request: Message<'a>) {
-        let reply = self.trace.reply_to(arrival).and_then(|reply| reply.sent());
-        if reply.is_some_and(|reply| reply.is_rejection() || reply.term > request.term) {
-            return;
+        if let Body::SnapshotRequest { last } = request.body
+            && Intake::of(self.model.trace, arrival).is_some()
+        {
+            self.rise(Milestone::InSnapshot, request.to, request.term, Advance { event: arrival, index: last.index });
         }
-        match request.body {
-            Body::SnapshotRequest { last } => {
-                self.rise(
-                    Milestone::InSnapshot,
-                    request.to,
-                    request.term,
-                    Advance { event: arrival, index: last.index },
-                );
-            }
-            Body::AppendRequest { .. } if reply.is_some() => {
-                for entry in self.fresh_entries(false, request) {
-                    let holding = Holding::new(arrival, Some(entry.term), request.term);
-                    self.hold_by_message(request.to, entry.index, holding);
-                }
-            }
-            Body::AppendRequest { .. } => {
-                for (index, term) in request.entries() {
-                    if self.holding(request.to, index, arrival).is_some_and(|held| held.term != Some(term)) {
-                        self.hold_by_message(request.to, index, Holding::new(arrival, None, 0));
-                    }
-                }
-            }
-            _ => {
-                arrival.entry().into_iter().for_each(|entry| self.add(entry, Milestone::Submitted, request.to, arrival))
-            }
-        }
+        arrival.entry().into_iter().for_each(|entry| self.add(entry, Milestone::Submitted, request.to, arrival));
     }
 
     fn note_reply(&mut self, arrival: Event<'a>, reply: Message<'a>) -> Option<()> {
-        let request = self.trace.sending_of(reply)?.sent().filter(|it| it.is_of_leader() && it.term == reply.term)?;
+        let request =
+            self.model.trace.sending_of(reply)?.sent().filter(|it| it.is_of_leader() && it.term == reply.term)?;
         let follower = request.to;
         let mut advance = Advance { event: arrival, index: request.end().index };
         let is_closer = match request.body {
@@ -270,10 +200,10 @@ impl<'a> Progress<'a> {
 
     /// Returns the entries of `request`, except for those that its term's previous requests have carried. This keeps
     /// the cost low if a leader resends its whole log each time.
-    fn fresh_entries(&mut self, is_sent: bool, request: Message<'a>) -> Vec<EntryId> {
+    fn fresh_entries(&mut self, request: Message<'a>) -> Vec<EntryId> {
         let Body::AppendRequest { terms: terms @ [_, ..], .. } = request.body else { return Vec::new() };
         let new = request.indexes();
-        let known = self.carried.entry((is_sent, request.to, request.term)).or_insert(new.start..new.start);
+        let known = self.carried.entry((request.to, request.term)).or_insert(new.start..new.start);
         if new.start > known.end || new.end < known.start {
             *known = new.start..new.start;
         }
@@ -304,26 +234,5 @@ impl<'a> Progress<'a> {
         let is_rise = advance.index > climb.advances.last().map_or(0, |last| last.index);
         climb.advances.extend(is_rise.then_some(advance));
         is_rise
-    }
-
-    fn hold_by_message(&mut self, server: ServerId, index: Index, holding: Holding<'a>) {
-        if !self.with_views.contains(&server) {
-            self.hold(server, index, holding);
-        }
-    }
-
-    fn hold(&mut self, server: ServerId, index: Index, holding: Holding<'a>) {
-        let holdings = self.holdings.entry((index, server)).or_default();
-        match holdings.last_mut() {
-            // Requests may be handled in another order than they arrive in, but never after one of a higher term.
-            Some(last) if holding.term.is_some() && holding.shown_in < last.shown_in => {}
-            Some(last) if last.term == holding.term => last.shown_in = holding.shown_in,
-            _ => holdings.push(holding),
-        }
-    }
-
-    /// Returns which entry `server` has at `index` in the event `until`.
-    pub(super) fn holding(&self, server: ServerId, index: Index, until: Event<'_>) -> Option<Holding<'a>> {
-        self.holdings.get(&(index, server))?.iter().rfind(|holding| holding.since <= until.number).copied()
     }
 }

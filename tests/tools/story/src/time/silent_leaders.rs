@@ -35,7 +35,8 @@ impl<'a> TestWait<'_, 'a> {
         let mut tally = Tally::new(self.timeline, self.since);
         let mut silent = self.challenges(tally.since);
         silent.retain(|challenge| challenge.silence.end >= challenge.silence.start + SILENCE_MIN);
-        let leaders = self.progress.wins.values().filter(|win| win.at >= tally.since).count();
+        let leaders =
+            self.run.wins_in(&self.progress.group, self.run.end.number).filter(|win| win.at >= tally.since).count();
         let is_recent = 2 * silent.last()?.silence.end >= tally.since + self.run.end.at;
         if silent.len() < LEADERS_MIN || 2 * silent.len() < leaders || !is_recent {
             return None;

@@ -8,7 +8,6 @@ use super::account::{Measurement, TimeAccount};
 use super::critical_path::{Cause, Timeline};
 use super::life::{Life, LifeStep, Milestone, Scope};
 use super::progress::{Advance, Progress};
-use super::slow_calls::Calls;
 use super::tally::Tally;
 use crate::events::descriptions::{millis, seconds};
 use crate::events::{Event, What};
@@ -54,7 +53,7 @@ impl<'a> TestWait<'_, 'a> {
             if begin < reached {
                 continue;
             }
-            let mut lives = progress.lives_with(entry.index, Scope::Latest, &Calls::default()).into_iter();
+            let mut lives = progress.lives(entry.index, Scope::Latest).into_iter();
             let life = lives.find(|life| life.entry == entry)?;
             if let Some(missing) = self.missing_step(&life, leader, &awaited, tally.since) {
                 behind = Some((entry, missing)).filter(|(_, missing)| missing.advances.len() > 1);
@@ -98,7 +97,7 @@ impl<'a> TestWait<'_, 'a> {
     }
 
     fn last_win(&self) -> Option<Event<'a>> {
-        self.progress.wins.values().copied().rfind(|win| win.number < self.run.end.number)
+        self.run.latest_win(ServerId(self.progress.group.first), self.run.end)
     }
 
     /// Returns the servers that must apply an entry. A client's call depends only on the leader.
@@ -111,7 +110,7 @@ impl<'a> TestWait<'_, 'a> {
     fn entries_of(&self, leader: ServerId, since: Duration) -> Vec<(EntryId, Duration)> {
         let Self { run, progress, .. } = *self;
         let is_held = |entry: EntryId| {
-            progress.holding(leader, entry.index, run.end).is_some_and(|it| it.term == Some(entry.term))
+            run.logs.holding(leader, entry.index, run.end).is_some_and(|it| it.term == Some(entry.term))
         };
         let held =
             progress.entries.iter().filter(|(entry, _)| is_held(*entry)).map(|(entry, event)| (*entry, event.at));
@@ -142,7 +141,7 @@ impl<'a> TestWait<'_, 'a> {
     fn next_step(&self, life: &Life<'a>, leader: ServerId, server: ServerId, since: Duration) -> Option<Missing<'a>> {
         use Milestone::{Acknowledged, Announced, Applied, Committed, InSnapshot, Known, Sent, Stored};
         let has = |milestones: &[Milestone]| milestones.iter().any(|milestone| life.step(*milestone, server).is_some());
-        let has_view = self.progress.with_views.contains(&server);
+        let has_view = self.run.logs.has_view(server);
         let milestone = match () {
             () if has(&[Applied]) => return None,
             () if server == leader && has_view && !has(&[Committed, Known]) => Committed,

@@ -14,7 +14,7 @@ use super::progress::{Advance, Progress};
 use crate::events::descriptions::source_line;
 use crate::events::{Event, Wait};
 
-pub(crate) struct Tally<'t, 'a> {
+pub(super) struct Tally<'t, 'a> {
     timeline: &'t Timeline<'a>,
     /// Earlier time is not counted.
     pub(super) since: Duration,
@@ -37,12 +37,12 @@ pub(super) struct Share<'a> {
 
 impl<'t, 'a> Tally<'t, 'a> {
     /// Creates a tally of the time from `since` on. Only the complete part of the record can be measured.
-    pub(crate) fn new(timeline: &'t Timeline<'a>, since: Duration) -> Self {
+    pub(super) fn new(timeline: &'t Timeline<'a>, since: Duration) -> Self {
         let since = since.max(timeline.complete_since);
         Self { timeline, since, stages: BTreeMap::new(), shares: BTreeMap::new(), outages: BTreeMap::new() }
     }
 
-    pub(crate) fn total(&self) -> Duration {
+    pub(super) fn total(&self) -> Duration {
         self.shares.values().map(|share| share.time).sum()
     }
 
@@ -54,7 +54,7 @@ impl<'t, 'a> Tally<'t, 'a> {
     }
 
     /// Adds the stages between the steps of `chain`.
-    pub(crate) fn add_chain(&mut self, progress: Option<&Progress<'a>>, chain: &[LifeStep<'a>]) {
+    pub(super) fn add_chain(&mut self, progress: Option<&Progress<'a>>, chain: &[LifeStep<'a>]) {
         for pair in chain.windows(2) {
             let [from, to] = [pair[0], pair[1]];
             let numbers = from.event.number + 1..to.event.number;

@@ -85,7 +85,7 @@ impl<'a> Walk<'a> {
     /// Adds lines for a request and its first duplicate. A long request is shortened to where it differs from `other`.
     fn show_request(&mut self, send: Event<'a>, other: Option<Message<'a>>) -> Option<()> {
         let request = send.sent()?;
-        let arrivals = self.run.request(send)?.arrivals;
+        let arrivals = Request::new(self.trace, send)?.arrivals;
         let [client, server] = [request.from, request.to].map(|node| self.trace.name(node));
         let mut text = format!("{client} sends {} to {server}", says(request, other));
         match arrivals.first() {

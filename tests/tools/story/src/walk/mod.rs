@@ -61,7 +61,7 @@ enum Wrong<'a> {
     /// What a function returned to the test, although its own inputs were right.
     Result(Event<'a>),
     /// The reply that ended this call.
-    Answer(ClientCall<'a>),
+    Answer(&'a ClientCall<'a>),
     /// The file whose last change is this event.
     File(Event<'a>),
     Request(Event<'a>),
@@ -138,7 +138,7 @@ impl<'a> Walk<'a> {
     fn hop_from(&mut self, wrong: Wrong<'a>) -> Option<Hop<'a>> {
         match wrong {
             Wrong::Result(result) => self.behind_result(result),
-            Wrong::Answer(call) => self.behind_answer(&call),
+            Wrong::Answer(call) => self.behind_answer(call),
             Wrong::File(change) => self.behind_file(change),
             Wrong::Request(send) => self.behind_request(send),
             Wrong::Reply(send) => self.behind_reply(send),

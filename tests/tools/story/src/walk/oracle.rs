@@ -1,23 +1,24 @@
 //! Tests the walk's own checks by applying them to every election, commit, reply and snapshot of a passing run,
-//! and checks the lives of its entries.
+//! and checks the lives of its entries. It also compares the logs that the model infers with those that the views show.
 //!
 //! Reports rely on these checks to assign blame. A correct program does nothing wrong, so any `Wrong` verdict is a bug
 //! in this crate, which would put a false statement into a student's report.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use grading::check::{Code, Finding};
 use labsim::record::Record;
-use raft_interface::Index;
+use raft_interface::{Index, ServerId, Term};
 
 use super::Walk;
 use super::replies::Answer;
-use crate::events::What::{Apply, Crash, Deliver, Installed};
+use crate::events::What::{Apply, Crash, Deliver, Installed, NoReply, Snapshot};
 use crate::events::descriptions::seconds;
 use crate::events::{Action, Event, GroupRecord, Key, Trace, TypedEvent, topology};
-use crate::facts::{Run, Verdict};
-use crate::time::{Life, LifeStep, Milestone, Progress, Tally, Timeline};
+use crate::facts::{Model, Run, Verdict};
+use crate::time::{Cause, Life, LifeStep, Milestone, Progress, Scope, Timeline};
 
 /// The most log indexes of one group whose lives are checked in a run.
 const LIVES_MAX: usize = 40;
@@ -38,15 +39,16 @@ impl Judgments {
         let no_finding = Finding::new(Code::TestFails);
         for group in GroupRecord::all(record, servers).iter().filter(|group| group.layout.is_raft) {
             let trace = Trace::new(&group.record);
-            if let Some(run) = Run::passed(&trace, group.topology(), &no_finding) {
+            if let Some(run) = Run::passed(&Model::new(&trace, group.topology()), &no_finding) {
                 self.judge_elections(&run);
                 self.judge_commits(&run);
                 self.judge_log(&run);
+                self.judge_inferred_logs(&run);
             }
         }
         // Client calls may span several groups, so they are judged on the whole record.
         let trace = Trace::new(record);
-        if let Some(run) = Run::passed(&trace, topology(record, servers), &no_finding) {
+        if let Some(run) = Run::passed(&Model::new(&trace, topology(record, servers)), &no_finding) {
             self.judge_calls(&run);
             self.judge_snapshots(&run);
             self.judge_lives(&run);
@@ -102,6 +104,30 @@ impl Judgments {
         }
     }
 
+    /// Compares each change of an inferred log with the view: once it is settled, and just before the next change.
+    fn judge_inferred_logs(&mut self, run: &Run<'_>) {
+        for server in run.cluster.ids().filter(|server| run.logs.has_view(*server) && run.trace.is_complete()) {
+            let snapshots = run.events_of(server).filter(is!(Snapshot(_)));
+            let bases = Vec::from_iter(snapshots.filter_map(|it| Some((it.number, base_of(it)?))));
+            for index in 1..=run.logs.inferred.last_index(server) {
+                let changes = run.logs.inferred.at(server, index);
+                for (position, change) in changes.iter().enumerate() {
+                    let next = changes[position + 1..].iter().map(|next| next.since).min().unwrap_or(run.end.number);
+                    for moment in [change.settled, next - 1].into_iter().filter(|_| change.settled < next) {
+                        let is_compacted = bases.iter().any(|(number, base)| *number <= moment && *base >= index);
+                        let is_known = !is_compacted && run.logs.upheavals(server, change.since, moment).is_empty();
+                        let shown = shown_term(run, server, index, moment);
+                        let is_right = match change.term {
+                            Some(_) => shown == change.term,
+                            None => shown != changes[position - 1].term,
+                        };
+                        self.note(run, "inferred entry", change.event, is_known.then_some(is_right).into());
+                    }
+                }
+            }
+        }
+    }
+
     fn judge_calls<'a>(&mut self, run: &'a Run<'a>) {
         let walk = Walk::new(run);
         let followed = followed_events(run);
@@ -109,7 +135,7 @@ impl Judgments {
         let calls = followed.iter().filter_map(|event| run.call(event));
         for call in calls.filter(|call| call.reply.is_some_and(is_followed)) {
             let is_replicated = call.reply.and_then(|reply| run.group_of(reply)).is_some_and(|group| group.is_raft);
-            if let Some(answer) = Answer::of(&call).filter(|_| is_replicated) {
+            if let Some(answer) = Answer::of(call).filter(|_| is_replicated) {
                 self.note(run, "reply", call.invoke, Some(!walk.is_premature(&answer)).into());
             }
         }
@@ -137,19 +163,20 @@ impl Judgments {
     fn judge_lives<'a>(&mut self, run: &'a Run<'a>) {
         let timeline = Timeline::new(run.trace);
         for group in run.topology.groups.iter().filter(|group| group.is_raft && run.trace.is_complete()) {
-            let progress = Progress::new(run.trace, group);
+            let progress = Progress::new(run.model, group);
             let indexes = BTreeSet::from_iter(progress.entries.iter().map(|(entry, _)| entry.index));
             for &index in indexes.iter().step_by(indexes.len() / LIVES_MAX + 1) {
-                let lives = progress.lives(index);
+                let lives = progress.lives(index, Scope::First);
                 let committed = lives.iter().filter(|life| life.steps.iter().any(|it| it.milestone.implies_commit()));
                 let is_unique = committed.count() <= 1;
                 for life in &lives {
                     let Some(last) = life.end().or(life.steps.last().copied()) else { continue };
-                    let chain = life.chain(last);
-                    let mut tally = Tally::new(&timeline, Duration::ZERO);
-                    tally.add_chain(Some(&progress), &chain);
-                    let adds_up = tally.total() == last.event.at - chain[0].event.at;
-                    self.note(run, "life", last.event, Some(is_unique && adds_up).into());
+                    self.note(run, "life", last.event, Some(is_unique).into());
+                    for stage in life.chain(last).windows(2) {
+                        for (cause, time) in timeline.spans_before(stage[1].event, stage[0].event.at) {
+                            self.note(run, "span", stage[1].event, is_within_cause(run, cause, &time).into());
+                        }
+                    }
                     for step in &life.steps {
                         self.note(run, "step of a life", step.event, is_possible(run, life, *step).into());
                     }
@@ -168,6 +195,27 @@ impl Judgments {
             Verdict::Unknown => {}
         }
     }
+}
+
+fn base_of(snapshot: Event<'_>) -> Option<Index> {
+    if let Snapshot(base) = snapshot.what { Some(base.index) } else { None }
+}
+
+fn shown_term(run: &Run<'_>, server: ServerId, index: Index, moment: u64) -> Option<Term> {
+    run.logs.shown.at(server, index).iter().rfind(|shown| shown.since <= moment)?.term
+}
+
+/// Returns whether the wait or the call that `time` is charged to lasts through all of it.
+fn is_within_cause(run: &Run<'_>, cause: Cause<'_>, time: &Range<Duration>) -> Option<bool> {
+    let (begin, end) = match cause {
+        Cause::Wait(wait) if wait.wait().is_some() => (wait.at, wait.wait_end()),
+        Cause::Call(send) => {
+            let mut later = run.trace.in_thread_after(send).filter(|event| event.call() == send.call());
+            (send.at, later.find(is!(Deliver(_) | NoReply { .. })).map(|end| end.at))
+        }
+        _ => return None,
+    };
+    Some(begin <= time.start && end.is_none_or(|end| time.end <= end))
 }
 
 /// Compares `step` with what Raft's rules and its own event say about the entry. Returns `None` if they say nothing.

@@ -34,7 +34,7 @@ impl<'a> Walk<'a> {
         self.show_call(call, None);
         if self.run.group_of(reply)?.is_raft {
             // The last cited call is the write that the reply contradicts.
-            let earlier = others.last().and_then(Answer::of);
+            let earlier = others.last().copied().and_then(Answer::of);
             return self.behind_replicated_reply(&Answer::of(call)?, earlier.as_ref());
         }
 
@@ -42,7 +42,7 @@ impl<'a> Walk<'a> {
         let earlier =
             Vec::from_iter(requests.flat_map(|it| &it.arrivals).filter_map(|arrival| self.trace.reply_to(arrival)));
         // Blame the server only if each call made one request. Otherwise, the clerk may have misread its replies.
-        let is_passed_on = others.iter().chain([call]).all(|call| call.requests.len() == 1);
+        let is_passed_on = others.iter().chain([&call]).all(|call| call.requests.len() == 1);
         self.lost_in_crash(reply, &earlier).or_else(|| self.behind_plain_reply(reply).filter(|_| is_passed_on))
     }
 

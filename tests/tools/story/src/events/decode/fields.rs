@@ -17,8 +17,8 @@ const SNAPSHOT_VARIANT: u64 = 1;
 pub(super) const SCENARIO: &str = "scenario";
 
 /// The name of a field that links an event to another event or to a log entry. See [`events`](crate::events).
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Key(pub(super) &'static str);
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) struct Key(pub(crate) &'static str);
 
 /// The outcome of a client's call.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -102,7 +102,8 @@ impl Key {
 
 impl<'a> TypedEvent<'a> {
     pub(crate) fn get(&self, key: Key) -> Option<u64> {
-        self.raw.number_of(key.0)
+        let inferred = self.links.get().and_then(|links| links.iter().find(|(own, _)| *own == key));
+        inferred.map(|(_, value)| *value).or_else(|| self.raw.number_of(key.0))
     }
 
     /// Returns the event's source location. For a change of state, that is where the critical section began.
@@ -130,10 +131,15 @@ impl<'a> TypedEvent<'a> {
         self.raw.number_of("digest")
     }
 
+    /// Returns the digests of the entries in the request that is sent in this event.
+    pub(crate) fn digests(&self) -> &'a [u64] {
+        numbers(self.raw, "digests")
+    }
+
     /// Returns the entries in the request that is sent in this event, with their indexes.
     pub(crate) fn sent_entries(&self) -> impl Iterator<Item = (Index, Shown)> + use<'a> {
         let entries = self.sent().into_iter().flat_map(|request| request.entries());
-        entries.zip(numbers(self.raw, "digests")).map(|((index, term), &digest)| (index, Shown { term, digest }))
+        entries.zip(self.digests()).map(|((index, term), &digest)| (index, Shown { term, digest }))
     }
 
     pub(crate) fn sends_configuration(&self) -> bool {

@@ -16,6 +16,7 @@ mod kinds;
 pub(super) mod logged;
 pub(super) mod rewriting;
 
+use std::cell::OnceCell;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -43,6 +44,8 @@ pub(crate) struct TypedEvent<'a> {
     /// The role and term that the server is first seen to have here, if it starts an election or first acts as a
     /// leader. `links/elections.rs` sets this field.
     pub(super) reveals: Option<(RoleName, Term)>,
+    /// The links that the run's model has inferred for this event.
+    pub(crate) links: OnceCell<Vec<(Key, u64)>>,
 }
 
 /// The kind of a recorded event, with its decoded fields. The tables in [`grading::events`] and [`labsim::record`]
@@ -194,7 +197,8 @@ pub(crate) enum Body<'a> {
 impl<'a> TypedEvent<'a> {
     pub(crate) fn decode(raw: &'a Event) -> Self {
         let node = node_of(raw).map(server_id);
-        Self { raw, number: raw.number, at: raw.at, thread: raw.thread, node, what: kinds::decode(raw), reveals: None }
+        let Event { number, at, thread, .. } = *raw;
+        Self { raw, number, at, thread, node, what: kinds::decode(raw), reveals: None, links: OnceCell::new() }
     }
 
     pub(crate) fn sent(&self) -> Option<Message<'a>> {

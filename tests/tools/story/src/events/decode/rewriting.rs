@@ -2,7 +2,7 @@
 
 use labsim::record::{Event, Field, Record, Value};
 
-use super::fields::{Key, node_of, numbers};
+use super::fields::{node_of, numbers};
 
 /// Validates an event that was read from a file, and returns it unchanged. It fails if a list that the event needs is
 /// missing, or if parallel lists, such as the terms and the digests of entries, differ in length.
@@ -27,10 +27,6 @@ pub(crate) fn add_fields(record: &mut Record, fields: Vec<(u64, Field)>) {
             record.events[at].fields.push((name, value));
         }
     }
-}
-
-pub(in crate::events) fn link(key: Key, value: u64) -> Field {
-    (key.0, value.into())
 }
 
 /// Returns the nodes that an event concerns: both ends of a message or a link, or else the node that it is about.

@@ -2,7 +2,6 @@
 //!
 //! Two events are linked only by an ID, a digest, a recorded cause, or their order within one thread or channel.
 
-pub(super) mod derived_fields;
+pub(super) mod completion;
 pub(super) mod disk_owners;
 pub(super) mod elections;
-mod service_flow;

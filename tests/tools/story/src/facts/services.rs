@@ -6,47 +6,44 @@
 //! was encoded to the places where it was decoded. If a service does not use labrpc's encoding, only its critical
 //! sections are used to trace it.
 //!
-//! The [`events`](crate::events) module lists the resulting fields. A field is omitted if its value cannot be inferred.
+//! The [`events`](crate::events) module lists the resulting links. A link is omitted if its value cannot be inferred.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use labsim::record::Field;
-use raft_interface::{EntryId, Index, ServerId, Shown, Term};
+use raft_interface::{EntryId, Index, ServerId};
 
+use super::logs::Logs;
 use crate::events::What::{Append, Applied, Boot, Deliver, Flow, Restart, Send, Snapshot, Sync};
-use crate::events::decode::rewriting::link;
 use crate::events::{Action, Body, Event, Key, Message, Trace, TypedEvent};
 
-/// Returns the inferred fields, each with the number of its event.
-pub(super) fn fields(trace: &Trace<'_>) -> Vec<(u64, Field)> {
-    let mut inference = Inference::default();
+/// Sets [`TypedEvent::links`] for the events of `trace`.
+pub(super) fn link<'a>(trace: &'a Trace<'a>, logs: &Logs<'a>) {
+    let (fields, servers, threads, spawning_sections) = Default::default();
+    let mut inference = Inference { logs, fields, servers, threads, spawning_sections };
     // Indexes are inferred by counting commands, so `flow` events are usable only if no event was dropped. The other
     // events still show which handler appended an entry.
     let is_usable = |event: &Event<'_>| trace.is_complete() || !matches!(event.what, Flow(_));
     for event in trace.events.iter().filter(is_usable) {
         inference.step(trace, event);
     }
-    inference.fields.into_iter().map(|((event, key), value)| (event, link(key, value))).collect()
+    for links in Vec::from_iter(inference.fields).chunk_by(|((one, _), _), ((other, _), _)| one == other) {
+        let ((event, _), _) = links[0];
+        let links = links.iter().map(|&((_, key), value)| (key, value));
+        trace.event(event).map(|event| event.links.set(links.collect()));
+    }
 }
 
-#[derive(Default)]
-struct Inference<'a> {
+struct Inference<'l, 'a> {
+    logs: &'l Logs<'a>,
     fields: BTreeMap<(u64, Key), u64>,
     servers: BTreeMap<ServerId, Server<'a>>,
     threads: BTreeMap<u32, Thread<'a>>,
-    /// The digests of all commands in any log.
-    commands: BTreeSet<u64>,
     /// For each `spawn` event, the last critical section of the service's thread that did the spawning.
     spawning_sections: BTreeMap<u64, Event<'a>>,
 }
 
 #[derive(Default)]
 struct Server<'a> {
-    /// The entries that the server has stored or sent, by their indexes.
-    log: BTreeMap<Index, Shown>,
-    /// For each index, the highest term of the requests that may have stored an entry there since the last restart.
-    writing_terms: BTreeMap<Index, Term>,
-    has_view: bool,
     /// The unanswered requests whose handlers have encoded a command that is not in the log yet, each with its digest.
     submitted: Vec<(Event<'a>, u64)>,
     /// The `deliver` events of the client requests that have neither a reply nor a log entry yet.
@@ -91,7 +88,7 @@ struct Thread<'a> {
     last_decoding: u64,
 }
 
-impl<'a> Inference<'a> {
+impl<'a> Inference<'_, 'a> {
     fn step(&mut self, trace: &'a Trace<'a>, event: Event<'a>) -> Option<()> {
         let server = self.servers.entry(event.node?).or_default();
         let thread = self.threads.entry(event.thread).or_default();
@@ -103,10 +100,8 @@ impl<'a> Inference<'a> {
                 server.service = Service::default();
                 server.submitted.clear();
                 server.unassigned.clear();
-                server.writing_terms.clear();
             }
             Boot(ref whole) => {
-                server.has_view = true;
                 server.base = whole.state.log.base.index;
                 server.service.offered.extend((1..=whole.state.applied).contains(&server.base).then_some(server.base));
             }
@@ -120,15 +115,12 @@ impl<'a> Inference<'a> {
                 self.set(event, Key::MADE_IN, made_in);
             }
             Append { from, ref entries } => {
-                server.log.extend((from..).zip(entries.iter().copied()));
-                self.commands.extend(entries.iter().map(|entry| entry.digest));
                 let handled = thread.request;
                 self.note_append(trace, event, handled, EntryId { index: from, term: entries.first()?.term });
             }
             Deliver(message) if message.is_request => {
                 thread.request = Some(event);
                 server.unassigned.extend(is_from_client(event).then_some(event.number));
-                server.note_arriving_entries(trace, event, message);
                 let Body::SnapshotRequest { last } = message.body else { return None };
                 // The follower's copy inherits what is known about where the leader's snapshot was created.
                 let sent =
@@ -143,16 +135,11 @@ impl<'a> Inference<'a> {
                     ..made
                 });
             }
-            Send(Message { body: Body::AppendReply { success: true }, .. }) => {
-                let send = trace.cause(trace.request_for(event)?)?;
-                let term = send.sent()?.term;
-                send.sent_entries().for_each(|(index, entry)| _ = server.note_entry(index, entry, term));
-            }
             Send(Message { delivery: Some(answered), .. }) => {
                 server.submitted.retain(|(request, _)| request.number != answered);
                 server.unassigned.remove(&answered);
             }
-            Send(request) => self.note_sent_entries(event, request),
+            Send(request) if !server.submitted.is_empty() => self.note_sent_entries(event, request),
             Sync { .. } => {
                 let request = thread.request.or_else(|| waking_request(trace, event));
                 self.set(event, Key::REQUEST, request.map(number));
@@ -215,7 +202,7 @@ impl<'a> Inference<'a> {
             self.describe_snapshot(event, KnownSnapshot { index, ..known.unwrap_or_default() });
         }
         self.set(event, Key::HANDLED_IN, held.map(number));
-        self.number_commands_from(event)
+        self.number_commands_from(event, event)
     }
 
     /// Matches a `decode` event with a message that its thread has received and not yet decoded.
@@ -223,10 +210,11 @@ impl<'a> Inference<'a> {
         let server = self.servers.get(&event.node?)?;
         let thread = self.threads.get_mut(&event.thread)?;
         // A service may skip a message, and may decode other data while it executes a command.
-        let is_command = self.commands.contains(&event.digest()?);
+        let is_command = self.logs.commands.contains(&event.digest()?);
+        let logged = |index: Option<&Index>| self.logs.entry(event.node?, *index?, event);
         let is_of_kind = |received: &Event<'_>| received.is_snapshot_message() != is_command;
         let has_digest = |received: &Event<'_>| {
-            let logged = self.fields.get(&(received.number, Key::INDEX)).and_then(|index| server.log.get(index));
+            let logged = logged(self.fields.get(&(received.number, Key::INDEX)));
             is_command && is_of_kind(received) && logged.map(|entry| entry.digest) == event.digest()
         };
         let position =
@@ -237,8 +225,7 @@ impl<'a> Inference<'a> {
         let snapshot = if is_command { None } else { Some(*snapshots.rfind(|known| known.digest == event.digest())?) };
         thread.undecoded.drain(..=position);
         thread.last_decoding = event.number;
-        let logged = index.and_then(|index| server.log.get(&index));
-        if is_command && logged.is_some_and(|entry| Some(entry.digest) != event.digest()) {
+        if is_command && logged(index.as_ref()).is_some_and(|entry| Some(entry.digest) != event.digest()) {
             // The counted index refers to a different command, so remove it rather than report a wrong one.
             self.fields.remove(&(received.number, Key::INDEX));
         }
@@ -251,7 +238,7 @@ impl<'a> Inference<'a> {
         }
         self.set(received, Key::DECODED_IN, Some(event.number));
         self.describe_snapshot(received, snapshot?);
-        self.number_commands_from(received)
+        self.number_commands_from(received, event)
     }
 
     fn describe_snapshot(&mut self, received: Event<'_>, snapshot: KnownSnapshot) {
@@ -264,8 +251,8 @@ impl<'a> Inference<'a> {
     }
 
     /// Assigns an index to each command that a service received from `first` on: the previous message's index plus one.
-    fn number_commands_from(&mut self, first: Event<'_>) -> Option<()> {
-        let Server { service: Service { received, .. }, log, .. } = self.servers.get(&first.node?)?;
+    fn number_commands_from(&mut self, first: Event<'_>, now: Event<'_>) -> Option<()> {
+        let received = &self.servers.get(&first.node?)?.service.received;
         let start = received.partition_point(|(event, _)| *event < first.number);
         for (position, (event, _)) in
             received.iter().enumerate().skip(start).filter(|(_, (_, is_snapshot))| !is_snapshot)
@@ -275,7 +262,7 @@ impl<'a> Inference<'a> {
                 None => 1,
             };
             self.fields.insert((*event, Key::INDEX), index);
-            self.fields.extend(log.get(&index).map(|entry| ((*event, Key::TERM), entry.term)));
+            self.fields.extend(self.logs.entry(first.node?, index, now).map(|entry| ((*event, Key::TERM), entry.term)));
         }
         Some(())
     }
@@ -301,11 +288,14 @@ impl<'a> Inference<'a> {
     /// Links a leader's new entries to the requests whose handlers encoded their commands.
     fn note_sent_entries(&mut self, send: Event<'a>, request: Message<'a>) {
         for (index, entry) in send.sent_entries() {
-            let server = self.servers.entry(request.from).or_default();
-            self.commands.insert(entry.digest);
-            let is_new = server.note_entry(index, entry, request.term) && entry.term == request.term;
-            if is_new && let Some((arrival, _)) = server.submitted.iter().find(|(_, digest)| *digest == entry.digest) {
-                let arrival = *arrival;
+            // A retry has the same digest, so only a request that is older than the entry can have led to it.
+            let is_older =
+                |arrival: Event<'_>| self.logs.first_with(request.from, index, entry.term) > Some(arrival.number);
+            let mut submitted = self.servers[&request.from].submitted.iter();
+            if let Some(&(arrival, _)) = submitted.find(|(_, digest)| *digest == entry.digest)
+                && entry.term == request.term
+                && is_older(arrival)
+            {
                 self.assign_entry(arrival, EntryId { index, term: entry.term });
             }
         }
@@ -323,29 +313,6 @@ impl<'a> Inference<'a> {
 
     fn set(&mut self, event: Event<'_>, key: Key, value: Option<u64>) {
         self.fields.extend(value.map(|value| ((event.number, key), value)));
-    }
-}
-
-impl Server<'_> {
-    /// Notes that a message of `term` shows `entry` in the log. Returns false if the entry is known, or if it may have
-    /// been replaced: a thread can send a message long after it has built it.
-    fn note_entry(&mut self, index: Index, entry: Shown, term: Term) -> bool {
-        self.writing_terms.get(&index) <= Some(&term) && self.log.insert(index, entry) != Some(entry)
-    }
-
-    /// Notes that `request` may replace entries, unless it is rejected. They may be applied before its reply is sent.
-    fn note_arriving_entries<'a>(&mut self, trace: &'a Trace<'a>, arrival: Event<'a>, request: Message<'a>) {
-        let reply = || trace.reply_to(arrival)?.sent();
-        if request.indexes().is_empty() || reply().is_some_and(|reply| reply.is_rejection()) {
-            return;
-        }
-        for (index, term) in request.entries() {
-            let highest = self.writing_terms.entry(index).or_default();
-            *highest = request.term.max(*highest);
-            if !self.has_view && self.log.get(&index).is_some_and(|held| held.term != term) {
-                self.log.remove(&index);
-            }
-        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Adds the event fields that depend on later events and can therefore be computed only after the run has finished.
+//! Completes a record with what the test did to the network and the machines, which shows only in later events.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,21 +6,17 @@ use std::time::Duration;
 use labsim::record::{Field, Record, Value};
 
 use crate::events::decode::rewriting::add_fields;
-use crate::events::{ClusterState, GroupRecord, Trace, TypedEvent, What, node_of};
+use crate::events::{ClusterState, GroupRecord, TypedEvent, What, node_of};
 
 /// The time within which changes to several network links count as one change.
 const TOGETHER: Duration = Duration::from_micros(200);
 
-/// Adds derived fields to the events of a finished run: the resulting partition (`groups`), the effect of a timer
-/// (`led_to`), what the test did to a message (`diverted`, `diverted_by`), and which server answered a client with which log entry
-/// (`answered_by`, `entry`). Existing fields are kept. A `pause` that is part of a crash gets the kind `freeze`.
-pub fn complete(record: &mut Record, servers: usize) {
+/// Adds the resulting partition (`groups`) to changes of links, and what the test did to a message (`diverted` and
+/// `diverted_by`) to its `send` event. A `pause` that is part of a crash gets the kind `freeze`.
+pub(crate) fn add_faults(record: &mut Record, servers: usize) {
     mark_freezes(record);
-    let trace = Trace::new(record);
     let partitions = GroupRecord::all(record, servers).iter().flat_map(partitions).collect();
-    let fields =
-        [partitions, timers(&trace), diversions(&trace), answers(&trace), super::service_flow::fields(&trace)].concat();
-    add_fields(record, fields);
+    add_fields(record, [partitions, diversions(record)].concat());
 }
 
 /// Changes the kind of each `pause` to `freeze` if the same server crashes immediately afterwards. A scenario cannot
@@ -69,56 +65,23 @@ fn partitions(group: &GroupRecord<'_>) -> Vec<(u64, Field)> {
     link_changes(&links, group.servers()).into_iter().filter_map(field).collect()
 }
 
-/// Finds what each timer caused when it fired. Returns the timer event's number with a `led_to` field, which has the
-/// number of the first message or change of state that followed from it.
-fn timers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
-    use What::{Append, Applied, Commit, Role, Send, Term, Timer};
-    let mut led_to: BTreeMap<u64, Option<u64>> = BTreeMap::new();
-    for event in &trace.events {
-        match event.what {
-            Timer { .. } => drop(led_to.insert(event.number, None)),
-            Send(_) | Term { .. } | Role { .. } | Append { .. } | Commit { .. } | Applied { .. } => {
-                if let Some(first) = trace.trigger(event).and_then(|cause| led_to.get_mut(&cause.number)) {
-                    first.get_or_insert(event.number);
-                }
-            }
-            _ => {}
-        }
-    }
-    led_to.into_iter().map(|(timer, effect)| (timer, ("led_to", effect.into()))).collect()
-}
-
 /// Returns the fields `diverted` and `diverted_by` for the `send` event of each message that a scenario or a step has
 /// dropped, delayed or duplicated.
-fn diversions(trace: &Trace<'_>) -> Vec<(u64, Field)> {
+fn diversions(record: &Record) -> Vec<(u64, Field)> {
     let mut fates: BTreeMap<u64, (&str, Vec<&str>)> = BTreeMap::new();
-    for event in &trace.events {
-        let What::Diversion { call, is_request, fate, by } = event.what else { continue };
-        let mut sends = trace.of_call(call).filter(is!(What::Send(message) if message.is_request == is_request));
-        if let Some(sent) = sends.rfind(|sent| sent.number < event.number) {
-            fates.entry(sent.number).or_insert((by, Vec::new())).1.push(fate);
+    let mut sends = BTreeMap::new();
+    for event in record.events.iter().filter(|event| matches!(event.kind, "send" | "diversion")) {
+        match TypedEvent::decode(event).what {
+            What::Send(message) => _ = sends.insert((message.call, message.is_request), event.number),
+            What::Diversion { call, is_request, fate, by } => {
+                let Some(sent) = sends.get(&(call, is_request)) else { continue };
+                fates.entry(*sent).or_insert((by, Vec::new())).1.push(fate);
+            }
+            _ => {}
         }
     }
     let fields = |(sent, (by, fates)): (u64, (&str, Vec<&str>))| {
         [(sent, ("diverted", fates.join(" and ").into())), (sent, ("diverted_by", by.to_owned().into()))]
     };
     fates.into_iter().flat_map(fields).collect()
-}
-
-/// Returns the `answered_by` and `entry` fields for each client result: the server that replied, and the entry that it
-/// appended.
-fn answers(trace: &Trace<'_>) -> Vec<(u64, Field)> {
-    let appended = BTreeMap::from_iter(trace.events.iter().filter_map(|append| {
-        let What::Append { from, .. } = append.what else { return None };
-        Some((trace.trigger(append)?.number, from))
-    }));
-    let answer = |result: &TypedEvent<'_>| {
-        let What::Result { invoke, .. } = result.what else { return None };
-        let arrival = trace.trigger(result).filter(|cause| cause.number > invoke)?;
-        let reply = arrival.arrived().filter(|message| !message.is_request)?;
-        let request = reply.delivery.or_else(|| trace.cause(arrival)?.sent()?.delivery);
-        let entry = request.and_then(|request| appended.get(&request).copied());
-        Some([("answered_by", reply.from.0.into()), ("entry", entry.into())].map(|field| (result.number, field)))
-    };
-    trace.events.iter().filter_map(answer).flatten().collect()
 }

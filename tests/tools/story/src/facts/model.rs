@@ -1,0 +1,69 @@
+//! Builds the model of a run, once for each record. The other files of this module add its questions.
+
+use std::collections::BTreeMap;
+
+use grading::topology::{GroupLayout, Topology};
+use labsim::node::NodeId;
+use raft_interface::{EntryId, Index, ServerId};
+
+use super::calls::Calls;
+use super::logs::Logs;
+use super::majorities::Memberships;
+use super::services;
+use crate::events::{Event, Trace};
+
+/// What a record proves about its servers and clients, whether or not the run has failed.
+pub(crate) struct Model<'a> {
+    pub(crate) trace: &'a Trace<'a>,
+    pub(crate) topology: Topology,
+    pub(crate) logs: Logs<'a>,
+    pub(crate) calls: Calls<'a>,
+    pub(super) memberships: Memberships<'a>,
+    /// The events in which a server first shows that it has won an election, in order.
+    pub(crate) wins: Vec<Event<'a>>,
+    /// The events in which the students' services receive each index, in order.
+    pub(super) receipts: BTreeMap<Index, Vec<Event<'a>>>,
+    /// The events in which `start` returns an entry, each with that entry.
+    pub(super) accepted_commands: Vec<(Event<'a>, EntryId)>,
+}
+
+impl<'a> Model<'a> {
+    pub(crate) fn new(trace: &'a Trace<'a>, topology: Topology) -> Self {
+        let events = trace.events.iter();
+        let logs = Logs::new(trace);
+        services::link(trace, &logs);
+        let mut receipts = BTreeMap::<_, Vec<_>>::new();
+        for (index, receipt) in events.clone().filter_map(|event| Some((event.received_index()?, event))) {
+            receipts.entry(index).or_default().push(receipt);
+        }
+        Self {
+            trace,
+            logs,
+            calls: Calls::new(trace),
+            memberships: Memberships::new(trace, &topology),
+            topology,
+            wins: events.clone().filter(|event| event.won_term().is_some()).collect(),
+            receipts,
+            accepted_commands: events.filter_map(|event| Some((event, event.returned_entry()?))).collect(),
+        }
+    }
+
+    /// Returns the group of the server on which `event` happened, or `None` for a client's event.
+    pub(crate) fn group_of(&self, event: Event<'_>) -> Option<&GroupLayout> {
+        self.group_with(event.node?)
+    }
+
+    pub(crate) fn group_with(&self, server: ServerId) -> Option<&GroupLayout> {
+        Some(self.topology.locate(NodeId(server.0))?.0)
+    }
+
+    /// Returns the wins in `group` whose events have a number below `end`, in order.
+    pub(crate) fn wins_in(&self, group: &GroupLayout, end: u64) -> impl DoubleEndedIterator<Item = Event<'a>> {
+        self.wins.iter().copied().filter(move |win| win.number < end && self.group_of(win) == Some(group))
+    }
+
+    /// Returns the win with the highest term in the group of `server`, before the event `until`.
+    pub(crate) fn latest_win(&self, server: ServerId, until: Event<'_>) -> Option<Event<'a>> {
+        self.wins_in(self.group_with(server)?, until.number).max_by_key(|win| win.won_term())
+    }
+}
