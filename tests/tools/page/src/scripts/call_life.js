@@ -1,5 +1,5 @@
 // @ts-check
-// Shows what happens to the RPC of the selected message. The lines are those of `lab why --call`, from `rpcs/life.rs`.
+// Shows what happens to the RPC of the selected message. The lines are those of `lab why --call`, from `rpcs/stages.rs`.
 
 /** @typedef {{ number: number, at: number, call: number, life?: string[], conclusion?: string }} CallEvent */
 

@@ -9,7 +9,7 @@
 //! | Any later change in the same mark | `joins` | Always `true` |
 //! | `send` | `label` | A summary of the Raft message |
 //! | A change in which servers can reach a majority | `isolated` | The group's live servers that cannot reach one |
-//! | The events of an RPC | `life`, `conclusion`, `decision` | See `rpcs/life.rs` |
+//! | The events of an RPC | `life`, `conclusion`, `decision` | See `rpcs/stages.rs` |
 
 use std::collections::BTreeMap;
 use std::ops::Range;
