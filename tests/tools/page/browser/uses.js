@@ -227,6 +227,18 @@ const aDelayedMessageIsDrawn = async (page) => {
   assert.deepEqual(delayed, [true]);
 };
 
+// The part of a long run that a page shows may append nothing. Its entries then come only from the recorded states.
+const theLogsFitTheirCellsWithoutAnyAppend = async (page) => {
+  const whole = fs.readFileSync(new URL(page.url()), "utf8");
+  await page.goto("about:blank");
+  await page.setViewportSize({ width: 1400, height: 900 });
+  await page.setContent(whole.replace(/id="run">.*?<\/script>/s, (run) => run.replaceAll('"append"', '"omitted"')));
+  await press(page, "End");
+  assert.deepEqual(await eventsOfKind(page, "append"), []);
+  const overflows = await page.locator("#states .log").evaluateAll((logs) => logs.map((log) => log.getBoundingClientRect().bottom - log.parentElement.getBoundingClientRect().bottom));
+  assert.ok(overflows.length > 0 && overflows.every((pixels) => pixels <= 0), `the logs overflow by ${overflows} pixels`);
+};
+
 const uses = [
   [{ test: "raft/scenarios/overtaking.scenario", seed: 0 }, aDelayedMessageIsDrawn],
   ...["test", "own", "swarm", "clients"].map((name) => [`red/what-if-${name}.html`, aMessageOffersItsLines]),
@@ -251,6 +263,7 @@ const uses = [
   ["initial_election_2a.html", bothThemesAreLegible],
   ["adversary_2c.html", aMessageSaysWhatTheNetworkDid],
   ["backup_2b.html", eventsAreFilteredAndEntriesNamed],
+  ["backup_2b.html", theLogsFitTheirCellsWithoutAnyAppend],
 ];
 
 module.exports = { uses };

@@ -4,7 +4,9 @@ const statesOf = (run, drawn, stateAt, colour) => {
   const target = document.getElementById("states");
   // Its height is fixed, so that the picture does not move under the pointer.
   const hasServers = drawn.columns?.some(({ party, isClosed }) => party.group?.is_raft && !isClosed) ?? true;
-  target.classList.toggle("logs", hasServers && run.events.some((event) => event.kind === "append" && event.terms));
+  // A long run may have lost all its appends, but the recorded states still have their entries.
+  const hasEntries = ({ kind, terms }) => ["append", "boot", "state"].includes(kind) && terms?.length > 0;
+  target.classList.toggle("logs", hasServers && run.events.some(hasEntries));
   // The lines that a cell has beside those of Raft.
   target.style.setProperty("--lines", (run.header.groups && !drawn.columns ? 1 : 0) + run.events.reduce((most, event) => Math.max(most, event.kind === "values" && event.names ? Math.min(event.names.length, 8) : 0), 0));
   // The parts before 2C ask for no disk.
