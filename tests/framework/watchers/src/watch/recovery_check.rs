@@ -261,13 +261,18 @@ impl RecoveryCheck {
         self.cost < THOROUGH_COST || self.count.is_multiple_of(ONE_LATER)
     }
 
-    /// Directs the report to the code that saves or loads the state, unless that code is known to work.
+    /// Directs the report to the code that saves or loads the state, with a mere guess if that code has worked before.
     fn with_origin(&self, finding: Finding, model: &ClusterModel, server: ServerId, promise: Promise) -> Finding {
         if let Some(line) = self.overwriting_line(model, server) {
             return finding.origin_line(line, "a restart overwrites the saved state here");
         }
-        let has_saved = super::has_past(&disk::image_of(model.group.node(server)));
-        let Some(field) = self.restored.missing(promise).filter(|_| has_saved) else { return finding };
+        if !super::has_past(&disk::image_of(model.group.node(server))) {
+            return finding;
+        }
+        let Some(field) = self.restored.missing(promise) else {
+            return finding
+                .guess("no save before the message includes the change, or `Raft::new` restores it incorrectly");
+        };
         let guess =
             format!("the data that {server} has synced lacks the new {field}, or `Raft::new` does not restore it");
         finding.origin(None, guess)
@@ -403,5 +408,47 @@ fn start(
 fn end_if_restored(is_restored: bool) {
     if is_restored {
         labsim::fail("it has published its state", ());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::watch::test_fixtures::{Cluster, S0, S1, append, id, view, yes};
+
+    /// Returns the finding of `check` when S0 has synced two entries, and a restart would yield `restored`.
+    fn finding_of(
+        restored: raft_interface::View,
+        check: fn(&mut RecoveryCheck, &mut Cluster) -> Result<(), Finding>,
+    ) -> Finding {
+        let outcome = simulate(Config::seed(1), move || {
+            let node = Node::new("S0");
+            node.disk().save(vec![1], Vec::new());
+            let mut cluster = Cluster::new(2);
+            cluster.save(&view(S0, 1, &[1, 1]));
+            let mut watcher = RecoveryCheck { is_thorough: true, ..RecoveryCheck::default() };
+            let recovered = RecoveredState { disk: OnDisk::read_in(&restored), is_shown: true };
+            watcher.restored.add(&recovered.disk);
+            watcher.cache.insert(S0, (disk::version_of(node.id()), Arc::new(recovered)));
+            check(&mut watcher, &mut cluster).unwrap_err()
+        });
+        outcome.result.unwrap()
+    }
+
+    #[test]
+    fn a_restored_entry_is_compared_with_the_log_from_before_the_sync_2d() {
+        let finding =
+            finding_of(view(S0, 2, &[2]), |watcher, cluster| watcher.synced(&cluster.model, S0, cluster.moment));
+        assert_eq!(finding.facts().unwrap()[1], "its log had a different entry 1, of term 1, before that sync");
+    }
+
+    #[test]
+    fn the_constructor_is_suspected_if_a_restart_loses_an_entry_2d() {
+        let finding = finding_of(view(S0, 1, &[1]), |watcher, cluster| {
+            let call = cluster.ask(S1, S0, RaftMessage::AppendEntries(&append(1, S1, id(1, 2), &[])));
+            watcher.hear(&cluster.model, &cluster.message_event(call, S0, S1, true, RaftMessage::Appended(&yes(1))))
+        });
+        assert_eq!(finding.code, Code::EntryNotSaved);
+        assert!(finding.message().contains("`Raft::new`"), "{}", finding.message());
     }
 }

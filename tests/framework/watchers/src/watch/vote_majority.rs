@@ -138,10 +138,12 @@ impl Quorum {
         leader: ServerId,
         moment: Duration,
     ) -> Result<(), Finding> {
-        // Always count the leader's own vote, even if no message has carried it.
+        // The verdict always counts the leader's own vote. The message does so only if a request or a view shows it.
         let mut voters = self.votes.get(&(term, leader)).cloned().unwrap_or_default();
+        let shows_own_vote = |view: LastView| (view.term, view.voted_for) == (term, Some(leader));
+        let has_own_vote = voters.contains(&leader) || model.server(leader).last_view.is_some_and(shows_own_vote);
         voters.insert(leader);
-        let votes = voters.len();
+        let votes = voters.len() - usize::from(!has_own_vote);
         let own = model.in_force_before(leader);
         let is_hidden = model.has_changes() && model.server(leader).last_view.is_none();
         if is_hidden || own.by_majority(|server| voters.contains(&server)) {
@@ -154,7 +156,8 @@ impl Quorum {
                 .subject(format!("won the election for term {term} {how}")));
         }
         let count = own.configuration.members().count();
-        let finding = |code| finding(code).expected(count as u64 / 2 + 1).subject(count);
+        let own_vote = if has_own_vote { ", including its own" } else { "" };
+        let finding = |code| finding(code).expected(count as u64 / 2 + 1).subject(count).detail(own_vote);
         let completes_majority = |late: &StaleVotes| {
             own.by_majority(|server| voters.contains(&server) || late.arrivals.contains_key(&server))
         };
@@ -299,9 +302,18 @@ mod tests {
     #[test]
     fn too_few_votes_are_shown_with_the_votes_of_earlier_terms_2a() {
         let mut watcher = Quorum::default();
-        watcher.votes.extend([((1, S0), [S1, S2].into()), ((2, S0), [S1].into()), ((3, S0), [S2].into())]);
+        watcher.votes.extend([((1, S0), [S1, S2].into()), ((2, S0), [S1].into()), ((3, S0), [S0, S2].into())]);
         let finding = watcher.judge_new_leader(&ClusterModel::new(5), 3, S0, Duration::ZERO).unwrap_err();
         assert!(finding.message().ends_with("including its own; S1's vote was for term 2"), "{}", finding.message());
+    }
+
+    #[test]
+    fn a_leader_has_its_own_vote_only_if_it_voted_for_itself_2a() {
+        for (vote, count) in [(S0, "only 1 of 3 votes, including its own"), (S1, "only 0 of 3 votes")] {
+            let leads = view(S0, 3, &[]).leads().votes_for(vote);
+            let message = Cluster::new(3).show(&mut Quorum::default(), &leads).unwrap_err().message;
+            assert!(message.ends_with(count), "{message}");
+        }
     }
 
     #[test]

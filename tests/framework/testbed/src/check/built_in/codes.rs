@@ -131,7 +131,7 @@ const GOES_BACK: &str = "{node}'s {figure} decreased from {expected} to {actual}
 const LAST_ENTRY: &str = "{node}'s RequestVote to {peer} in term {term}[ at {at}] claimed that its last entry \
      was {index} of term {actual}|, but |it was actually {subject}";
 const FEW_VOTES: &str = "{node} became the leader of term {term}[ at {at}]|, but |it had only {actual} of \
-     {subject} votes, including its own";
+     {subject} votes";
 const MATCH_INDEX: &str = "{node}, the leader of term {term}, had match index {actual} for {peer}[ at {at}]";
 const FEW_COPIES: &str =
     "leader {node} committed index {index} in term {term}[ at {at}]|, but |that requires {expected} servers";
@@ -271,7 +271,7 @@ codes! {
         "{actual} servers applied index {index}, although a majority cannot have stored it";
     DiskInconsistent = "disk-inconsistent", Some(Rule::Persistent), Safety, PromisedBeforePersisted,
         "after {node}'s sync[ at {at}], a restart would restore a snapshot up to index {subject} and entry {index} \
-         of term {actual}|, but |its log contains a different entry {index}, of term {expected}";
+         of term {actual}|, but |its log had a different entry {index}, of term {expected}, before that sync";
     RestartFails = "restart-fails", Some(Rule::Persistent), Failure, PromisedBeforePersisted,
         "{node} could not restart from the state on its disk[ at {at}]";
     IndexReused = "index-reused", Some(Rule::Persistent), Safety, Safety,

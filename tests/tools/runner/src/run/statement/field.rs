@@ -4,7 +4,8 @@ use grading::check::{Code, Finding};
 use grading::raft_interface::View;
 use serde::{Deserialize, Serialize};
 
-const UNSAVED: &str = ", without a save in time";
+/// The label suffix for state that a restart lacks. The bug may be in saving the state or in loading it.
+const UNSAVED: &str = ", but a restart would lose the change";
 
 /// A field of a view, or one way in which a field can change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -107,6 +108,18 @@ impl Field {
                 let matched = |view: &View| Some(view.progress.iter().find(|it| it.server.0 == peer)?.matched);
                 matched(before).zip(matched(after)).is_some_and(|(before, after)| before != after)
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_mark_of_a_change_that_a_restart_loses_does_not_deny_a_save() {
+        for code in [Code::TermNotSaved, Code::VoteNotSaved, Code::EntryNotSaved, Code::SnapshotNotSaved] {
+            assert!(!Field::of(&Finding::new(code)).unwrap().1.contains("save"), "{code}");
         }
     }
 }
