@@ -94,7 +94,7 @@ impl RaftGroup {
             let flaw = match (self.is_up(server), self.reaches(clerk, server)) {
                 (false, _) => "is down".to_owned(),
                 (true, false) => format!("is cut off from {clerk}"),
-                (true, true) => "is cut off from a majority".to_owned(),
+                (true, true) => "cannot reach a majority".to_owned(),
             };
             finding.notes.push(format!("{} {flaw}", self.name_of(server)));
         }

@@ -189,9 +189,12 @@ impl Liveness {
     ) -> Diagnosis {
         let (leader, term) = leads;
         let server = model.server(leader);
-        // Without a view, it is unknown whether the leader has stepped down since its last message.
-        let leads_or_led = if server.last_view.is_some() { "leads" } else { "was the last to act as a leader, in" };
-        let facts = vec![format!("{leader} {leads_or_led} term {term}")];
+        let facts = vec![match server.last_view {
+            // Without a view, it is unknown whether the leader has stepped down since its last message.
+            None => format!("{leader} was the last to act as a leader, in term {term}"),
+            Some(_) if server.is_down => format!("{leader} led term {term} until it crashed"),
+            Some(_) => format!("{leader} leads term {term}"),
+        }];
         let mut found = Diagnosis { facts, server: Some(leader), term: Some(term), ..Diagnosis::default() };
         let followers = || among.iter().copied().filter(|peer| *peer != leader && !model.server(*peer).is_down);
         let followers = || followers().filter(|peer| model.peers(leader).any(|member| member == *peer));
@@ -223,7 +226,7 @@ impl Liveness {
             } else {
                 found.add(
                     peer,
-                    format!("{peer} has acknowledged {} of {leader}'s {} entries", has(peer), end.index),
+                    format!("{peer} has acknowledged {} of {leader}'s {} entries in this term", has(peer), end.index),
                     None,
                 );
             }
@@ -316,7 +319,7 @@ impl Diagnosis {
     }
 }
 
-/// Describes each non-leader whose election timer is off, or has expired without starting an election.
+/// Describes each running non-leader whose election timer is off, or has expired without starting an election.
 fn silent_timers(model: &ClusterModel, now: Duration, among: &[ServerId]) -> Vec<String> {
     let one = |name: &ServerId| {
         let server = model.server(*name);
@@ -325,7 +328,7 @@ fn silent_timers(model: &ClusterModel, now: Duration, among: &[ServerId]) -> Vec
         let due = at(due.since_start().filter(|due| *due + SILENT < now)?);
         Some(format!("{name}'s election timer expired at {due}, but it did not start an election"))
     };
-    among.iter().filter_map(one).collect()
+    among.iter().filter(|name| !model.server(**name).is_down).filter_map(one).collect()
 }
 
 impl CatchUp {

@@ -103,6 +103,21 @@ fn an_election_timer_that_is_off_is_reported_2a() {
 }
 
 #[test]
+fn a_crashed_server_neither_leads_nor_has_an_election_timer_2c() {
+    let outcome = labsim::simulate(labsim::Config::seed(1), || {
+        let mut run = Run::new();
+        run.shows(&View { election_deadline: Some(Instant::now()), ..view(S1, 1, &[]) });
+        run.cluster.model.crashes(S1);
+        run.cluster.moment += Duration::from_secs(1);
+        run.expect_reason("NoLeader", &["no server ever requested votes"]);
+        run.shows(&view(S0, 1, &[]).leads());
+        run.cluster.model.crashes(S0);
+        assert_eq!(run.why().1.lines().next(), Some("S0 led term 1 until it crashed"));
+    });
+    outcome.result.unwrap();
+}
+
+#[test]
 fn leaders_that_do_not_last_are_counted_2b() {
     let mut run = Run::new();
     for term in 1..=3 {
@@ -142,7 +157,7 @@ fn the_progress_of_a_follower_that_catches_up_is_reported_2b() {
     run.shows(&view(S2, 1, &[1, 1]));
     [S1, S2].into_iter().for_each(|peer| run.cluster.confirm(S0, peer, 1, id(0, 0)));
     run.replicates(10, id(1, 8), &[1], false);
-    let [leads, other] = ["S0 leads term 1", "S1 has acknowledged 0 of S0's 9 entries"];
+    let [leads, other] = ["S0 leads term 1", "S1 has acknowledged 0 of S0's 9 entries in this term"];
     let once = "S2 rejected an AppendEntries at 0.205s (prev was entry 8 of term 1)";
     run.expect_reason("NoProgress", &[leads, other, once]);
     (1..=3).for_each(|n| run.replicates(10 + n, id(1, 8 - n), &[1], false));
