@@ -51,7 +51,11 @@ fn removes(model: &ClusterModel, diff: &ViewDiff, view: &View, moment: Duration)
         if base.index + 1 == first && diff.was_at_base != Some(base.term) && !had_entry {
             return Ok(());
         }
-        (Code::SuffixDropped, format!("the log contained the snapshot's last entry, {}", base.index))
+        let why = match had_entry || diff.was_at_base == Some(base.term) {
+            true => format!("the log contained the snapshot's last entry, {}", base.index),
+            false => format!("its new snapshot ends at index {}", base.index),
+        };
+        (Code::SuffixDropped, why)
     } else if let Some(verdict) = cut_after_conflict(model, view, first, moment) {
         return verdict;
     } else {
@@ -318,6 +322,20 @@ mod tests {
         let another = install(3, S0, id(3, 3));
         let nothing_left = view(S1, 3, &[1, 1, 3]).with_snapshot(id(3, 3));
         assert_eq!(judged(RaftMessage::InstallSnapshot(&another), &nothing_left), None, "it had another entry there");
+    }
+
+    #[test]
+    fn a_log_that_conflicts_with_a_snapshot_is_not_said_to_contain_its_last_entry_2d() {
+        let message = |base: EntryId| {
+            let mut cluster = Cluster::new(2);
+            cluster.publish(&view(S1, 3, &[1, 1, 2, 2]));
+            cluster.ask(S0, S1, RaftMessage::InstallSnapshot(&install(3, S0, base)));
+            let after = view(S1, 3, &[1, 1, 2]).with_snapshot(base);
+            let diff = cluster.publish(&after);
+            removes(&cluster.model, &diff, &after, cluster.moment).unwrap_err().message()
+        };
+        assert!(message(id(1, 2)).contains("contained the snapshot's last entry"));
+        assert!(!message(id(2, 2)).contains("contained"));
     }
 
     #[test]
