@@ -362,13 +362,9 @@ impl Client {
             Ok(answer) => answer,
             Err(_) if self.lab.shared.sessions_max.is_some() => T::default(),
             Err(error) => {
-                // The wording of `Why::SessionExpired` differs between releases of the skeleton.
-                let complaint = match error.contains("session") {
-                    true => "no session should expire here, so the service has lost it or the clerk sent a wrong id",
-                    false => "a clerk without a time limit must retry until it gets an answer",
-                };
                 let message = format!(
-                    "{} by client {} returned an error: {error}; {complaint}",
+                    "{} by client {} returned an error: {error}; this test limits neither a call's time nor the \
+                     number of sessions",
                     history[index].call, self.number
                 );
                 let moment = history[index].called_at;
@@ -381,4 +377,38 @@ impl Client {
 
 fn nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).expect("a run is short")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::harness::stub_server::StubServer;
+
+    /// A clerk that returns the key as its error.
+    struct FailingClerk;
+
+    impl Clerk for FailingClerk {
+        fn get(&mut self, key: &str) -> Result<String, String> {
+            Err(key.to_owned())
+        }
+
+        fn put(&mut self, key: &str, _: &str) -> Result<(), String> {
+            Err(key.to_owned())
+        }
+
+        fn append(&mut self, key: &str, _: &str) -> Result<(), String> {
+            Err(key.to_owned())
+        }
+    }
+
+    #[test]
+    fn no_cause_is_inferred_from_the_words_of_an_error() {
+        let message = StubServer::IDLE.failure_of(|lab| {
+            lab.finish(lab.client_with(&[0], |_| Box::new(FailingClerk), |client| client.put("session", "v")));
+        });
+        assert!(
+            message.ends_with("error: session; this test limits neither a call's time nor the number of sessions"),
+            "{message}"
+        );
+    }
 }

@@ -161,9 +161,9 @@ fn the_story_of_a_move_keeps_the_request_that_the_new_group_executes() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn an_expired_session_is_blamed_on_the_service() {
+fn an_expired_session_is_not_blamed_on_missing_retries() {
     Report::of("old-terms-dropped", "persist_one_client_3a --seed 0 --no-shrink")
-        .says("the service has lost it")
+        .says("the session has expired")
         .omits("must retry");
 }
 
