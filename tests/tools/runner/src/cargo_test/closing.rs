@@ -118,7 +118,8 @@ fn print_results() {
     // Preparing the report takes seconds, during which the user may still press Ctrl-C.
     let prepared = failed.prepared();
     failure_list::dismiss();
-    let text = format!("{}{}{}\n", advice(failed), results.before_report(prepared.leading), prepared.text);
+    let text =
+        format!("{}{}{}\n", advice(failed), results.before_report(prepared.leading, prepared.code), prepared.text);
     // Ignore errors, because the reader of a pipe, such as `head`, may have closed it.
     let _ = std::io::stdout().write_all(text.as_bytes());
     let _ = std::io::stdout().flush();

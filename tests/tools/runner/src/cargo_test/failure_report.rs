@@ -27,6 +27,8 @@ pub(super) struct Prepared {
     pub(super) text: String,
     /// The warning that the report begins with, because it may have caused the failure.
     pub(super) leading: Option<CodeDefinition>,
+    /// The code of the reported failure. A shrunk run may fail with another code than the original run.
+    pub(super) code: Option<CodeDefinition>,
 }
 
 impl FailedTest {
@@ -48,7 +50,7 @@ impl FailedTest {
         let mut style = Style::for_stdout(options::is_verbose()).under_cargo_test();
         let ends_process = self.is_in_process && run.process.must_exit();
         if let Some(notice) = (!style.is_verbose && !ends_process).then(|| stub_notice::notice(run)).flatten() {
-            return Prepared { text: notice, leading: None };
+            return Prepared { text: notice, leading: None, code: None };
         }
         let name = report::run_name(run.job, report::runs_of(&self.report));
         report::to_stderr(&report::preparation_notice(run, &name));
@@ -82,7 +84,8 @@ impl FailedTest {
 
 impl Prepared {
     fn of(report: &Report, text: String) -> Self {
-        Self { text, leading: report::explanation(&report.run).map(Finding::definition) }
+        let leading = report::explanation(&report.run).map(Finding::definition);
+        Self { text, leading, code: report.run.finding().map(Finding::definition) }
     }
 }
 

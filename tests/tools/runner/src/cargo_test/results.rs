@@ -174,8 +174,15 @@ impl Results {
 
     /// Returns the text that precedes the report of the first failure: one line for each other problem, and a heading.
     /// `leading` is the warning that the report begins with, so it is omitted from the list.
-    pub(super) fn before_report(&self, leading: Option<CodeDefinition>) -> String {
-        let Some((first, others)) = self.errors.split_first() else { return String::new() };
+    /// `reported` is the code in the report, which may differ from the first failure's after shrinking.
+    pub(super) fn before_report(&self, leading: Option<CodeDefinition>, reported: Option<CodeDefinition>) -> String {
+        if self.errors.is_empty() {
+            return String::new();
+        }
+        let mut others = Vec::from_iter(&self.errors);
+        let code_of = |error: &Problem<Arc<FailedTest>>| error.first.report.run.finding().map(Finding::definition);
+        let own = others.iter().position(|error| reported.is_none() || code_of(error) == reported);
+        let tests = own.map(|own| others.remove(own).test_names());
         let warnings = self.warnings.iter().filter(|warning| Some(warning.first.code) != leading);
         let mut lines = Vec::from_iter(others.iter().map(|error| (error.tests[0].is_ordinary, error.line())));
         lines.extend(warnings.map(|warning| (warning.tests[0].is_ordinary, warning.line())));
@@ -184,11 +191,13 @@ impl Results {
         }
         lines.sort_by_key(|(is_ordinary, _)| *is_ordinary);
         let lines = String::from_iter(lines.into_iter().map(|(_, line)| line));
-        let heading = match leading {
-            Some(_) => "Fix this warning first. The error below it appears in",
-            None => "Fix this error first. It appears in",
+        let heading = match (leading, tests) {
+            (Some(_), Some(tests)) => format!("Fix this warning first. The error below it appears in {tests}"),
+            (Some(_), None) => "Fix this warning first".to_owned(),
+            (None, Some(tests)) => format!("Fix this error first. It appears in {tests}"),
+            (None, None) => "Fix this error first".to_owned(),
         };
-        format!("Later problems, with the commands that show them:\n{lines}\n{heading} {}:\n", first.test_names())
+        format!("Later problems, with the commands that show them:\n{lines}\n{heading}:\n")
     }
 
     /// Returns one line for each later warning, followed by the full report of the first warning.
@@ -283,7 +292,7 @@ mod tests {
             ("rejoin_2b", Code::CommitPastLog),
             ("swarm_2b", Code::NoProgress),
         ];
-        let text = results_of(&failures).before_report(None);
+        let text = results_of(&failures).before_report(None, None);
         assert!(text.contains("\n  error[commit-past-log] in rejoin_2b, count_2b: LAB_SEED=0 cargo test "), "{text}");
         assert!(text.ends_with("Fix this error first. It appears in step_commits_2b, backup_2b:\n"), "{text}");
         assert_eq!(text.lines().count(), 5, "{text}");
@@ -293,10 +302,20 @@ mod tests {
             }
             failures.rotate_left(1);
             assert_eq!(
-                (results_of(&failures).before_report(None), chosen(&failures)),
+                (results_of(&failures).before_report(None, None), chosen(&failures)),
                 (text.clone(), "step_commits_2b")
             );
         }
+    }
+
+    #[test]
+    fn a_report_with_another_code_is_not_credited_with_the_original_tests() {
+        let results = results_of(&[("step_leads_2a", Code::NoLeader), ("reelection_2a", Code::TwoLeaders)]);
+        let text = results.before_report(None, Some(Code::TwoLeaders.into()));
+        assert!(text.contains("error[no-leader] in step_leads_2a") && !text.contains("error[two-leaders]"), "{text}");
+        assert!(text.ends_with("Fix this error first. It appears in reelection_2a:\n"), "{text}");
+        let text = results.before_report(None, Some(Code::SecondVote.into()));
+        assert!(text.contains("error[no-leader]") && text.ends_with("Fix this error first:\n"), "{text}");
     }
 
     #[test]
@@ -307,7 +326,7 @@ mod tests {
             let report = Run::sample(test, 0, Some(Finding::quoting(Code::ExpectationMissed, words))).into();
             results.add_failure(&Arc::new(FailedTest::new(report, false)));
         }
-        let text = results.before_report(None);
+        let text = results.before_report(None, None);
         assert!(text.contains("] in step_kill_2a: ") && text.ends_with("in step_leads_2a, reelection_2a:\n"), "{text}");
     }
 
@@ -319,7 +338,7 @@ mod tests {
         assert_eq!(results.short_warnings().matches("= why: ").count(), 2);
 
         results.errors = results_of(&[("backup_2b", Code::EntriesRemoved)]).errors;
-        let text = results.before_report(None);
+        let text = results.before_report(None, None);
         assert!(text.contains("  warning[heartbeat-late] in step_leads_2a, reelection_2a: LAB_SEED=0 "), "{text}");
         assert!(!text.contains("= why: "), "{text}");
     }
@@ -331,9 +350,9 @@ mod tests {
         assert!(text.contains("Fix this warning first:\nwarning[wait-under-lock]"), "{text}");
 
         results.errors = results_of(&[("step_follows_2a", Code::NoLeader), ("backup_2b", Code::NoProgress)]).errors;
-        let text = results.before_report(None);
+        let text = results.before_report(None, None);
         assert!(text.lines().nth(1).unwrap().contains("warning[wait-under-lock]"), "{text}");
-        let text = results.before_report(Some(Finding::new(Code::WaitUnderLock).definition()));
+        let text = results.before_report(Some(Finding::new(Code::WaitUnderLock).definition()), None);
         assert!(!text.contains("wait-under-lock") && text.contains("Fix this warning first."), "{text}");
     }
 

@@ -30,7 +30,7 @@ pub(super) fn report_if_first(
     }
     let replaced = last_reported.lock().replace(failed.report.run.job.case.test.name);
     let replacement = replaced.map_or(String::new(), |test| format!("This report replaces the one for {test}.\n"));
-    Some(replacement + &results.before_report(prepared.leading) + &prepared.text)
+    Some(replacement + &results.before_report(prepared.leading, prepared.code) + &prepared.text)
 }
 
 /// Adds a passing run to the `shared` results, and returns the text to print for any new warnings. For the first

@@ -248,7 +248,16 @@ impl Bugs {
         let Some((worst, others)) = ranked.split_first() else {
             return notice.map_or(String::new(), |notice| format!("\n{notice}"));
         };
-        let (mut warnings, errors): (Vec<&Bug>, Vec<&Bug>) = others.iter().partition(|bug| bug.is_warning);
+        let (mut warnings, mut errors): (Vec<&Bug>, Vec<&Bug>) = others.iter().partition(|bug| bug.is_warning);
+        // The rerun that was meant to reproduce a warning may have ended with a different finding.
+        let found = worst_run.and_then(|report| Some((report, report.run.finding()?)));
+        let found = found.filter(|(_, finding)| !worst.is_warning || finding.definition().name() == worst.name);
+        // A shrunk run may fail with another code. Its report then gets the counts of that code, if any run had it.
+        let mut reported = Some(*worst);
+        if let Some(code) = found.map(|(_, finding)| finding.definition().name()).filter(|code| *code != worst.name) {
+            reported = errors.iter().position(|error| error.name == code).map(|own| errors.remove(own));
+            errors.insert(0, worst);
+        }
         // The full report starts with the warning that explains the failure, so do not list that warning again.
         let leading = worst_run.filter(|_| !worst.is_warning).and_then(|report| explanation(&report.run));
         warnings.retain(|warning| leading.is_none_or(|leading| leading.definition().name() != warning.name));
@@ -264,16 +273,13 @@ impl Bugs {
         } else {
             reports.push(errors.iter().rev().map(|error| error.brief()).collect());
         }
-        // The rerun that was meant to reproduce a warning may have ended with a different finding.
-        let found = worst_run.and_then(|report| Some((report, report.run.finding()?)));
-        reports.push(
-            match found.filter(|(_, finding)| !worst.is_warning || finding.definition().name() == worst.name) {
-                Some((report, finding)) => {
-                    report_of(report, finding, worst.is_warning, worst.elsewhere(finding.place.as_deref()), style)
-                }
-                None => worst.short(SourceLines::Marked, style),
-            },
-        );
+        reports.push(match found {
+            Some((report, finding)) => {
+                let elsewhere = reported.map_or(Vec::new(), |bug| bug.elsewhere(finding.place.as_deref()));
+                report_of(report, finding, worst.is_warning, elsewhere, style)
+            }
+            None => worst.short(SourceLines::Marked, style),
+        });
         reports.iter().chain(&closing).flat_map(|report| ["\n", report]).collect()
     }
 
@@ -498,6 +504,23 @@ mod tests {
             assert!(text.contains(part), "{part}: {text}");
         }
         assert!(text.ends_with("again: cargo lab run initial_election_2a --seed 0\n"), "{text}");
+    }
+
+    #[test]
+    fn a_rerun_that_fails_with_another_code_gets_the_count_of_that_code() {
+        let mut bugs = Bugs::default();
+        (0..5).for_each(|seed| bugs.add(run(0, seed, Some(finding(Code::TermFalls, 1)), Vec::new())));
+        (5..7).for_each(|seed| bugs.add(run(0, seed, Some(finding(Code::Panic, 2)), Vec::new())));
+        let rerun = |code| bugs.render(Some(&run(0, 0, Some(finding(code, 2)), Vec::new())), Style::default());
+
+        let text = rerun(Code::Panic);
+        assert_eq!(titles(&text), ["error[term-falls", "error[panic"]);
+        let (original, repeated) = text.split_once("error[panic").unwrap();
+        assert!(original.contains("in 5 runs") && repeated.contains("in 2 runs"), "{text}");
+
+        let text = rerun(Code::SecondVote);
+        assert_eq!(titles(&text), ["error[panic", "error[term-falls", "error[second-vote"]);
+        assert!(!text.split_once("error[second-vote").unwrap().1.contains("seen:"), "{text}");
     }
 
     #[test]
