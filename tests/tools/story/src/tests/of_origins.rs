@@ -43,7 +43,34 @@ fn a_lost_write_is_followed_through_snapshots_to_the_first_restore() {
         "S0's service decodes a snapshot that ends with entry 3",
     ];
     assert_eq!(Vec::from_iter(texts(&story).into_iter().filter(|text| text.contains("snapshot"))), lines);
-    assert_eq!(story.beside, ["S1 learned of entry 1 only from a snapshot"]);
+}
+
+#[test]
+fn a_server_that_executed_an_entry_before_its_crash_is_not_said_to_know_it_only_from_a_snapshot() {
+    let mut run = Run::default();
+    run.call(0, &[WRITE], "done");
+    run.call(0, &[OTHER], "done");
+    run.make_snapshot(0, 2);
+    run.written.add(0, "restart", 0, &[]);
+    let restore = run.restore(0, 2);
+    let (story, origin) = run.explain(0, Code::NotLinearizable);
+    assert_eq!((origin.event, story.beside), (Some(restore), vec![]));
+}
+
+#[test]
+fn a_snapshot_that_is_never_decoded_is_not_said_to_lose_state() {
+    let mut run = Run::default();
+    run.call(0, &[WRITE], "done");
+    run.call(0, &[OTHER], "done");
+    run.make_snapshot(0, 2);
+    run.in_thread(|run| {
+        let fields = numbers([("term", 1), ("last", 2), ("digest", 2)]);
+        run.written.message("deliver", (0, 1), ("InstallSnapshot", "request", 98), 0, &fields);
+        ["snapshot", "applied"].map(|kind| run.written.add(1, kind, 0, &numbers([("index", 2)])))
+    });
+    run.take(1, 1);
+    let (story, _) = run.explain(1, Code::NotLinearizable);
+    assert_eq!(story.hint.as_deref(), Some("the service ignores the snapshots that Raft delivers"));
 }
 
 #[test]

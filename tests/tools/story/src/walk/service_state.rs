@@ -38,7 +38,7 @@ impl<'a> Walk<'a> {
             return self.behind_execution(&state);
         };
 
-        // The server got the entry only through a snapshot, whose creator may already have had the wrong state.
+        // The service's state comes from a snapshot, whose creator may already have had the wrong state.
         let last = restore.received_index()?;
         let Some((section, encoding)) = run.making_of(restore) else {
             return self.suspect("the code that makes or restores snapshots");
@@ -61,9 +61,9 @@ impl<'a> Walk<'a> {
                 return Some(stop);
             }
         }
-        self.story.beside.push(format!("{} learned of entry {index} only from a snapshot", self.trace.actor(restore)));
         self.story.mistake = repeated.map(|_| "TwiceBesideSnapshot".to_owned());
         self.guess(match repeated {
+            _ if is_ignored => "the service ignores the snapshots that Raft delivers",
             Some(_) => "making or restoring a snapshot loses the record of which calls were executed",
             None => "making or restoring a snapshot loses some of the state",
         });
@@ -135,23 +135,14 @@ impl<'a> Walk<'a> {
         let committed = state.read.iter().filter(|arrival| self.run.is_committed(arrival));
         let mut reads = Vec::from_iter(committed.filter_map(|arrival| Some(arrival.entry()?.index)));
         reads.sort_unstable();
-        if let [first, .., last] = reads[..] {
-            let count = reads.len();
-            self.story
-                .beside
-                .push(format!("the later call is in the log {count} times, from entry {first} to entry {last}"));
-        }
         let why = "the tests cannot tell whether the service's state, its reply or the client's use of it is wrong";
         let read = reads.iter().rev().find_map(|read| self.show_handling(state.seen, *read));
         // If the read's handling was not found in the log, only the handling of the write can be marked.
         match (write, read.unwrap_or(write)) {
             (Some(write), Some(read)) if write.place() == read.place() => {
                 self.story.beside.push(why.to_owned());
-                let entries = if read.number == write.number {
-                    format!("entry {index}")
-                } else {
-                    "the entries of both calls".to_owned()
-                };
+                let is_one = read.number == write.number;
+                let entries = if is_one { &format!("entry {index}") } else { "the entries of both calls" };
                 self.mark(read, format!("the service handles {entries} here"))
             }
             _ => Some(Hop::Stop(Origin::unknown(Some(why)))),
