@@ -3,7 +3,7 @@
 use grading::check::Code;
 use raft_interface::ServerId;
 
-use crate::events::What::{Boot, Deadline, Restart, Timer};
+use crate::events::What::{Boot, Deadline, Deliver, Restart, Timer};
 use crate::events::descriptions::seconds;
 use crate::events::{Body, Event, Message};
 use crate::facts::Run;
@@ -92,10 +92,8 @@ fn is_reason_to_wait(run: &Run<'_>, event: Event<'_>) -> Option<bool> {
 }
 
 fn setting<'a>(run: &Run<'a>, server: ServerId, event: Event<'a>) -> Step {
-    let occasion = run.trace.trigger(event).and_then(|cause| match cause.what {
-        Timer { .. } => Some(format!("{server} times out")),
-        _ => Some(cause).filter(|cause| cause.arrived().is_some()).and_then(|cause| run.trace.sentence(cause)),
-    });
+    let cause = run.trace.trigger(event).filter(is!(Timer { .. } | Deliver(_)));
+    let occasion = cause.and_then(|cause| run.trace.sentence(cause));
     let timer = event.deadline().map_or("its election timer is now off".to_owned(), |due| {
         format!("its election timer expires at {} s", seconds(due))
     });

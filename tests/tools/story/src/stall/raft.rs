@@ -7,12 +7,12 @@ use raft_interface::Index;
 
 use super::repeating::Exchange;
 use super::{Clue, Rank, Stall};
-use crate::Step;
 use crate::events::Action::{Put, Spawn, Take};
 use crate::events::What::{Append, Apply, Commit, Deadline, Flow, Installed, Return, Role, Send, Sync};
 use crate::events::descriptions::joined;
 use crate::events::{Body, Event, Key, Message, Wait};
 use crate::time::SILENCE_MIN;
+use crate::{Origin, Step};
 
 /// Returns true if a leader made progress between two requests: its term changed, or its `prev` and commit indexes did.
 pub(super) fn differs(one: Message<'_>, other: Message<'_>) -> bool {
@@ -40,7 +40,7 @@ impl<'a> Stall<'a> {
         self.silence(last, &receiver).filter(|_| self.is_old(last) && last.number >= won.number)
     }
 
-    /// Describes a leader that has sent nothing since its election, and the threads that have been waiting since then.
+    /// Describes a leader that has sent nothing since its election, and the threads that are still waiting.
     pub(super) fn unwoken_senders(&self) -> Option<Clue<'a>> {
         let won = self.events.iter().copied().rfind(|event| event.won_term().is_some() && self.is_old(event))?;
         let later = self.events_of(won.node).filter(|event| event.number >= won.number);
@@ -49,8 +49,9 @@ impl<'a> Stall<'a> {
         if in_office.any(is!(Send(request) if request.is_of_leader())) || deposed.at < self.since {
             return None;
         }
+        let is_recorded = won.number >= self.trace.complete_from();
         let has_peers = self.run.group_of(won).is_some_and(|group| group.servers > 1);
-        if !has_peers || !self.awaited.is_expected(won) || deposed.at < won.at + SILENCE_MIN {
+        if !has_peers || !is_recorded || !self.awaited.is_expected(won) || deposed.at < won.at + SILENCE_MIN {
             return None;
         }
 
@@ -66,15 +67,17 @@ impl<'a> Stall<'a> {
         waits.sort_by_key(|wait| wait.place());
 
         let text = format!("{}, but sends no request as the leader", self.trace.sentence(won)?);
-        let names =
-            |waits: &[Event<'a>]| joined(waits.iter().map(|wait| format!("`{}`", self.trace.thread_name(wait))));
-        let label = format!("this critical section elects the leader, and leaves {} waiting", names(&waits));
+        let names = |waits: &[Event<'a>]| {
+            BTreeSet::from_iter(waits.iter().map(|wait| format!("`{}`", self.trace.thread_name(wait))))
+        };
+        let label = format!("this critical section elects the leader, and leaves {} waiting", joined(names(&waits)));
         let mut clue = self.clue(Rank::PendingWork, won, text, &label);
         for alike in waits.chunk_by(|one, other| one.place() == other.place()) {
-            let verb = if alike.len() == 1 { "waits" } else { "wait" };
-            let text =
-                format!("{} of {} {verb} on a Condvar during that whole term", names(alike), self.trace.actor(won));
-            clue.lines.push(Step { event: won.number, at: won.at, ..self.run.line(alike[0], text) });
+            let verb = if names(alike).len() == 1 { "waits" } else { "wait" };
+            let who = format!("{} of {}", joined(names(alike)), self.trace.actor(won));
+            let text = format!("{who} {verb} on a Condvar for the rest of that term");
+            let since = alike.iter().copied().chain([won]).max_by_key(|event| event.number)?;
+            clue.lines.push(Step { event: since.number, at: since.at, ..self.run.line(alike[0], text) });
         }
         Some(clue)
     }
@@ -144,11 +147,15 @@ impl<'a> Stall<'a> {
     pub(super) fn repeated_service_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
         let won = self.run.latest_win(all[0].request.to, self.run.end)?;
         clue.lines[0].text += &format!("; the latest leader is {}", self.trace.actor(won));
+        // The client is right to retry if the check has proved that the refusal is wrong.
+        let is_refusal_wrong = self.run.finding.code == Code::OwnShardRefused;
+        let of_client = |mark: Option<Origin>| mark.filter(|_| !is_refusal_wrong);
         let (served, others): (Vec<_>, Vec<_>) = all.iter().partition(|it| Some(it.request.to) == won.node);
         let Some(served) = served.iter().find(|it| it.answer.is_some() && it.send.at >= won.at.max(self.since)) else {
             // If the client has tried the leader too, mark its retry loop, since it may be asking the wrong group.
             let is_rotating = all.iter().any(|exchange| Some(exchange.request.to) == won.node);
-            return Some(Clue { mark: self.retry_loop(all[0].send).filter(|_| is_rotating).or(clue.mark), ..clue });
+            let mark = of_client(self.retry_loop(all[0].send).filter(|_| is_rotating).or(clue.mark));
+            return Some(Clue { mark, ..clue });
         };
         let reply = self.trace.cause(served.answer?)?;
         let timeout = self.run.timeout_before(reply);
@@ -163,7 +170,8 @@ impl<'a> Stall<'a> {
             server = self.mark(section, "this handles the entry of the repeated request").or(server);
         }
         let is_refused = timeout.is_some() || others.iter().any(|other| other.outcome == served.outcome);
-        clue.mark = server.filter(|_| is_refused).or_else(|| self.retry_loop(all[0].send)).or(clue.mark);
+        let client = of_client(self.retry_loop(all[0].send).or(clue.mark));
+        clue.mark = server.filter(|_| is_refused || is_refusal_wrong).or(client);
         Some(clue)
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Clue, Rank, Stall};
 use crate::Origin;
-use crate::events::What::Invoke;
+use crate::events::What::{self, Invoke};
 use crate::events::descriptions::without_numbers;
 use crate::events::sentences::gist;
 use crate::events::{Event, Message, Wait};
@@ -114,7 +114,10 @@ impl<'a> Stall<'a> {
         let timeout = self.run.timeout_before(reply);
         let result = self.run.step_producing(reply).filter(|step| step.number > arrival.number);
         let step = timeout.or(result).or_else(|| self.run.section_handling(arrival))?;
-        let deed = if timeout.is_some() { "answers after its wait times out" } else { "handles the request" };
+        let deed = match timeout.map(|timer| &timer.what) {
+            Some(What::Timer { waited }) => &format!("wakes after {} ms, and answers", waited.as_millis()),
+            _ => "handles the request",
+        };
         let mark = self.mark(step, "this answers the repeated request")?;
         clue.lines.push(self.run.line(step, format!("{} {deed}", self.who(step))));
         Some(mark)

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Clue, Rank, Stall};
 use crate::events::Action::{Lock, Put, Request, Spawn, Take};
-use crate::events::What::{self, Deliver, Flow, Invoke, Return, Send, ThreadBegin, ThreadEnd, Waits};
+use crate::events::What::{self, Call, Compact, Deliver, Flow, Invoke, Return, Send, ThreadBegin, ThreadEnd, Waits};
 use crate::events::{Event, Key, Wait};
 
 /// The events of one thread, in order. There is at least one.
@@ -78,8 +78,10 @@ impl<'a> Stall<'a> {
         };
         let mut clue = self.clue(rank, waits[0], text, &format!("{who} is still waiting here"));
         if let Some(section) = self.missed_waker(thread, last, due) {
-            let deed = if section.notifies() { "notifies a Condvar" } else { "takes the lock" };
-            let outcome = format!("does not wake `{}`", self.trace.thread_name(last));
+            // The record does not show a thread that wakes only to check its condition.
+            let (deed, effect) =
+                if section.notifies() { ("notifies a Condvar", "end the wait of") } else { ("takes the lock", "wake") };
+            let outcome = format!("does not {effect} `{}`", self.trace.thread_name(last));
             clue.lines.push(self.run.line(section, format!("{} {deed}, but {outcome}", self.who(section))));
             clue.mark = self.mark(section, &format!("this critical section {outcome}"));
         }
@@ -97,12 +99,14 @@ impl<'a> Stall<'a> {
             return sections.rfind(|section| section.thread == due.thread && section.number <= due.number);
         }
 
-        // Skip threads with the waiter's job and the test's own polling, which rarely change the awaited condition.
+        // Skip threads with the waiter's job and the test's own queries, which rarely change the awaited condition.
         let mut by_line = BTreeMap::<_, Vec<_>>::new();
         sections.for_each(|section| by_line.entry(section.place()).or_default().push(section));
         let candidates = by_line.values().filter_map(|all| {
             let last = *all.last()?;
-            let is_poll = all.len() > 1 && self.is_of_test(self.thread_of(last)?);
+            let call = self.trace.in_thread_before(last).find(is!(Call { .. } | Compact { .. } | Return { .. }));
+            let is_query = last.is_in_raft() && call.is_none_or(is!(Return { .. }));
+            let is_poll = (all.len() > 1 || is_query) && self.is_of_test(self.thread_of(last)?);
             (!is_poll && self.trace.job(last) != self.trace.job(wait)).then_some(last)
         });
         candidates.max_by_key(|section| {

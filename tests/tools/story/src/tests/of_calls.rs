@@ -142,10 +142,7 @@ fn a_lost_write_is_not_told_from_a_wrong_read() {
     let (story, origin) = explain(run, Code::NotLinearizable);
     assert_eq!(
         story.beside,
-        [
-            "the later call is in the log 2 times, from entry 2 to entry 3",
-            "the tests cannot tell whether the service's state, its reply or the client's use of it is wrong"
-        ]
+        ["the tests cannot tell whether the service's state, its reply or the client's use of it is wrong"]
     );
     assert!([write[0], reads[1]].iter().all(|section| story.steps.iter().any(|step| step.event == *section)));
     assert_eq!((&*origin.label, origin.is_proven), ("the service handles the entries of both calls here", false));
@@ -186,4 +183,66 @@ fn a_long_value_is_quoted_with_the_part_that_differs() {
     assert!(quote(&value("", "end"), Some(&value("", ""))).ends_with("x 1 yend"));
     assert!(quote(&value("", "end"), None).ends_with("x 1 yend"));
     assert_eq!(quote("short", Some("other")), "short");
+}
+
+#[test]
+fn a_handler_that_replies_after_a_sleep_is_not_said_to_time_out() {
+    let mut run = Run::default();
+    run.invoke();
+    let arrival = run.submit(0, WRITE);
+    let timer = run.written.add(0, "timer", 0, &numbers([("waited_us", 20_000)]));
+    run.answer(0, arrival, "done");
+    let handler = run.written.0[arrival as usize - 1].thread;
+    let [sleep, reply, ..] = &mut run.written.0[timer as usize - 1..] else { unreachable!() };
+    (sleep.thread, reply.thread, reply.causes) = (handler, handler, [timer].into_iter().collect());
+    assert_says(&explain(run, Code::NotLinearizable).0, "wakes after 20 ms");
+}
+
+#[test]
+fn an_early_read_after_a_restart_says_nothing_about_earlier_incarnations() {
+    let mut run = Run::default();
+    run.call(0, &[WRITE], "done");
+    run.written.add(0, "restart", 0, &[]);
+    run.invoke();
+    let sent = run.send(0, OTHER);
+    let call = ("Ask", "request", run.written.0[sent as usize - 1].number_of("call").unwrap());
+    let arrival = run.written.message("deliver", (2, 0), call, sent, &[]);
+    run.answer(0, arrival, "value");
+    assert_says(&explain(run, Code::NotLinearizable).0, "before its restarted service has received entry 1");
+}
+
+const CLERK: &str = "kvraft/src/clerk.rs:4:1";
+const HANDLER: &str = "kvraft/src/server.rs:5:1";
+
+/// Explains a call whose request the leader refuses 20 times. If `polls` is true, the handler sleeps before each reply.
+fn refused(code: Code, polls: bool) -> (Story, Option<Origin>) {
+    let mut run = Run::default();
+    becomes(&mut run.written, 0, "leader", 1);
+    run.invoke();
+    for call in 1..=20 {
+        run.flow(2, "call", CLERK, &[("stack", Value::List(vec![CLERK.into()]))]);
+        let sent = run.written.message("send", (2, 0), ("Ask", "request", call), 0, &[("site", CLERK.into())]);
+        let arrival = run.written.message("deliver", (2, 0), ("Ask", "request", call), sent, &[]);
+        let mut step = run.flow(0, "lock", HANDLER, &[]);
+        if polls {
+            step = run.written.add(0, "timer", 0, &[("waited_us", 20_000_u64.into()), ("place", HANDLER.into())]);
+        }
+        let reply = run.written.message("send", (0, 2), ("Ask", "reply", call), step, &[("delivery", arrival.into())]);
+        run.written.message("deliver", (0, 2), ("Ask", "reply", call), reply, &[]);
+        run.flow(2, "wait", "kvraft/src/clerk.rs:6:1", &[]);
+    }
+    let (record, _) = run.end(code, &[]);
+    Story::with_origin(&record, 2, &Finding::new(code).waited_since(Duration::ZERO))
+}
+
+#[test]
+fn a_handler_that_repeatedly_answers_after_a_sleep_is_not_said_to_time_out() {
+    assert_says(&refused(Code::NoProgress, true).0, "`work` of S0 wakes after 20 ms, and answers");
+}
+
+#[test]
+fn a_retry_loop_is_not_marked_if_the_finding_blames_the_refusal() {
+    let place = |code| refused(code, false).1.and_then(|origin| origin.place);
+    assert_eq!(place(Code::NoProgress).as_deref(), Some(CLERK));
+    assert_eq!(place(Code::OwnShardRefused).as_deref(), Some(HANDLER));
 }

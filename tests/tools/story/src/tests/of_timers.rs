@@ -112,3 +112,12 @@ fn a_late_election_has_the_request_of_an_outdated_leader() {
         assert_eq!(story.hint.is_some_and(|hint| hint.contains("reset by any leader")), shows_timer);
     }
 }
+
+#[test]
+fn a_thread_that_polls_is_not_said_to_time_out() {
+    let mut written = begun();
+    let tick = written.add(0, "timer", 0, &numbers([("waited_us", 10_000)]));
+    written.add(0, "deadline", tick, &numbers([("due_us", 300_000)]));
+    let story = end(written, 0, 0, &finding(Code::ElectionTooLate, 0));
+    assert_eq!(lead_up(&story), ["S0's thread `work` wakes after 10 ms; its election timer expires at 0.300 s"]);
+}

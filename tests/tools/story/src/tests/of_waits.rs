@@ -238,3 +238,63 @@ fn a_stored_finding_is_read_although_its_wording_has_changed() {
     let broken = grading::check::Violation::unnamed(stored.kind, "earlier words");
     assert_eq!(events::finding_of(&written.record(), &broken).code, Code::ApplyLate);
 }
+
+/// Adds a `flow` event of S0's Raft in `thread`. Any wait is on a Condvar, and any lock is the same one.
+fn in_raft(written: &mut Written, thread: u32, action: &'static str, place: &'static str) {
+    let fields = [("action", action.into()), ("place", place.into()), ("waits_for", "condvar".into())];
+    written.add(0, "flow", 0, &[&fields[..], &numbers([("lock", 1)])].concat());
+    written.0.last_mut().unwrap().thread = thread;
+}
+
+/// Returns the story of a test that gives up five seconds after the events in `written`.
+fn much_later(mut written: Written) -> Story {
+    written.add(0, "violation", 0, &[("provided", Value::List(Vec::new()))]);
+    written.0.last_mut().unwrap().at += Duration::from_secs(5);
+    Story::of_finding(&written.record(), 3, Some(&waited(Code::TestFails, 0)))
+}
+
+#[test]
+fn waiting_threads_with_one_name_are_named_once_and_from_the_start_of_their_wait() {
+    let mut written = begun();
+    becomes(&mut written, 0, "leader", 2);
+    [1, 2].into_iter().for_each(|thread| in_raft(&mut written, thread, "wait", "raft/src/lib.rs:7:1"));
+    let story = much_later(written);
+    let line = story.steps.iter().find(|step| step.text.contains("Condvar")).unwrap();
+    assert_eq!((&*line.text, line.event), ("`work` of S0 waits on a Condvar for the rest of that term", 7));
+}
+
+/// Returns the story of a thread that waits forever. The test takes the thread's lock after an event of this `kind`.
+fn lock_after(kind: &'static str, notifies: bool) -> String {
+    let mut written = Written::default();
+    written.add(0, "thread", 0, &[]);
+    in_raft(&mut written, 0, "lock", "raft/src/lib.rs:6:1");
+    in_raft(&mut written, 0, "wait", "raft/src/lib.rs:7:1");
+    ["thread", kind].into_iter().for_each(|kind| _ = written.add(0, kind, 0, &[]));
+    written.0[3..].iter_mut().for_each(|event| event.thread = 7);
+    in_raft(&mut written, 7, "lock", "raft/src/lib.rs:9:1");
+    written.0.last_mut().unwrap().fields.push(("notifies", notifies.into()));
+    texts(&much_later(written)).join("\n")
+}
+
+#[test]
+fn only_a_call_that_gives_raft_work_is_expected_to_wake_a_thread() {
+    assert!(lock_after("call", false).contains("takes the lock, but does not wake `work`"));
+    assert!(!lock_after("note", false).contains("takes the lock"));
+}
+
+#[test]
+fn a_notification_is_not_said_to_miss_a_thread_that_may_have_checked_its_condition() {
+    assert!(lock_after("call", true).contains("notifies a Condvar, but does not end the wait of `work`"));
+}
+
+#[test]
+fn a_leader_is_not_called_silent_if_its_requests_may_have_been_dropped_from_the_record() {
+    let mut written = begun();
+    becomes(&mut written, 0, "leader", 2);
+    [1, 2].into_iter().for_each(|thread| in_raft(&mut written, thread, "wait", "raft/src/lib.rs:7:1"));
+    written.add(0, "violation", 0, &[]);
+    written.0[7].at += Duration::from_secs(5);
+    written.0[5..].iter_mut().for_each(|event| event.number += 1);
+    let story = Story::of_finding(&Record { dropped: 1, ..written.record() }, 3, Some(&waited(Code::TestFails, 0)));
+    assert!(!texts(&story).concat().contains("sends no request"), "{story:?}");
+}

@@ -8,7 +8,7 @@ use grading::check::Rule;
 use super::service_state::ServiceState;
 use super::{Hop, Walk, Weight, Wrong, back};
 use crate::Origin;
-use crate::events::What::{Crash, Write};
+use crate::events::What::{Crash, Restart, Write};
 use crate::events::sentences::entry;
 use crate::events::{Ending, Event};
 use crate::facts::{ClientCall, Verdict};
@@ -164,7 +164,9 @@ impl<'a> Walk<'a> {
 
     /// Examines a reply whose server had not yet received the entry at `index`, which the reply contradicts.
     fn behind_early_read(&mut self, read: &Answer<'a>, index: u64) -> Option<Hop<'a>> {
-        let text = format!("{}, before its service has received entry {index}", self.trace.sentence(read.reply)?);
+        let has_restarted = self.trace.on_node_before(read.reply).any(is!(Restart));
+        let service = if has_restarted { "restarted service" } else { "service" };
+        let text = format!("{}, before its {service} has received entry {index}", self.trace.sentence(read.reply)?);
         self.tell(Weight::Path, read.reply, text);
         // Guess only if there are views. Without them, a leader may have an entry that the record does not show.
         if self.run.has_views() && read.attempts().all(|arrival| arrival.entry().is_none()) {
@@ -216,9 +218,7 @@ impl<'a> Walk<'a> {
                 "no entry for the call has been applied".to_owned()
             }
         };
-        if let Some(timer) = run.timeout_before(reply) {
-            self.pass(timer, "'s handler stops waiting, because its wait has timed out");
-        }
+        self.show(Weight::Path, run.timeout_before(reply));
         self.tell(Weight::Path, reply, format!("{}, although {fact}", self.trace.sentence(reply)?));
         let stop = run
             .step_producing(reply)

@@ -138,7 +138,7 @@ fn a_reply_after_a_timeout_is_traced_to_its_section() {
     Report::of("get-answered-after-timeout", "one_partition_3a --seed 0")
         .marks("let local")
         .says("no service has received the call's entry")
-        .says("its wait has timed out");
+        .says("wakes after");
 }
 
 #[test]

@@ -110,9 +110,9 @@ fn a_write_in_two_sessions_shows_both_requests_and_the_reply_between_them() {
 
 #[test]
 #[ignore = "builds the workspace with bugs"]
-fn a_rejection_that_is_repeated_is_traced_to_the_call() {
+fn a_clerk_is_not_marked_for_retrying_after_a_wrong_refusal() {
     Report::of("refusal-remembered", "concurrent_3_4a --seed 0 --no-shrink")
-        .marks(".call")
+        .omits("--> kvraft/shards/src/clerk.rs")
         .says("first refused a request that was sent before it answered the Install")
         .says("has served it to other clerks")
         .omits("may have lost");
