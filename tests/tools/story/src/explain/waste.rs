@@ -3,11 +3,11 @@
 use grading::measurement_labels::{CALL_MS, DISK_BYTES, LEADERS, SNAPSHOTS};
 
 use super::about;
-use crate::events::What::{Append, Snapshot, Write};
+use crate::Story;
+use crate::events::What::{Snapshot, Write};
 use crate::events::descriptions::span;
 use crate::facts::Run;
 use crate::walk::Subject;
-use crate::{Story, step};
 
 /// Shows the last elections, snapshots or disk writes, depending on what the finding measured.
 pub(super) fn story<'a>(run: &'a Run<'a>) -> Option<Story> {
@@ -32,12 +32,9 @@ pub(super) fn longest_log<'a>(run: &'a Run<'a>) -> Option<Story> {
     let base = state.log.base.index;
     let applied = state.applied;
     let held = Some(base + 1..state.log.last().index + 1).filter(|held| !held.is_empty());
-    let grown = run
-        .last(server, is!(Append { .. }))
-        .zip(held)
-        .map(|(append, held)| step(append, format!("{server}'s log now has {}", span(&held))));
+    let grown = held.map(|held| run.last_step(format!("{server}'s log now has {}", span(&held))));
     let steps = [run.described_last(server, is!(Snapshot(_))), grown, run.described_last(server, is!(Write { .. }))];
     let note =
-        (base == 0 && applied > 0).then(|| format!("{server} has applied {applied} entries without taking a snapshot"));
+        (base == 0 && applied > 0).then(|| format!("{server} has applied {applied} entries, and has no snapshot"));
     Some(Story { beside: note.into_iter().collect(), ..run.story(steps) })
 }

@@ -101,3 +101,13 @@ fn a_vote_is_shown_however_many_refusals_follow_it() {
     let story = end(written, 0, 0, &finding(Code::TooFewVotes, 0).term(2));
     assert!(texts(&story).iter().any(|text| text.contains("S1's vote")), "{story:?}");
 }
+
+#[test]
+fn votes_are_not_compared_with_the_number_of_members_if_that_may_change() {
+    let mut written = begun();
+    written.add(0, "members", 0, &[("stage", "joint".into()), ("old", vec![0, 1].into()), ("new", vec![0, 2].into())]);
+    campaigns(&mut written, 0, 2);
+    written.add(0, "role", 0, &[("role", "leader".into()), ("term", 2_u64.into())]);
+    let story = end(written, 0, 0, &finding(Code::TooFewVotes, 0).term(2));
+    assert_eq!(texts(&story).last(), Some(&"S0 becomes the leader of term 2"));
+}

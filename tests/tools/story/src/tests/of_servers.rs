@@ -57,7 +57,7 @@ fn a_leader_that_stays_has_the_other_leader() {
     let mut written = cluster();
     becomes(&mut written, 1, "leader", 3);
     written.add(0, "term", 0, &numbers([("term", 3)]));
-    let steps = [WON, "S1 becomes the leader of term 3", "S0 remains leader in term 3"];
+    let steps = [WON, "S1 becomes the leader of term 3", "S0 is a leader in term 3"];
     check(written, &finding(Code::TwoLeaders, 0), &steps, &["S1 leads term 3", "S0 leads term 3"]);
 }
 
@@ -301,6 +301,17 @@ fn a_match_index_of_an_earlier_term_has_the_election_since() {
 }
 
 #[test]
+fn a_match_index_is_not_compared_with_its_value_before_a_crash() {
+    let mut written = cluster();
+    [0, 160].into_iter().for_each(|matched| progress(&mut written, 0, 9, matched));
+    ["crash", "restart", "boot"].into_iter().for_each(|kind| _ = written.add(0, kind, 0, &[]));
+    progress(&mut written, 0, 9, 0);
+    let story = end(written, 0, 0, &finding(Code::MatchIndexTooHigh, 0).peer(S1));
+    let changes = Vec::from_iter(texts(&story).into_iter().filter(|text| text.contains("sets its match index")));
+    assert_eq!(changes, ["S0 sets its match index for S1 to 0"]);
+}
+
+#[test]
 fn a_panic_has_the_impossible_index_and_its_changes() {
     let mut written = cluster();
     progress(&mut written, 0, 1, 0);
@@ -367,8 +378,9 @@ fn a_log_that_is_too_long_has_no_count_of_messages_and_says_if_no_snapshot_was_m
     };
     let long = story(Code::LimitExceeded, false);
     assert_eq!(lead_up(&long), ["S0's log now has entries 1 to 2"]);
-    assert!(long.beside[0].contains("without taking a snapshot"));
-    assert!(!story(Code::LimitExceeded, true).beside.concat().contains("without taking a snapshot"));
+    assert_eq!(long.steps[0].at, long.steps[1].at, "the log is described as it is at the finding");
+    assert!(long.beside[0].contains("has no snapshot"));
+    assert!(!story(Code::LimitExceeded, true).beside.concat().contains("has no snapshot"));
     assert!(texts(&story(Code::MessageStorm, false))[0].starts_with("S0 sends 600 messages to S1"));
 }
 

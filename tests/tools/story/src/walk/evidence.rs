@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use raft_interface::{EntryId, Index, PeerProgress, RoleName, ServerId};
+use raft_interface::{EntryId, Index, PeerProgress, ServerId};
 
 use super::Weight::{Context, Evidence};
 use super::{Subject, Walk};
@@ -10,6 +10,7 @@ use crate::events::What::{
     self, Append, Applied, Apply, Boot, Call, Commit, Crash, Deliver, Installed, Members, Progress, Restart, Role,
     Snapshot, Sync, Term, Timer, Truncate, Values, Vote, Write,
 };
+use crate::events::descriptions::role_name;
 use crate::events::sentences::{entry, log};
 use crate::events::{Body, Event, Message, TypedEvent};
 use crate::facts::{Verdict, incoming_snapshot};
@@ -150,12 +151,8 @@ impl<'a> Walk<'a> {
             let is_first_start = matches!(&change.what, Boot(whole) if whole.state.term == 0);
             return (!is_first_start).then(|| self.show(Evidence, change));
         };
-        let does = match state.role {
-            RoleName::Leader => "remains leader in",
-            RoleName::Candidate => "is a candidate in",
-            RoleName::Follower => "is a follower in",
-        };
-        self.tell(Evidence, change, format!("{} {does} term {}", self.trace.actor(change), state.term));
+        let role = role_name(state.role);
+        self.tell(Evidence, change, format!("{} is a {role} in term {}", self.trace.actor(change), state.term));
         Some(())
     }
 
@@ -222,7 +219,7 @@ impl<'a> Walk<'a> {
 
         let won = election.won?;
         let mut text = self.trace.sentence(won)?;
-        if election.verdict == Verdict::Wrong(()) && election.candidacy.is_some() {
+        if election.verdict == Verdict::Wrong(()) && election.candidacy.is_some() && !run.may_have_configurations() {
             let members = run.cluster.configuration(server).members().count();
             text += &format!(", with {} of {members} votes", election.votes.len() + 1);
         }
@@ -316,7 +313,7 @@ impl<'a> Walk<'a> {
     }
 
     /// Shows the last changes of the next index or the match index that `leader` keeps for `peer`, and the replies
-    /// behind them. `index` selects one of the two.
+    /// behind them, since the leader's last restart. `index` selects one of the two.
     pub(crate) fn show_progress(
         &mut self,
         leader: ServerId,
@@ -324,10 +321,14 @@ impl<'a> Walk<'a> {
         name: &str,
         index: fn(&PeerProgress) -> Index,
     ) {
-        let shown = Vec::from_iter(self.run.events_of(leader).filter_map(|event| {
-            let Progress(all) = &event.what else { return None };
-            Some((event, all.iter().find(|progress| progress.server == peer).map(index)))
-        }));
+        let mut shown = Vec::new();
+        for event in self.run.events_of(leader) {
+            match &event.what {
+                Restart => shown = vec![(event, None)],
+                Progress(all) => shown.push((event, all.iter().find(|it| it.server == peer).map(index))),
+                _ => {}
+            }
+        }
         let changes = shown.windows(2).rev().filter(|pair| pair[0].1 != pair[1].1 && pair[1].1.is_some());
         // Skip the initialization if a later change is shown, because that line already states the previous value.
         for (_, pair) in changes.take(2).enumerate().filter(|(age, pair)| *age == 0 || pair[0].1.is_some()) {
