@@ -43,7 +43,7 @@ struct Fault<'a> {
 /// The importance of an event, in ascending order. If not all events fit, the least important are omitted.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
-    /// Raft retries its requests, so its lost replies matter least.
+    /// Raft retries its requests, so its lost replies matter least, and only once the story has begun.
     ReplyOfRaft,
     OtherSnapshot,
     OtherFault,
@@ -80,11 +80,12 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
     if finding.code == Code::Registered && !has_raft {
         faults.extend(run.lost_requests());
     }
+    let since = if steps.len() > 1 { steps[0].event } else { 0 };
     if is_shrunk {
         faults.extend(run.snapshots().into_iter().chain(run.lost_replies()));
         faults.extend(run.described(|event| matches!(event.what, Stall | StallEnd) && run.is_own(event)));
+        faults.retain(|fault| fault.weight != Weight::ReplyOfRaft || fault.event.number > since);
     } else {
-        let since = if steps.len() > 1 { steps[0].event } else { 0 };
         // If the story names no server, faults on any server count. Timeouts already list their faults separately.
         let is_of_any = run.own.is_empty() && finding.waited_since.is_none();
         faults.retain(|fault| fault.event.number > since && (fault.weight == Weight::OwnFault || is_of_any));
@@ -107,13 +108,7 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
     if let Some(earliest) =
         faults[..first].iter().min_by_key(|fault| fault.event.number).filter(|_| is_shrunk && !has_clues)
     {
-        let kinds = BTreeSet::from_iter(faults[..first].iter().map(|fault| match fault.event.what {
-            Crash | Restart => "crashes or restarts",
-            Snapshot(_) => "snapshots",
-            Loss { .. } => "lost replies",
-            _ => "injected faults",
-        }));
-        let text = format!("{first} more events start here: {} (see the run page)", Vec::from_iter(kinds).join(", "));
+        let text = format!("{first} more faults or snapshots start here (see the run page)");
         lines.push(Step { place: None, ..step(earliest.event, text) });
     }
     for line in lines {

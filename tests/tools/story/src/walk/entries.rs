@@ -229,15 +229,13 @@ impl<'a> Walk<'a> {
         }
         self.guess("the leader counts replies to requests of an earlier term");
 
-        // A reply that passes through a channel has no critical section in its own thread.
         let (arrival, request) = late.first()?;
         let label = format!(
             "the leader of term {} handles a reply to its request of term {} here",
             won.won_term()?,
             request.term
         );
-        let stop = self.run.section_handling(arrival).and_then(|section| self.mark(section, label));
-        stop.or(Some(Hop::Stop(Origin::unknown(None))))
+        self.mark_handler(arrival, &label)
     }
 
     /// Returns the last request from a leader that the server received before `apply`, unless it has led a later term.

@@ -4,9 +4,9 @@ use grading::check::{Class, Code};
 use raft_interface::ServerId;
 
 use super::{Hop, Walk, Weight, Wrong, back};
-use crate::events::What::{Boot, Flow, LogMismatch, Probe, Restart, Sync, Vote, Write};
+use crate::events::What::{Boot, Flow, LogMismatch, Probe, Restart, Sync, ThreadEnd, Vote, Write};
 use crate::events::descriptions::seconds;
-use crate::events::{Action, Event, Key, Promise, ServerState};
+use crate::events::{Action, Event, Key, Promise};
 
 impl<'a> Walk<'a> {
     /// Traces a failed disk probe to the reply or sync that triggered it.
@@ -57,17 +57,14 @@ impl<'a> Walk<'a> {
         }
         let boot = self.trace.on_node_after(restart).find(is!(Boot(_)));
         self.show(Weight::Path, boot.or(Some(restart)));
-        if let Some(Boot(whole)) = boot.map(|boot| &boot.what)
-            && let ServerState { term, vote: Some(vote), .. } = whole.state
-            && !self
-                .trace
-                .on_node_before(restart)
-                .any(is!(Vote { candidate, term: own } if (candidate, own) == (Some(vote), term)))
+        let published_vote = |event: Event<'_>| match &event.what {
+            Boot(whole) => whole.state.vote.zip(Some(whole.state.term)),
+            Vote { candidate, term } => candidate.zip(Some(*term)),
+            _ => None,
+        };
+        if let Some((vote, term)) = boot.and_then(published_vote)
+            && !self.trace.on_node_before(restart).any(|event| published_vote(event) == Some((vote, term)))
         {
-            self.story.beside.push(format!(
-                "{} never published term {term} together with a vote for {vote}",
-                self.trace.actor(restart)
-            ));
             self.guess("the term and the vote are saved separately, and the crash came between the two saves");
         }
         // If the finding already points to one of the server's saves, keep that location.
@@ -85,12 +82,17 @@ impl<'a> Walk<'a> {
         self.run.disk_events_for(removal).take_while(|event| !matches!(event.what, Sync { .. })).last()
     }
 
-    /// Returns the change that the finding is about, if its handler has replied and nothing has been written since.
+    /// Returns the change that the finding is about, if its handler has finished and nothing has been written since.
     pub(super) fn unsaved_change(&self, server: ServerId) -> Option<Event<'a>> {
         let change = self.run.promised_change(server, self.run.end)?;
-        let request = self.trace.trigger(change).filter(|_| change.thread != self.run.end.thread)?;
-        let is_written = self.trace.on_node_after(request).any(is!(Write { .. } | Sync { .. }));
-        self.trace.reply_to(request).filter(|_| !is_written).and(Some(change))
+        let input = self.trace.trigger(change).filter(|_| change.thread != self.run.end.thread)?;
+        let is_written = self.trace.on_node_after(input).any(is!(Write { .. } | Sync { .. }));
+        let mut later = self.trace.on_node_after(change).filter(|event| event.thread == change.thread);
+        let is_finished = match input.arrived()?.is_request {
+            true => self.trace.reply_to(input).is_some(),
+            false => later.any(|event| event.is_input() || matches!(event.what, ThreadEnd)),
+        };
+        (is_finished && !is_written).then_some(change)
     }
 
     /// Returns the first view in which a server that the finding involves misreported the length of its log. From then
