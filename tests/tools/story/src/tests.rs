@@ -255,7 +255,7 @@ fn a_passing_run_is_summarized_by_its_highlights() {
         [
             "S0 and S1 split the vote in term 1",
             "S0 leads term 2",
-            "S1 removes entries 4 to 5, which its leader does not have",
+            "S1 removes entries 4 to 5 from its log",
             "S2 crashes",
         ]
     );

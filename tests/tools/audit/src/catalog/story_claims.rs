@@ -10,7 +10,7 @@ use story::Step;
 use story::events::node_of;
 
 /// Phrases that appear between a server's name and a term number, each with the role that it implies, if any.
-const ROLE_CLAIMS: [(&str, &str); 16] = [
+const ROLE_CLAIMS: [(&str, &str); 15] = [
     (" becomes a candidate in term ", "candidate"),
     (" is a candidate in term ", "candidate"),
     (" becomes the leader of term ", "leader"),
@@ -22,11 +22,10 @@ const ROLE_CLAIMS: [(&str, &str); 16] = [
     (" became a candidate in term ", "candidate"),
     (" is a follower in term ", "follower"),
     (" is in term ", ""),
-    (" starts with term ", ""),
+    ("'s first view shows term ", ""),
     (" restarts with term ", ""),
     (" becomes a follower in term ", "follower"),
     (" enters term ", ""),
-    (" remains leader in term ", "leader"),
 ];
 
 /// Returns true unless the record contradicts `step`. Roles are checked only for servers that publish views.

@@ -20,7 +20,7 @@ pub fn words(record: &Record, event: &Event) -> String {
             let (term, log) = (whole.state.term, &whole.state.log);
             let vote = whole.state.vote.map_or("none".to_owned(), |candidate| candidate.to_string());
             let last = log.last().index;
-            format!("starts: term {term}, vote {vote}, log up to {last}, snapshot up to {}", log.base.index)
+            format!("publishes its view: term {term}, vote {vote}, log up to {last}, snapshot up to {}", log.base.index)
         }
         What::State(whole) => {
             format!("term {}, {}, commit index {}", whole.state.term, role_name(whole.state.role), whole.state.commit)

@@ -40,10 +40,7 @@ impl<'a> Trace<'a> {
             Restart => " restarts".to_owned(),
             Pause => " is paused".to_owned(),
             Resume => " resumes after its pause".to_owned(),
-            Boot(whole) if self.on_node_before(event).any(is!(Restart)) => {
-                format!(" restarts with {}", saved(&whole.state))
-            }
-            Boot(whole) => format!(" starts with {}", saved(&whole.state)),
+            Boot(whole) => format!("{} {}", self.start_words(event), saved(&whole.state)),
             Role { role: RoleName::Leader, term, .. } => format!(" becomes the leader of term {term}"),
             Role { role: RoleName::Candidate, term, .. } => format!(" becomes a candidate in term {term}"),
             Role { term, .. } => format!(" becomes a follower in term {term}"),
@@ -82,6 +79,17 @@ impl<'a> Trace<'a> {
         Some(self.name(event.node?) + &words)
     }
 
+    /// Introduces a server's first view. It shows the restored state only if the server has handled no input yet.
+    fn start_words(&'a self, boot: Event<'a>) -> &'static str {
+        match self.on_node_before(boot).any(is!(Restart)) {
+            false => "'s first view shows",
+            true if self.since_restart(boot).any(is!(Deliver(_) | Timer { .. })) => {
+                " restarts, and its first view shows"
+            }
+            true => " restarts with",
+        }
+    }
+
     fn own_thread(&self, event: Event<'_>) -> String {
         format!("{}'s thread `{}`", self.actor(event), self.thread_name(event))
     }
@@ -106,7 +114,8 @@ impl<'a> Trace<'a> {
             Body::Other(_) => format!("{from} sends {} to {to}", contents(message)),
             _ => format!("{from} sends {to} a request of term {term}: {}", contents(message)),
         };
-        text.extend(send.won_term().map(|term| format!("; this is its first request as the leader of term {term}")));
+        let won = send.won_term().filter(|_| self.is_complete());
+        text.extend(won.map(|term| format!("; this is its first request as the leader of term {term}")));
         text.extend(send.diversion().map(|fate| format!("; {fate}")));
         text
     }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use super::threads;
 use crate::events::What;
-use crate::events::descriptions::seconds;
 use crate::facts::Run;
 use crate::walk::Walk;
 use crate::{Story, step};
@@ -16,7 +15,7 @@ pub(super) fn cited<'a>(run: &'a Run<'a>) -> Option<Story> {
     (!run.cited_calls().is_empty()).then(|| walk.with_subjects(&[]))
 }
 
-/// Explains what the test was waiting for at its time limit: its latest unfinished call, or else a thread.
+/// Shows what was unfinished at the test's time limit: its latest open call, or else the wait of its own thread.
 pub(super) fn unfinished<'a>(run: &'a Run<'a>) -> Option<Story> {
     let mut open = BTreeMap::new();
     for event in run.before {
@@ -27,10 +26,9 @@ pub(super) fn unfinished<'a>(run: &'a Run<'a>) -> Option<Story> {
             _ => None,
         };
     }
-    let (what, wait) = match open.pop_last() {
-        Some((event, call)) => ("call", step(run.trace.event(event)?, format!("{call} is called and never returns"))),
-        None => ("thread", threads::wait_of_test(run)?),
+    let wait = match open.pop_last() {
+        Some((event, call)) => step(run.trace.event(event)?, format!("{call} is called and has not returned")),
+        None => threads::wait_of_test(run)?,
     };
-    let note = format!("the test is waiting for a {what}: at {}s, {}", seconds(wait.at), wait.text);
-    Some(Story { beside: vec![note], ..run.story([Some(wait)]) })
+    Some(run.story([Some(wait)]))
 }

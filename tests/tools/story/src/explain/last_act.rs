@@ -5,7 +5,7 @@ use raft_interface::ServerId;
 
 use crate::events::Action::{Load, Lock};
 use crate::events::Event;
-use crate::events::What::{self, Call, Compact, Crash, Deliver, Flow, Kill, Restart, Return, Role, Send, Term};
+use crate::events::What::{Call, Compact, Crash, Deliver, Flow, Kill, Restart, Return, Role, Send, Term};
 use crate::facts::Run;
 use crate::{Origin, Step};
 
@@ -85,25 +85,14 @@ fn role_change<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Act> {
     };
     let Some(change) = own.clone().find(is_change) else {
         let first = own.filter(|event| event.does(Lock) && run.own_place(event).is_some()).last()?;
-        return Act::new(run, first, "takes its lock for the first time");
-    };
-    let deed = match (&change.what, change.candidacy(), change.won_term()) {
-        (_, Some(term), _) | (&Role { role: raft_interface::RoleName::Candidate, term, .. }, ..) => {
-            format!("becomes a candidate in term {term}")
-        }
-        (.., Some(term)) => format!("becomes the leader of term {term}"),
-        (Role { term, .. }, ..) => format!("becomes a follower in term {term}"),
-        (Term { term, .. }, ..) => format!("enters term {term}"),
-        _ => return None,
+        return Act::new(run, first, "takes its lock");
     };
     // Without a view, only a request reveals the change, and it may have happened in any earlier section.
     match change.sent() {
-        Some(request) => Act::new(
-            run,
-            run.section_before(change)?,
-            &format!("prepares its first {} of term {}", request.method, request.term),
-        ),
-        None => Act::new(run, change, &deed),
+        Some(sent) => {
+            Act::new(run, run.section_before(change)?, &format!("prepares its {} of term {}", sent.method, sent.term))
+        }
+        None => Act::new(run, change, run.trace.sentence(change)?.strip_prefix(&run.trace.actor(change))?.trim_start()),
     }
 }
 
@@ -117,7 +106,7 @@ fn served<'a>(run: &'a Run<'a>, call: Event<'a>, function: &str) -> Option<Act> 
 /// Returns the last change of term before a crash if no write follows it, and otherwise where the restart reads the disk.
 fn restart<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Act> {
     let crash = run.last(server, is!(Crash))?;
-    let change = run.trace.since_restart(crash).find(is!(What::Term { .. }));
+    let change = run.trace.since_restart(crash).find(is!(Term { .. }));
     let unsaved = change.filter(|change| run.trace.is_complete() && run.disk_events_for(change).next().is_none());
     if let Some((change, &Term { term, .. })) = unsaved.map(|change| (change, &change.what)) {
         return Act::new(run, change, &format!("enters term {term}, and writes nothing until it crashes"));

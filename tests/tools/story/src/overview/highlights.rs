@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use labsim::record::Record;
 use raft_interface::{RoleName, ServerId, Term};
 
-use crate::events::descriptions::{names, span};
+use crate::events::descriptions::names;
 use crate::events::{ClusterState, Event, GroupRecord, Trace, TypedEvent, What};
 use crate::{Step, step};
 
@@ -64,8 +64,7 @@ fn chapters<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<Step> {
             }
             What::Crash if trace.is_exit(event) => return None,
             What::Crash => format!("{server} crashes"),
-            What::Pause => format!("{server} is paused"),
-            What::Truncate(gone) => format!("{server} removes {}, which its leader does not have", span(gone)),
+            What::Pause | What::Truncate(_) => trace.sentence(event)?,
             _ => {
                 // A candidate that is cut off from a majority does not count towards a split vote.
                 let term =

@@ -50,7 +50,7 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
         Some(change) => {
             text + "the first difference in a server's or client's behavior:\n" + &lines(change, "nothing more")
         }
-        None => text + "every server behaves identically until one of the runs ends\n",
+        None => text + "no server's recorded state differs before one of the runs ends\n",
     })
 }
 

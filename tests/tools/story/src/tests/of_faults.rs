@@ -80,8 +80,7 @@ fn a_run_with_many_faults_keeps_those_of_its_own_server() {
     let story = end(written, 2, 0, &finding(Code::HarnessFault, 2));
     assert_eq!(story.steps.len(), 10);
     assert!(
-        texts(&story)[0] == "S2 and S0 crash"
-            && texts(&story)[1].contains("193 more events start here: crashes or restarts, lost replies"),
+        texts(&story)[0] == "S2 and S0 crash" && texts(&story)[1].contains("193 more faults or snapshots start here"),
         "{story:?}"
     );
     assert!(texts(&story).iter().all(|text| !text.contains("AppendEntries")), "{story:?}");
@@ -132,7 +131,7 @@ fn a_vote_from_another_term_is_shown_with_the_syncs_before_the_crash() {
             "S1 restarts with term 1, a vote for S2 and an empty log",
         ]
     );
-    assert_eq!(story.beside, ["S1 never published term 1 together with a vote for S2"]);
+    assert!(story.beside.is_empty(), "{story:?}");
     assert!(story.hint.is_some_and(|hint| hint.contains("saved separately")));
 }
 
@@ -184,14 +183,14 @@ fn an_entry_that_no_client_has_offered_is_called_a_no_op() {
 }
 
 #[test]
-fn an_unfinished_test_names_the_call_that_it_waits_for() {
+fn an_unfinished_test_names_its_unfinished_call() {
     let mut written = begun();
     let returned = written.add(2, "call", 0, &numbers([("server", 0)]));
     written.add(2, "return", 0, &numbers([("call", returned)]));
     written.add(2, "call", 0, &numbers([("server", 1)]));
     let story = end(written, 2, 0, &Finding::new(Code::TimeLimit));
-    assert_eq!(lead_up(&story), ["`start` on S1 is called and never returns"]);
-    assert!(story.beside[0].starts_with("the test is waiting for a call: at 0.006s"), "{story:?}");
+    assert_eq!(lead_up(&story), ["`start` on S1 is called and has not returned"]);
+    assert!(story.beside.is_empty(), "the record does not show that the test waits for this call");
 }
 
 #[test]
@@ -351,4 +350,96 @@ fn a_partition_is_no_repair() {
         "{lines:?}"
     );
     assert_eq!(lines[2..], ["all links are repaired"]);
+}
+
+/// Returns the sentence for the last event of `record`.
+fn last_sentence(record: &Record) -> String {
+    let trace = Trace::new(record);
+    trace.sentence(trace.events.last().unwrap()).unwrap()
+}
+
+#[test]
+fn a_first_view_that_follows_an_election_is_not_called_the_initial_state() {
+    for (has_restarted, subject) in [(false, "S0's first view"), (true, "S0 restarts, and its first view")] {
+        let mut written = Written::default();
+        if has_restarted {
+            written.add(0, "restart", 0, &[]);
+        }
+        written.add(0, "timer", 0, &[]);
+        written.add(0, "boot", 0, &numbers([("term", 1), ("vote", 0)]));
+        assert_eq!(last_sentence(&written.record()), format!("{subject} shows term 1, a vote for S0 and an empty log"));
+    }
+}
+
+#[test]
+fn a_request_is_called_the_first_only_in_a_complete_record() {
+    for dropped in [0, 1] {
+        let mut written = Written::default();
+        written.message("send", (0, 1), ("AppendEntries", "request", 1), 0, &numbers([("term", 1)]));
+        assert_eq!(last_sentence(&Record { dropped, ..written.record() }).contains("first"), dropped == 0);
+    }
+}
+
+#[test]
+fn a_vote_in_an_earlier_first_view_counts_as_published() {
+    let mut written = Written::default();
+    for kind in ["boot", "crash", "restart", "boot"] {
+        written.add(1, kind, 0, &numbers([("term", 1), ("vote", 2)]));
+    }
+    let story = end_in_same_section(written, 1, &finding(Code::VoteForgotten, 1).peer(S1).term(1));
+    assert!(story.hint.is_some_and(|hint| !hint.contains("saved separately")));
+}
+
+/// Explains a shrunk run in which S0 loses replies, adopts the term of a reply without a save, and then denies a vote.
+fn unsaved_term_of_a_reply() -> (Story, Option<Origin>) {
+    let mut written = shrunk();
+    loses_reply(&mut written, "AppendEntries", "lost");
+    let term = numbers([("term", 84)]);
+    let lock = |place: &'static str| [("action", "lock".into()), ("place", place.into())];
+    let reply = written.message("deliver", (1, 0), ("AppendEntries", "reply", 1), 0, &term);
+    written.add(0, "flow", 0, &lock("raft/src/replication.rs:1:1"));
+    written.add(0, "term", reply, &[("term", 84_u64.into()), ("place", "raft/src/replication.rs:1:1".into())]);
+    written.add(0, "thread_end", 0, &[]);
+    written.0[reply as usize - 1..].iter_mut().for_each(|event| event.thread = 7);
+
+    let request = written.message("deliver", (2, 0), ("RequestVote", "request", 2), 0, &term);
+    written.add(0, "flow", 0, &lock("raft/src/election.rs:1:1"));
+    let fields = numbers([("term", 84), ("delivery", request)]);
+    let sent = written.message("send", (0, 2), ("RequestVote", "reply", 2), request, &fields);
+    written.add(0, "violation", sent, &[("provided", Value::List(Vec::new()))]);
+    written.0[sent as usize].at = Duration::from_millis(sent);
+    Story::with_origin(&written.record(), 3, &finding(Code::TermNotSaved, 0).term(84))
+}
+
+#[test]
+fn an_unsaved_term_is_marked_where_a_reply_brought_it() {
+    assert_eq!(unsaved_term_of_a_reply().1.unwrap().place.as_deref(), Some("raft/src/replication.rs:1:1"));
+}
+
+#[test]
+fn replies_of_raft_that_are_lost_before_the_story_begins_are_omitted() {
+    let (story, _) = unsaved_term_of_a_reply();
+    assert!(!texts(&story).concat().contains("is lost"), "{story:?}");
+}
+
+#[test]
+fn a_section_after_a_restart_is_not_called_the_first() {
+    let mut written = begun();
+    for kind in ["flow", "crash", "restart", "flow"] {
+        written.add(0, kind, 0, &[("action", "lock".into()), ("place", "raft/src/lib.rs:1:1".into())]);
+    }
+    let act = Some(Box::new(grading::check::LastAct::ChangedRole));
+    let story = end(written, 0, 0, &with(finding(Code::ExpectationMissed, 0), |finding| finding.last_act = act));
+    assert!(texts(&story).contains(&"S0 takes its lock"), "{story:?}");
+}
+
+#[test]
+fn runs_that_differ_only_in_messages_are_not_said_to_behave_identically() {
+    let [one, other] = [1, 2].map(|term| {
+        let mut written = Written::default();
+        written.message("send", (0, 1), ("RequestVote", "request", 1), 0, &numbers([("term", term)]));
+        written.record()
+    });
+    let text = crate::overview::run_divergence::diff([&one, &other]).unwrap();
+    assert!(text.ends_with("no server's recorded state differs before one of the runs ends\n"), "{text}");
 }
