@@ -6,12 +6,14 @@ use raft_interface::ServerId;
 
 use super::Run;
 use crate::events::Event;
-use crate::events::What::{Crash, Kill, Pause, Resume};
+use crate::events::What::{Crash, Kill, Pause, Restart, Resume};
 
 /// The nodes that a test waits for at the end of a run.
 pub(crate) struct Awaited {
-    /// The servers that cannot make progress, because they are killed, paused or cut off from a majority.
+    /// The servers that cannot make progress, because they are down, killed, paused or cut off from a majority.
     excused: BTreeSet<ServerId>,
+    /// The servers that the finding says the test was waiting for, if it names any.
+    named: Vec<ServerId>,
 }
 
 impl Awaited {
@@ -20,17 +22,22 @@ impl Awaited {
         let mut excused = BTreeSet::new();
         for event in run.before {
             match event.what {
-                Kill | Pause => excused.extend(event.node),
-                Resume | Crash => excused.retain(|node| Some(*node) != event.node),
+                Crash | Kill | Pause => excused.extend(event.node),
+                Restart | Resume => excused.retain(|node| Some(*node) != event.node),
                 _ => {}
             }
         }
         excused.extend(isolated.filter(|server| Some(*server) != run.server()));
-        Self { excused }
+        Self { excused, named: run.finding.awaited.iter().filter_map(|server| run.node_of(Some(*server))).collect() }
     }
 
     pub(crate) fn can_progress(&self, node: ServerId) -> bool {
         !self.excused.contains(&node)
+    }
+
+    /// Returns true if the test's wait cannot end before `server` has made progress.
+    pub(crate) fn contains(&self, server: ServerId) -> bool {
+        self.can_progress(server) && (self.named.is_empty() || self.named.contains(&server))
     }
 
     /// Returns true if the node of `event` should be making progress.

@@ -190,10 +190,8 @@ impl<'a> Logs<'a> {
             Append { from, entries } => {
                 for (index, entry) in (*from..).zip(entries) {
                     let changes = self.shown.0.entry((server, index)).or_default();
-                    // A truncation in the same section is part of this change.
-                    changes.pop_if(|last| {
-                        last.term.is_none() && (last.event.at, last.event.thread) == (event.at, event.thread)
-                    });
+                    // A truncation just before it is part of this change.
+                    changes.pop_if(|last| last.term.is_none() && last.event.number + 1 == event.number);
                     changes.push(change.with(*entry));
                     self.commands.insert(entry.digest);
                 }

@@ -95,7 +95,7 @@ impl<'a> Run<'a> {
     }
 
     /// Converts a server's number in the finding's group to the number of its node.
-    fn node_of(&self, server: Option<u32>) -> Option<ServerId> {
+    pub(super) fn node_of(&self, server: Option<u32>) -> Option<ServerId> {
         let group = self.topology.groups.iter().find(|group| group.name == self.finding.group);
         Some(ServerId(group.map_or(0, |group| group.first).checked_add(server?)?))
     }

@@ -21,6 +21,15 @@ impl<'a> Run<'a> {
         sections.clone().find(|section| !self.is_lock_helper(section)).or_else(|| sections.next())
     }
 
+    /// Returns the student's critical section that deals with `input` on the server of the later event `until`. If the
+    /// input's own thread has none, it is the first that any thread of that server enters afterwards.
+    pub(crate) fn section_for(&self, input: Event<'a>, until: Event<'a>) -> Option<Event<'a>> {
+        let is_usable = |event: &Event<'a>| event.number < until.number && self.own_place(event).is_some();
+        let own = Some(input).filter(|input| input.is_change()).or_else(|| self.section_handling(input));
+        let later = self.trace.on_node_before(until).take_while(|event| event.number > input.number);
+        own.filter(is_usable).or_else(|| later.filter(is!(Flow(Lock))).filter(is_usable).last())
+    }
+
     /// Returns the last critical section before `event` in its thread, or else in the thread that spawned or woke it.
     pub(crate) fn section_before(&self, event: Event<'a>) -> Option<Event<'a>> {
         self.trace.in_thread_before(event).find(is!(Flow(Lock))).or_else(|| {

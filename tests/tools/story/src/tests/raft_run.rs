@@ -60,6 +60,11 @@ impl RaftRun {
         Request { send, ends: (leader, follower), term, prev, terms: terms.to_vec(), fields }
     }
 
+    pub(super) fn lose(&mut self, request: &Request) {
+        let fields = [("call", request.send.into()), ("leg", "request".into()), ("to", request.ends.1.into())];
+        self.written.add(request.ends.0, "loss", request.send, &fields);
+    }
+
     /// Delivers `request` to a handler that takes its lock. Returns the arrival.
     pub(super) fn deliver(&mut self, request: &Request) -> u64 {
         let call = ("AppendEntries", "request", request.send);
@@ -105,6 +110,10 @@ impl RaftRun {
         if self.has_views {
             self.written.add(server, "truncate", cause, &numbers([("from", from), ("to", to)]));
         }
+    }
+
+    pub(super) fn lock(&mut self, server: u32, place: &'static str) {
+        self.written.add(server, "flow", 0, &[("action", "lock".into()), ("place", place.into())]);
     }
 
     pub(super) fn sleep(&mut self, server: u32, place: &'static str, millis: u64) {

@@ -1,5 +1,6 @@
 //! Chooses what to measure for a failure about time, and summarizes the result in the few lines of a report.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use grading::check::{Code, Finding, Rule, RuleId};
@@ -12,10 +13,10 @@ use super::critical_path::{Cause, Timeline};
 use super::progress::Progress;
 use super::slow_calls;
 use super::slow_entries::TestWait;
-use super::tally::Tally;
+use super::tally::{Silence, Tally};
 use crate::Origin;
 use crate::events::What;
-use crate::events::descriptions::seconds;
+use crate::events::descriptions::{millis, seconds};
 use crate::facts::{Awaited, Run};
 
 /// The most waits that an account lists.
@@ -75,8 +76,7 @@ impl Measurement {
     fn of_wait<'a>(run: &'a Run<'a>, group: &GroupLayout, since: Duration, awaited: &Awaited) -> Option<Self> {
         let timeline = &Timeline::new(run.trace);
         let progress = &Progress::new(run.model, group);
-        let expected = progress.servers().filter(|server| awaited.can_progress(*server)).collect();
-        let wait = TestWait { run, timeline, progress, since, expected };
+        let wait = TestWait { run, timeline, progress, since, awaited };
         wait.measure_silences().or_else(|| wait.measure_entries())
     }
 }
@@ -115,6 +115,9 @@ impl TimeAccount {
         let depends_on_round_trips = large.any(|share| matches!(share.cause, Cause::Network));
         let mark = largest.and_then(|share| {
             let place = share.cause.place().filter(|place| run.is_own(place))?;
+            if 2 * share.silences.iter().map(Silence::time).sum::<Duration>() > share.time {
+                return mark_of_silences(run, &share.silences);
+            }
             let label = format!("{}% of the time goes to this wait", percent(share.time));
             Some(Origin::start(place, label, Some(share.cause.event()?.number)))
         });
@@ -135,4 +138,27 @@ impl TimeAccount {
         });
         Measurement { account: Self { lines, why_flags, rule }, mark, excuses_elections: false, depends_on_round_trips }
     }
+}
+
+/// Marks the critical section after which a leader is silent for the longest time in total.
+fn mark_of_silences<'a>(run: &Run<'a>, silences: &[Silence<'a>]) -> Option<Origin> {
+    let mut by_line = BTreeMap::<_, Vec<_>>::new();
+    for silence in silences {
+        let Some(section) = run.section_for(silence.after, silence.send) else { continue };
+        by_line.entry(section.place()).or_default().push((section, silence));
+    }
+    let alike = by_line.into_values().max_by_key(|all| all.iter().map(|(_, it)| it.time()).sum::<Duration>())?;
+    let (section, Silence { send, waits, .. }) = alike[alike.len() / 2];
+    let label = format!(
+        "after this, {} sends {} nothing for {}, although `{}` wakes {} times",
+        run.trace.actor(send),
+        run.trace.name(send.sent()?.to),
+        millis(send.at - section.at),
+        run.trace.thread_name(waits[0].0),
+        waits
+            .iter()
+            .filter(|(wait, _)| wait.thread == waits[0].0.thread && wait.wait_end().unwrap_or(wait.at) > section.at)
+            .count(),
+    );
+    Some(Origin::start(run.own_place(section)?, label, Some(section.number)))
 }

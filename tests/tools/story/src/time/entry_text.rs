@@ -12,7 +12,7 @@ use super::life::{Life, LifeStep, Milestone, Scope};
 use super::progress::Progress;
 use super::tally::Tally;
 use crate::events::descriptions::{joined, millis, seconds, source_line};
-use crate::events::{Trace, What, find_server, topology};
+use crate::events::{Body, Event, Trace, What, find_server, topology};
 use crate::facts::Model;
 
 /// The shortest stage for which the largest wait is shown.
@@ -43,7 +43,7 @@ pub fn explain_entry(record: &Record, servers: usize, server: Option<&str>, inde
     let gap = if timeline.complete_since == Duration::MAX { "the record is incomplete" } else { &gap };
     match (texts.is_empty(), trace.is_complete()) {
         (false, true) => Ok(texts.join("\n")),
-        (false, false) => Ok(format!("{}Earlier steps and waits may be missing, because {gap}.\n", texts.join("\n"))),
+        (false, false) => Ok(format!("{}Some steps and waits may be missing, because {gap}.\n", texts.join("\n"))),
         (true, _) if highest == 0 => Err("the record shows no log entries".to_owned()),
         (true, true) => Err(format!("the record shows no entry {index}; its entries are 1 to {highest}")),
         (true, false) => Err(format!("the record shows no entry {index}; its last entry is {highest}, and {gap}")),
@@ -77,11 +77,11 @@ impl<'a> Narrator<'_, 'a> {
         let group = self.progress.group.name.as_ref().map(|name| format!(" in group {name}")).unwrap_or_default();
         let mut text = format!("entry {} of term {}{group}\n", entry.index, entry.term);
         for &step in steps {
-            text += &format!("{:>8}  {}{}", seconds(step.event.at), self.sentence(step), source(step));
+            text += &format!("{:>8}  {}{}", seconds(step.event.at), self.sentence(step), self.source(step));
             if let Some(before) = self.life.before(step) {
                 text +=
                     &format!(", {} after it is {}", millis(step.event.at - before.event.at), before.milestone.words());
-                text.extend(self.largest_wait([before, step]).map(|wait| format!("\n{:12}{wait}", "")));
+                text.extend(self.explanation([before, step]).map(|line| format!("\n{:12}{line}", "")));
             }
             text.push('\n');
         }
@@ -105,21 +105,20 @@ impl<'a> Narrator<'_, 'a> {
         let server = trace.name(step.server);
         let other = step.event.message().map(|it| trace.name(if it.to == step.server { it.from } else { it.to }));
         let other = other.unwrap_or_default();
-        let is_lost = || {
-            let mut events = step.event.call().into_iter().flat_map(|call| trace.of_call(call));
-            events.clone().any(is!(What::Loss { is_request: true, .. })) && !events.any(is!(What::Deliver(_)))
-        };
+        let mut events = step.event.call().into_iter().flat_map(|call| trace.of_call(call));
+        let is_lost =
+            events.clone().any(is!(What::Loss { is_request: true, .. })) && !events.any(is!(What::Deliver(_)));
+        let fate = if is_lost { ", but the request is lost" } else { "" };
         match step.milestone {
             Milestone::Submitted if step.event.arrived().is_some() => format!("{server} receives {other}'s request"),
             Milestone::Requested | Milestone::Submitted => trace.sentence(step.event).unwrap_or_default(),
             Milestone::Appended => format!("{server} appends it"),
-            Milestone::Sent if is_lost() => format!("{actor} sends it to {server}, but the request is lost"),
-            Milestone::Sent => format!("{actor} sends it to {server}"),
+            Milestone::Sent => format!("{actor} sends it to {server}{fate}"),
             Milestone::InSnapshot => format!("{server} receives a snapshot from {other} that includes it"),
             Milestone::Stored => format!("{server} stores it"),
             Milestone::Acknowledged => format!("{actor} receives {server}'s acknowledgment"),
             Milestone::Committed => format!("{server} commits it"),
-            Milestone::Announced => format!("{actor} announces the commit to {server}"),
+            Milestone::Announced => format!("{actor} announces the commit to {server}{fate}"),
             Milestone::Known => format!("{server} learns that it is committed"),
             Milestone::Applied => match step.event.what {
                 What::Applied { .. } => format!("{server}'s applied index reaches it"),
@@ -129,12 +128,57 @@ impl<'a> Narrator<'_, 'a> {
             },
             Milestone::Answered => format!("{server} answers {other}"),
             Milestone::Returned => format!("{actor}'s call returns"),
-            Milestone::Replaced => {
-                let changes = self.progress.model.logs.of(step.server).at(step.server, self.life.entry.index);
-                let new = changes.iter().find(|it| it.event.number == step.event.number).and_then(|it| it.term);
-                format!("{server} replaces it with the entry of term {}", new.unwrap_or_default())
-            }
+            Milestone::Lost => format!("{server} {}", self.loss(step)),
         }
+    }
+
+    /// Says how a server loses the entry in `step`. Without a view, only what it has afterwards is known.
+    fn loss(&self, step: LifeStep<'a>) -> String {
+        let changes = self.progress.model.logs.of(step.server).at(step.server, self.life.entry.index);
+        let new = changes.iter().find(|change| change.settled == step.event.number).and_then(|change| change.term);
+        match (&step.event.what, new) {
+            (What::Append { .. }, Some(term)) => format!("replaces it with the entry of term {term}"),
+            (_, Some(term)) => format!("now has the entry of term {term} in its place"),
+            (What::Truncate(_), None) => "removes it from its log".to_owned(),
+            (What::Boot(_), None) => "restarts without it".to_owned(),
+            (_, None) => "now has a different entry at an earlier index, so it must have dropped this one".to_owned(),
+        }
+    }
+
+    /// Explains a stage by its elections and rejections, and by its largest wait unless the leader changes.
+    fn explanation(&self, stage: [LifeStep<'a>; 2]) -> impl Iterator<Item = String> {
+        let Progress { model, group, .. } = self.progress;
+        let [begin, end] = stage.map(|step| step.event.number);
+        let win = model
+            .wins_in(group, end + 1)
+            .rfind(|win| win.number > begin && win.won_term() > Some(self.life.entry.term));
+        let win = win.and_then(|win| {
+            Some(format!("{} wins term {} at {}", model.trace.actor(win), win.won_term()?, seconds(win.at)))
+        });
+        let own = model.trace.on_node_until(Some(stage[1].server), end).rev().take_while(|it| it.number > begin);
+        let rejections =
+            own.filter(is!(What::Send(reply) if reply.body == Body::AppendReply { success: false })).count();
+        let server = model.trace.name(stage[1].server);
+        let plural = if rejections == 1 { "" } else { "s" };
+        let rejections = (rejections > 0).then(|| format!("{server} rejects {rejections} request{plural}"));
+        let wait = self.largest_wait(stage).filter(|_| win.is_none());
+        let events = Some(joined(win.into_iter().chain(rejections))).filter(|events| !events.is_empty());
+        events.map(|events| format!("meanwhile, {events}")).into_iter().chain(wait)
+    }
+
+    /// Returns the call and the source line of a step, in parentheses.
+    fn source(&self, step: LifeStep<'a>) -> String {
+        let index = self.life.entry.index;
+        let is_its_request = |arrival: &Event<'_>| {
+            arrival.arrived().is_some_and(|request| match step.milestone {
+                Milestone::Stored => request.indexes().contains(&index),
+                milestone => milestone == Milestone::Known && request.commit() >= index,
+            })
+        };
+        let call = step.event.call().or_else(|| self.timeline.trace.trigger(step.event).filter(is_its_request)?.call());
+        let place = step.event.place().filter(|_| step.event.call().is_none()).map(source_line);
+        let parts = Vec::from_iter(call.map(|call| format!("call {call}")).into_iter().chain(place));
+        if parts.is_empty() { String::new() } else { format!(" ({})", parts.join(", ")) }
     }
 
     /// Describes what took the most time in a stage, unless the stage is short or not completely recorded.
@@ -163,10 +207,4 @@ impl<'a> Narrator<'_, 'a> {
         });
         format!("It takes {} until {until}.{}", millis(time(&chain)), longest.unwrap_or_default())
     }
-}
-
-/// Returns the call or the source line of a step, in parentheses.
-fn source(step: LifeStep<'_>) -> String {
-    let call = step.event.call().map(|call| format!("call {call}"));
-    call.or_else(|| step.event.place().map(source_line)).map(|source| format!(" ({source})")).unwrap_or_default()
 }

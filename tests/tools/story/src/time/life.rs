@@ -8,6 +8,7 @@ use raft_interface::{EntryId, Index, ServerId, Term};
 
 use super::progress::{Climb, Progress};
 use crate::events::{Event, What};
+use crate::facts::Verdict;
 
 /// The kinds of steps, in the order in which they happen for one server.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -30,7 +31,8 @@ pub(crate) enum Milestone {
     Answered,
     /// The client's call returns.
     Returned,
-    Replaced,
+    /// A server replaces the entry, removes it, or restarts without it.
+    Lost,
 }
 
 #[derive(Clone, Copy)]
@@ -77,7 +79,7 @@ impl Milestone {
             Self::Applied => "applied",
             Self::Answered => "answered",
             Self::Returned => "returned",
-            Self::Replaced => "replaced",
+            Self::Lost => "lost",
         }
     }
 
@@ -137,7 +139,7 @@ impl<'a> Life<'a> {
         let is_committed = needed.clone().any(|earlier| earlier.milestone.implies_commit());
         let matters =
             |it: &&LifeStep<'a>| it.milestone != Milestone::Acknowledged || it.completes_majority && !is_committed;
-        needed.rfind(matters).copied().filter(|_| step.milestone != Milestone::Replaced)
+        needed.rfind(matters).copied().filter(|_| step.milestone != Milestone::Lost)
     }
 
     /// Returns `last` and the steps that it depends on, in order. Their stages add up to the time until `last`.
@@ -173,11 +175,10 @@ impl<'a> Progress<'a> {
         }
         for server in self.servers() {
             let changes = self.model.logs.of(server).at(server, index);
-            let stored = Vec::from_iter(changes.iter().filter(|it| it.term.is_some() && it.is_ever_settled()));
-            for pair in stored.windows(2).filter(|pair| pair[0].term != pair[1].term) {
-                if let Some(own) = pair[0].term.and_then(|term| steps.get_mut(&term)) {
-                    own.push(LifeStep::new(Milestone::Replaced, server, pair[1].event));
-                }
+            let settled = Vec::from_iter(changes.iter().filter(|change| change.is_ever_settled()));
+            for pair in settled.windows(2).filter(|pair| pair[0].term != pair[1].term) {
+                let lost = self.model.trace.event(pair[1].settled).map(|it| LifeStep::new(Milestone::Lost, server, it));
+                pair[0].term.and_then(|term| steps.get_mut(&term)).into_iter().for_each(|own| own.extend(lost));
             }
         }
         steps.into_iter().map(|(term, steps)| self.life(EntryId { index, term }, steps, scope)).collect()
@@ -250,14 +251,16 @@ impl<'a> Progress<'a> {
         });
 
         let mut is_committed = false;
-        let mut acknowledgments = 0;
+        let mut holders = Some(BTreeSet::new());
         for step in &mut steps {
             match step.milestone {
                 Milestone::Stored if Some(step.server) == creator => step.milestone = Milestone::Appended,
                 Milestone::Committed if is_committed => step.milestone = Milestone::Known,
                 Milestone::Acknowledged => {
-                    acknowledgments += 1;
-                    step.completes_majority = acknowledgments == self.group.servers / 2;
+                    let Some(servers) = &mut holders else { continue };
+                    servers.extend(step.event.node.into_iter().chain([step.server]));
+                    step.completes_majority = self.model.is_majority(step.event, servers) == Verdict::Right;
+                    holders.take_if(|_| step.completes_majority);
                 }
                 _ => {}
             }

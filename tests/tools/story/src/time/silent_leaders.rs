@@ -43,7 +43,7 @@ impl<'a> TestWait<'_, 'a> {
         }
         let loops = self.sites_in_loops();
         for challenge in &silent {
-            tally.add_spans(self.spans_of_sender(challenge, &loops), [challenge.leader, challenge.candidacy.node?]);
+            tally.add_spans(&self.spans_of_sender(challenge, &loops), [challenge.leader, challenge.candidacy.node?]);
         }
         let count = u32::try_from(silent.len()).ok()?;
         let average = millis(tally.total() / count);
@@ -71,7 +71,7 @@ impl<'a> TestWait<'_, 'a> {
                 What::Crash => requests.retain(|(from, _), _| *from != server),
                 _ => {}
             }
-            let candidacy = event.candidacy().filter(|_| self.expected.contains(&server));
+            let candidacy = event.candidacy().filter(|_| self.awaited.can_progress(server));
             let Some(win) = unchallenged.take_if(|win| candidacy > win.won_term()) else { continue };
             let Some(leader) = win.node.filter(|leader| *leader != server && event.at > since) else { continue };
             let last_request = requests.get(&(leader, server)).copied();

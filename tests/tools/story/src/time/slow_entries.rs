@@ -11,7 +11,7 @@ use super::progress::{Advance, Progress};
 use super::tally::Tally;
 use crate::events::descriptions::{millis, seconds};
 use crate::events::{Event, What};
-use crate::facts::Run;
+use crate::facts::{Awaited, Run};
 
 /// A healthy cluster applies an entry everywhere within a round trip and a heartbeat. Only longer lives explain a timeout.
 const LIFE_MIN: Duration = Duration::from_millis(250);
@@ -22,8 +22,7 @@ pub(super) struct TestWait<'w, 'a> {
     pub(super) timeline: &'w Timeline<'a>,
     pub(super) progress: &'w Progress<'a>,
     pub(super) since: Duration,
-    /// The servers that are running and can reach a majority.
-    pub(super) expected: Vec<ServerId>,
+    pub(super) awaited: &'w Awaited,
 }
 
 /// A step that has not happened by the end of the run.
@@ -103,7 +102,8 @@ impl<'a> TestWait<'_, 'a> {
     /// Returns the servers that must apply an entry. A client's call depends only on the leader.
     fn awaited_servers(&self, leader: ServerId) -> Vec<ServerId> {
         let is_for_client = self.run.cited().any(is!(What::Invoke { .. }));
-        self.expected.iter().copied().filter(|server| !is_for_client || *server == leader).collect()
+        let awaited = self.progress.servers().filter(|server| self.awaited.contains(*server));
+        awaited.filter(|server| !is_for_client || *server == leader).collect()
     }
 
     /// Returns the entries that `leader` has and that appear from `since` on, or else its last one, with their first times.
@@ -133,7 +133,10 @@ impl<'a> TestWait<'_, 'a> {
             return all.min_by_key(|missing| (missing.step.milestone, missing.advances.len()));
         }
         // Any majority will do, so the commit waits for the fastest of the followers that lack the entry.
-        let followers = self.expected.iter().copied().filter(|server| *server != leader && !life.has_majority());
+        let followers = self
+            .progress
+            .servers()
+            .filter(|it| *it != leader && self.awaited.can_progress(*it) && !life.has_majority());
         let lacking = followers.filter_map(missing).filter(|missing| missing.step.milestone <= Milestone::Acknowledged);
         lacking.max_by_key(|missing| missing.advances.len()).or_else(|| missing(leader))
     }
@@ -146,22 +149,11 @@ impl<'a> TestWait<'_, 'a> {
             () if has(&[Applied]) => return None,
             () if server == leader && has_view && !has(&[Committed, Known]) => Committed,
             () if server == leader || has(&[Committed, Known, InSnapshot]) => Applied,
-            () if has(&[Acknowledged]) && has(&[Announced]) => {
-                if has_view {
-                    Known
-                } else {
-                    Applied
-                }
-            }
+            () if has(&[Acknowledged]) && has(&[Announced]) && has_view => Known,
+            () if has(&[Acknowledged]) && has(&[Announced]) => Applied,
             () if has(&[Acknowledged]) => Announced,
-            () if has(&[Stored]) => Acknowledged,
-            () if has(&[Sent]) => {
-                if has_view {
-                    Stored
-                } else {
-                    Acknowledged
-                }
-            }
+            () if has(&[Stored]) || has(&[Sent]) && !has_view => Acknowledged,
+            () if has(&[Sent]) => Stored,
             () => Sent,
         };
         let step = LifeStep::new(milestone, server, self.run.end);
@@ -178,7 +170,7 @@ impl<'a> TestWait<'_, 'a> {
     fn add_unfinished(&self, tally: &mut Tally<'_, 'a>, life: &Life<'a>, missing: &Missing<'a>) {
         let Missing { step, after, since, advances } = missing;
         tally.add_chain(Some(self.progress), &life.chain(*after));
-        tally.add_advances(*since, advances, step.server);
+        tally.add_advances(after.event, *since, advances, step.server);
         tally.add_stage(after.milestone, step.milestone, *since..self.run.end.at);
     }
 

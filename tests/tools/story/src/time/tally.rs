@@ -11,8 +11,12 @@ use super::critical_path::{Cause, Span, Timeline};
 use super::life::{LifeStep, Milestone};
 use super::outages::Outages;
 use super::progress::{Advance, Progress};
+use crate::events::What::Send;
 use crate::events::descriptions::source_line;
 use crate::events::{Event, Wait};
+
+/// How often a thread may wake without sending before its wait is no longer to blame.
+const WAKES_MAX: usize = 2;
 
 pub(super) struct Tally<'t, 'a> {
     timeline: &'t Timeline<'a>,
@@ -33,6 +37,17 @@ pub(super) struct Share<'a> {
     waits: BTreeSet<u64>,
     is_on_one_node: bool,
     has_one_name: bool,
+    /// The silences that contain this wait so often that a shorter one would not end them sooner.
+    pub(super) silences: Vec<Silence<'a>>,
+}
+
+/// A period in which a leader sends a follower nothing.
+pub(super) struct Silence<'a> {
+    pub(super) after: Event<'a>,
+    /// The request that ends the silence.
+    pub(super) send: Event<'a>,
+    /// The waits at one line, with the time that is charged to each.
+    pub(super) waits: Vec<(Event<'a>, Duration)>,
 }
 
 impl<'t, 'a> Tally<'t, 'a> {
@@ -59,8 +74,9 @@ impl<'t, 'a> Tally<'t, 'a> {
             let [from, to] = [pair[0], pair[1]];
             let numbers = from.event.number + 1..to.event.number;
             let advances = progress.map(|progress| progress.advances(to.milestone, to.server, numbers));
-            let reached = self.add_advances(from.event.at, &advances.unwrap_or_default(), to.server);
-            self.add_time_before(to.event, reached, to.server);
+            let mut advances = advances.unwrap_or_default();
+            advances.push(Advance { event: to.event, index: 0 });
+            self.add_advances(from.event, from.event.at, &advances, to.server);
             self.add_stage(from.milestone, to.milestone, from.event.at..to.event.at);
         }
     }
@@ -77,31 +93,57 @@ impl<'t, 'a> Tally<'t, 'a> {
         *self.stages.entry(stage).or_default() += time.end.saturating_sub(time.start.max(self.since));
     }
 
-    /// Adds the time from `since` to the last of the `advances` of `server`, and returns where it ends.
+    /// Adds the time from `since` to the last of the `advances` of `server`, which follow the event `after`.
     ///
     /// Each advance is traced back only to the previous one. A single path through the whole stage could wander into a
     /// thread that has nothing to do with this server, such as a ticker, and never come back.
-    pub(super) fn add_advances(&mut self, mut since: Duration, advances: &[Advance<'a>], server: ServerId) -> Duration {
-        for advance in advances {
-            self.add_time_before(advance.event, since, server);
-            since = advance.event.at;
+    pub(super) fn add_advances(
+        &mut self,
+        mut after: Event<'a>,
+        since: Duration,
+        advances: &[Advance<'a>],
+        server: ServerId,
+    ) {
+        for &Advance { event, .. } in advances {
+            let spans = self.timeline.spans_before(event, after.at.max(since).max(self.since));
+            let other = event.arrived().map(|message| message.from).filter(|from| *from != server).or(event.node);
+            self.add_spans(&spans, [other.unwrap_or(server), server]);
+            self.note_silence(after, event, &spans, server);
+            after = event;
         }
-        since
     }
 
-    fn add_time_before(&mut self, event: Event<'a>, since: Duration, server: ServerId) {
-        let spans = self.timeline.spans_before(event, since.max(self.since));
-        let other = event.arrived().map(|message| message.from).filter(|from| *from != server).or(event.node);
-        self.add_spans(spans, [other.unwrap_or(server), server]);
+    /// Notes the waits among `spans` that precede the leader's first request to `follower` between two events.
+    fn note_silence(
+        &mut self,
+        after: Event<'a>,
+        until: Event<'a>,
+        spans: &[Span<'a>],
+        follower: ServerId,
+    ) -> Option<()> {
+        let own = self.timeline.trace.on_node_until(until.node, until.number + 1).rev();
+        let between = own.take_while(|event| event.number > after.number);
+        let send = between.filter(is!(Send(request) if request.is_of_leader() && request.to == follower)).last()?;
+        let mut by_line = BTreeMap::<_, Vec<_>>::new();
+        for (cause, time) in spans {
+            let Cause::Wait(wait) = *cause else { continue };
+            if wait.node == send.node && wait.number < send.number && wait.wait() != Some(Wait::Lock) {
+                by_line.entry((cause.kind(), cause.place())).or_default().push((wait, time.end - time.start));
+            }
+        }
+        for (key, waits) in by_line.into_iter().filter(|(_, waits)| waits.len() > WAKES_MAX) {
+            self.shares.get_mut(&key)?.silences.push(Silence { after, send, waits });
+        }
+        Some(())
     }
 
     /// Adds `spans`. Whatever part of them falls into an outage of `pair` is charged to the test's faults.
-    pub(super) fn add_spans(&mut self, spans: Vec<Span<'a>>, pair: [ServerId; 2]) {
+    pub(super) fn add_spans(&mut self, spans: &[Span<'a>], pair: [ServerId; 2]) {
         for (cause, time) in spans {
             let outages = self.outages.entry(pair).or_insert_with(|| Outages::of(pair, &self.timeline.faults));
-            let lost = outages.overlap(&time);
+            let lost = outages.overlap(time);
             self.add(Cause::Faults, lost);
-            self.add(cause, (time.end - time.start).saturating_sub(lost));
+            self.add(*cause, (time.end - time.start).saturating_sub(lost));
         }
     }
 
@@ -109,8 +151,14 @@ impl<'t, 'a> Tally<'t, 'a> {
         if time.is_zero() {
             return;
         }
-        let new =
-            || Share { cause, time: Duration::ZERO, waits: BTreeSet::new(), is_on_one_node: true, has_one_name: true };
+        let new = || Share {
+            cause,
+            time: Duration::ZERO,
+            waits: BTreeSet::new(),
+            is_on_one_node: true,
+            has_one_name: true,
+            silences: Vec::new(),
+        };
         let share = self.shares.entry((cause.kind(), cause.place())).or_insert_with(new);
         share.time += time;
         if let Some((first, event)) = share.cause.event().zip(cause.event()) {
@@ -126,12 +174,12 @@ impl<'t, 'a> Tally<'t, 'a> {
             Cause::Wait(event) => match event.wait() {
                 Some(Wait::Time) => (event, "sleeps".to_owned()),
                 Some(wait) => (event, format!("waits {}", wait.words())),
-                None => (event, "waits until a timeout".to_owned()),
+                None => (event, "waits for a timer".to_owned()),
             },
             Cause::Call(send) => (send, "waits for the reply to a call".to_owned()),
             Cause::Disk => return "a disk takes time to sync".to_owned(),
             Cause::Network => return "messages are on their way through the network".to_owned(),
-            Cause::Faults => return "the test keeps a server down, paused or cut off".to_owned(),
+            Cause::Faults => return "the test stalls a thread, or keeps a server down, paused or cut off".to_owned(),
             Cause::Other => return "threads run, or wait where the record does not show it".to_owned(),
         };
         let trace = self.timeline.trace;
@@ -140,6 +188,12 @@ impl<'t, 'a> Tally<'t, 'a> {
         let times = if share.waits.len() > 1 { format!(", {} times", share.waits.len()) } else { String::new() };
         let place = share.cause.place().map(|place| format!(" ({})", source_line(place))).unwrap_or_default();
         format!("{who} {deed}{times}{place}")
+    }
+}
+
+impl Silence<'_> {
+    pub(super) fn time(&self) -> Duration {
+        self.waits.iter().map(|(_, time)| *time).sum()
     }
 }
 

@@ -14,7 +14,7 @@ use raft_interface::{Index, ServerId, Term};
 
 use super::Walk;
 use super::replies::Answer;
-use crate::events::What::{Apply, Crash, Deliver, Installed, NoReply, Snapshot};
+use crate::events::What::{self, Apply, Crash, Deliver, Installed, NoReply, Snapshot};
 use crate::events::descriptions::seconds;
 use crate::events::{Action, Event, GroupRecord, Key, Trace, TypedEvent, topology};
 use crate::facts::{Model, Run, Verdict};
@@ -239,7 +239,8 @@ fn is_possible<'a>(run: &Run<'a>, life: &Life<'a>, step: LifeStep<'a>) -> Option
                 .any(is!(Crash)))
             .then_some(false))
         }
-        Milestone::Replaced => Some(!is_earlier(Milestone::Applied)),
+        // A leader may apply an entry that it has not synced itself.
+        Milestone::Lost if !matches!(step.event.what, What::Boot(_)) => Some(!is_earlier(Milestone::Applied)),
         Milestone::Applied if matches!(step.event.what, Apply { .. }) => {
             let send = life.steps.iter().find(|it| it.milestone == Milestone::Sent)?.event;
             let is_of_index = matches!(step.event.what, Apply { index, .. } if index == life.entry.index);
