@@ -6,6 +6,7 @@
 
 mod bugs;
 mod marks;
+mod survivors;
 
 use course::catalog::ScratchCopy;
 use course::habits::{Grade, Grader, StagedSkeleton};
@@ -15,6 +16,9 @@ use tests::suites::HandoutStep;
 use super::root;
 
 const ONE_SEED: SeedRange = SeedRange { first: 0, end: 1 };
+
+/// Only one test at a time can open the scratch copy.
+static TURN: parking_lot::Mutex<()> = parking_lot::Mutex::new(());
 
 fn seeds() -> SeedRange {
     std::env::var("LAB_SEEDS").as_deref().unwrap_or("3").parse().expect("LAB_SEEDS")
@@ -38,8 +42,6 @@ fn chosen_skeletons() -> Vec<StagedSkeleton> {
 
 /// Builds the edited skeleton in the scratch copy, unless it is up to date, and calls `test` with its grader.
 fn with_grader<T>(skeleton: &StagedSkeleton, test: impl FnOnce(&Grader) -> T) -> T {
-    // Only one test at a time can open the scratch copy.
-    static TURN: parking_lot::Mutex<()> = parking_lot::Mutex::new(());
     let _turn = TURN.lock();
     let copy = ScratchCopy::open(root()).unwrap();
     let built = copy.build_changed(|files| skeleton.stand_in(files));

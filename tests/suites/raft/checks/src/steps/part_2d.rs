@@ -228,16 +228,20 @@ fn from_snapshot(lab: &Lab) {
     cluster.wait(heartbeats(3), || (lab.applied(S1) >= last.index).then_some(()));
 }
 
-/// Disconnects S2 while the other servers discard entries that it lacks, and then reconnects it. `fate` applies to
-/// every InstallSnapshot. Returns the cluster and the last command.
+/// Disconnects S2 while the other servers discard entries that it lacks, and then reconnects it. Returns the
+/// cluster and the last command.
+///
+/// `fate` applies to every InstallSnapshot from then on. Until then they arrive, because a leader may also send its
+/// snapshot to a follower that does not need it.
 fn leave_behind(lab: &Lab, fate: Fate) -> (Cluster<'_>, Offer) {
-    let cluster = Cluster::start(lab, &[(snapshots(ANY, ANY), fate)]);
+    let cluster = Cluster::start(lab, &[]);
     fill(&cluster, SHORT_LOG - 1);
     cluster.cut_off(S2);
     // For a while, the only entry that S2 lacks is the last one in the leader's snapshot.
     fill(&cluster, SHORT_LOG);
     cluster.run_for(heartbeats(2));
     let last = fill(&cluster, LONG_LOG);
+    cluster.set(snapshots(ANY, ANY), fate);
     cluster.connect(S2);
     (cluster, last)
 }
@@ -271,14 +275,16 @@ fn expect_snapshot(cluster: &Cluster<'_>, last: &Offer) {
 fn installs(lab: &Lab) {
     let (cluster, last) = leave_behind(lab, Fate::ReplyLost);
     // The snapshot has to reach the service without the help of a later AppendEntries.
-    let is_answered = || cluster.find(snapshots(S0, S2), Call::is_answered).is_some() || lab.applied(S2) >= SHORT_LOG;
+    let is_needed = |call: &Call| call.entry.index > 0 && call.is_answered();
+    let is_answered = || cluster.find(snapshots(S0, S2), is_needed).is_some() || lab.applied(S2) >= SHORT_LOG;
     cluster.expect("S2 to answer an InstallSnapshot", Answer(snapshots(S0, S2)), || is_answered().then_some(()));
     cluster.set(appends(S0, S2), Fate::Lost);
     // If S2 has timed out, it rejects the snapshot, and S0 can find out only when the replies arrive again.
     let is_settled = || lab.applied(S2) >= SHORT_LOG || cluster.term(S2) > cluster.term(S0);
     cluster.expect("S2's service to receive S0's snapshot", Answer(snapshots(S0, S2)), || is_settled().then_some(()));
     cluster.set(appends(S0, S2), Fate::Arrives);
-    cluster.set(snapshots(S0, S2), Fate::Arrives);
+    // S1 may need a snapshot later too, since a leader is allowed to back up further than necessary.
+    cluster.set(snapshots(ANY, ANY), Fate::Arrives);
     expect_snapshot(&cluster, &last);
     let what = "S0 to resume sending AppendEntries once S2 has answered its InstallSnapshot";
     let is_resumed = |call: &Call| call.reach() >= last.id.index && call.is_accepted();
@@ -356,6 +362,8 @@ fn restart_after_install(cluster: &Cluster<'_>, index: Index) {
     if installed.is_some() {
         cluster.run_for(heartbeats(0));
         cluster.restart(&[S2]);
+        // S2 must not win. If only S1 received its no-op, S0 could not be elected again.
+        cluster.set(votes(S2, ANY), Fate::ReplyLost);
         names_end_of_snapshot(cluster, S2, last);
     }
 }
