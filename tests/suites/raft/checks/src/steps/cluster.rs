@@ -1,6 +1,6 @@
 //! Helpers that the steps use to control the network and choose a leader. `expectations.rs` has their checks.
 //!
-//! A step never constructs messages itself, and only [`Cluster::raise_leader_commit`] changes one. To make a particular
+//! A step never constructs messages itself, and only `edited_requests.rs` changes one. To make a particular
 //! server the leader, a step speeds up that server's clock, so that the server reaches a higher term first, and drops
 //! every other server's RequestVotes. A disconnected server's clock is slowed down, so that its state changes little
 //! before it reconnects.
@@ -18,7 +18,7 @@ use labrpc::CallPhase;
 use labsim::note;
 use labsim::time::Duration;
 use parking_lot::Mutex;
-use raft_interface::{AppendEntriesArgs, Bytes, EntryId, Index, RoleName, ServerId, Term};
+use raft_interface::{Bytes, EntryId, RoleName, ServerId, Term, View};
 
 use super::awaited::{Awaited, Whom};
 use super::calls::{Call, Calls, Fate, Route, Rpc};
@@ -65,6 +65,7 @@ pub(super) struct Published {
     pub(super) role: RoleName,
     pub(super) voted_for: Option<ServerId>,
     pub(super) base: EntryId,
+    pub(super) last: EntryId,
 }
 
 /// The servers of a step, and the network between them.
@@ -142,7 +143,8 @@ impl<'a> Cluster<'a> {
         });
         let shared = Arc::clone(&state);
         student().subscribe(Box::new(move |_, _, view| {
-            let published = Published { term: view.term, role: view.role, voted_for: view.voted_for, base: view.base };
+            let View { term, role, voted_for, base, last, .. } = *view;
+            let published = Published { term, role, voted_for, base, last };
             shared.lock().views.insert(view.server.0 as usize, published);
         }));
         let cluster = Self { lab, state };
@@ -188,29 +190,6 @@ impl<'a> Cluster<'a> {
         body();
         self.state.lock().slowed = None;
         self.set_clocks();
-    }
-
-    /// Sets `leader_commit` to `index` in each copy of `heartbeat` that arrives from now on. The sender must have
-    /// committed `index` in the heartbeat's term, so that Figure 2 would allow it to send the resulting request.
-    pub(super) fn raise_leader_commit(&self, heartbeat: &Call, index: Index) {
-        let Route { from, to, .. } = heartbeat.route;
-        note!("step", "the step raises `leader_commit` to {index} in a delayed heartbeat from S{from} to S{to}");
-        let args = AppendEntriesArgs {
-            term: heartbeat.term,
-            leader: ServerId(from as u32),
-            prev: heartbeat.entry,
-            entries: Vec::new(),
-            leader_commit: heartbeat.leader_commit,
-        };
-        let original = labrpc::encode(&args);
-        let raised = labrpc::encode(&AppendEntriesArgs { leader_commit: index, ..args });
-        let receiver = self.lab.node(to);
-        self.lab.network().add_fault(move |arrival| {
-            let is_request = arrival.to == receiver && arrival.method == "AppendEntries" && !arrival.is_reply;
-            if is_request && let Some(appended_fields) = arrival.bytes().strip_prefix(&original[..]) {
-                *arrival.bytes_mut() = [&raised[..], appended_fields].concat();
-            }
-        });
     }
 
     pub(super) fn restart(&self, servers: &[usize]) {

@@ -5,6 +5,7 @@
 mod awaited;
 mod calls;
 mod cluster;
+mod edited_requests;
 mod expectations;
 pub(crate) mod part_2a;
 pub(crate) mod part_2b;

@@ -95,7 +95,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2B, 4, "step_conflict_2b", THREE, replication::conflict)
         .shows("replaces an entry that conflicts with the leader's")
         .situation(
-            "S0 accepts two commands while cut off. S1 is elected and accepts a different command. Then S0 reconnects.",
+            "S0 accepts three commands while cut off. S1 is elected and accepts a different command. Then S0 \
+             reconnects.",
         )
         .hints(&[
             "Read rule 3 in the \"AppendEntries RPC\" box, and look at Figure 7.",
@@ -165,11 +166,11 @@ pub(crate) const STEPS: &[HandoutStep] = &[
              Count the leader too: it stores every entry in its log. For the other servers, use the match indexes.",
             "This step reads the commit index from `leader_commit`, so set that field in every AppendEntries.",
         ]),
-    step(PART_2B, 6, "step_old_term_2b", THREE, commitment::old_term)
+    step(PART_2B, 6, "step_old_term_2b", Setup { batches: &[2], ..THREE }, commitment::old_term)
         .shows("commits entries from earlier terms only indirectly")
         .situation(
-            "S0 accepts a command and is then deposed and reelected. Its followers store that entry and then a new \
-             one. One reply for the old entry arrives after S0 has appended the new one.",
+            "S0 accepts two commands and is then deposed and reelected. Its followers store those entries and then a \
+             new one. One reply for the old entries arrives after S0 has appended the new one. `batch_entries` is 2.",
         )
         .hints(&[
             "Figure 8 shows how an entry can be overwritten even though a majority has stored it.",
@@ -195,9 +196,9 @@ pub(crate) const STEPS: &[HandoutStep] = &[
     step(PART_2B, 7, "step_catches_up_2b", Setup { batches: &[2], ..THREE }, commitment::catches_up)
         .shows("catches up after being cut off")
         .situation(
-            "S0 has an unreplicated entry, and S1 commits a different one at that index. The step delays one of S1's \
-             earlier heartbeats to S0, and updates its `leader_commit`. Later, S0 is cut off with two unreplicated \
-             entries while seven other commands are committed. Then it reconnects. `batch_entries` is 2.",
+            "S0 has an unreplicated entry, and S1 commits a different one at that index. The step turns S1's \
+             requests to S0 into heartbeats whose `prev` is before that index. Later, S0 is cut off with two \
+             unreplicated entries while seven other commands are committed. Then it reconnects. `batch_entries` is 2.",
         )
         .hints(&[
             "A request may end before the leader's commit index, and the follower's later entries may be from a \

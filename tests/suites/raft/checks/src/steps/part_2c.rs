@@ -2,10 +2,13 @@
 //!
 //! The watchers check the servers' saved state, except in steps whose setup is marked `volatile`.
 
+use raft_interface::Term;
+
 use super::awaited::Awaited::Restart;
 use super::awaited::Side::{Receiver, ReplyHandler};
-use super::calls::{ANY, Fate, appends, votes};
+use super::calls::{ANY, Call, Fate, appends, votes};
 use super::cluster::{Cluster, S0, S1, S2, heartbeats, timeouts};
+use super::edited_requests::with_entries_removed;
 use super::part_2a::two_candidates;
 use super::part_2b::{add_lone_entries, repair};
 use grading::harness::Lab;
@@ -42,7 +45,7 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .shows("saves its vote before announcing it")
         .situation(
             "S2 votes for S0, crashes, and restarts. Then S1, which missed that election, asks for S2's vote. Later, \
-             S2 grants a vote in a term that it has already adopted.",
+             S2 grants a vote in a term that it has already adopted from a heartbeat.",
         )
         .hints(&[
             "A server that forgets its vote can vote twice in one term. Which two messages reveal a server's vote to \
@@ -90,11 +93,10 @@ fn keeps_term(lab: &Lab) {
     let cluster = Cluster::start(lab, &[(appends(ANY, ANY), Fate::Lost), (votes(S0, S1), Fate::Lost)]);
     cluster.cut_off(S1);
     cluster.wins(S0);
-    restarts_in_leaders_term(&cluster, S2);
+    restarts_in_term(&cluster, S2, cluster.term(S0));
     cluster.connect(S1);
     cluster.set(appends(ANY, ANY), Fate::Arrives);
-    cluster.elect(S0);
-    restarts_in_leaders_term(&cluster, S1);
+    answers_and_restarts(&cluster, S1);
 
     // S1 misses two elections, so it is still behind when it becomes a candidate.
     cluster.cut_off(S1);
@@ -115,9 +117,7 @@ fn keeps_term(lab: &Lab) {
     cluster.set(votes(S0, S1), Fate::Arrives);
     cluster.set(appends(S0, S1), Fate::Lost);
     cluster.elect(S0);
-    cluster.set(appends(S0, S1), Fate::Arrives);
-    cluster.elect(S0);
-    restarts_in_leaders_term(&cluster, S1);
+    answers_and_restarts(&cluster, S1);
 
     cluster.cut_off(S0);
     cluster.restart(&[S0]);
@@ -140,14 +140,30 @@ fn learns_term_from_reply(cluster: &Cluster<'_>, server: usize) {
     // A server may postpone saving the term until it answers a request, so let it answer S0. In case it has won an
     // election meanwhile, make it the previous favorite, so that `elect` drops its AppendEntries.
     cluster.favor(server);
-    cluster.set(appends(S0, server), Fate::Arrives);
-    cluster.elect(S0);
-    restarts_in_leaders_term(cluster, server);
+    answers_and_restarts(cluster, server);
 }
 
-/// Restarts a server that has answered the leader, S0, and checks its term while no message reaches it.
-fn restarts_in_leaders_term(cluster: &Cluster<'_>, server: usize) {
-    let term = cluster.term(S0);
+/// Lets `server` answer the leader, S0, and checks that it keeps S0's term after a restart.
+fn answers_and_restarts(cluster: &Cluster<'_>, server: usize) {
+    // Begin with heartbeats, because a server that stores a no-op saves its term along with that entry.
+    let route = appends(S0, server);
+    let since = labsim::elapsed();
+    with_entries_removed(cluster, route, || {
+        cluster.wins(S0);
+        let has_same_term = |call: &Call| call.sent_at >= since && call.is_answered() && !call.is_outdated();
+        if let Some(call) = cluster.wait(heartbeats(2), || cluster.find(route, has_same_term)) {
+            restarts_in_term(cluster, server, call.term);
+        }
+    });
+
+    // If the server's term is higher, S0 finds out only now.
+    cluster.set(route, Fate::Arrives);
+    cluster.elect(S0);
+    restarts_in_term(cluster, server, cluster.term(S0));
+}
+
+/// Restarts a server that has answered a request of `term`, and checks its term while no message reaches it.
+fn restarts_in_term(cluster: &Cluster<'_>, server: usize, term: Term) {
     cluster.cut_off(server);
     cluster.restart(&[server]);
     let is_kept = cluster.wait(heartbeats(1), || (cluster.term(server) >= term).then_some(())).is_some();
@@ -169,10 +185,13 @@ fn keeps_vote(lab: &Lab) {
     cluster.set(votes(ANY, ANY), Fate::Arrives);
     cluster.elect(S1);
     cluster.set(votes(S0, S2), Fate::Late(heartbeats(1)));
-    cluster.favor(S0);
-    // If S1 ignores candidates while it leads, S2's votes may always be too late for S0 to win.
-    cluster.wait(timeouts(3), || cluster.leads(S0).then_some(()));
-    cluster.run_for(heartbeats(2));
+    // If S2 stored a no-op from S0, its log would be ahead of the RequestVote, and it would deny its vote.
+    with_entries_removed(&cluster, appends(S0, S2), || {
+        cluster.favor(S0);
+        // If S1 ignores candidates while it leads, S2's votes may always be too late for S0 to win.
+        cluster.wait(timeouts(3), || cluster.leads(S0).then_some(()));
+        cluster.run_for(heartbeats(2));
+    });
 }
 
 fn keeps_log(lab: &Lab) {

@@ -1,8 +1,9 @@
 //! Tests that each step of a staged skeleton catches the bugs that its title and hints mention.
 //!
 //! The bugs are listed in the [`StepBug`] format. With a bug enabled, the step must fail on every seed, both when the
-//! program is implemented only up to that step's task and when it is complete. By default, this test uses the first
-//! three seeds. Set `LAB_SEEDS=20` to cover all the seeds that `lab watch` and `cargo test` use.
+//! program is implemented only up to that step's task and when it is complete. The same holds if a new Raft leader
+//! appends a no-op. By default, these tests use the first three seeds. Set `LAB_SEEDS=20` to cover all the seeds that
+//! `lab watch` and `cargo test` use.
 
 use std::collections::BTreeSet;
 
@@ -13,6 +14,15 @@ use super::{borrowed, chosen_skeletons, seeds, skeletons, with_grader};
 
 /// The steps whose titles and hints name no bug, each with the reason.
 const WITHOUT_BUG: &[(&str, &str)] = &[];
+
+/// The switch that makes a new leader append a no-op.
+const NO_OP: &str = "no-op";
+
+/// The bugs that have no effect if a new leader appends a no-op, each with the reason.
+const HARMLESS_WITH_NO_OP: &[(&str, &str)] = &[
+    ("entry-has-old-term", "the entry before a command always has the leader's term"),
+    ("heartbeats-unchecked", "every request carries entries until the follower has accepted the no-op"),
+];
 
 pub(super) fn step_of(skeleton: &StagedSkeleton, bug: &StepBug) -> &'static HandoutStep {
     let step = skeleton.steps().find(|step| step.test.name == bug.step);
@@ -49,6 +59,33 @@ fn each_bug_quotes_its_step_and_has_edits() {
             }
         }
     }
+}
+
+#[test]
+#[ignore = "builds a copy of the workspace"]
+fn each_step_catches_its_bugs_if_a_new_leader_appends_a_no_op() {
+    let has_no_op = |skeleton: &&StagedSkeleton| skeleton.final_variants.iter().any(|variant| variant == NO_OP);
+    for skeleton in chosen_skeletons().iter().filter(has_no_op) {
+        let objections = with_grader(skeleton, |grader| no_op_objections(skeleton, grader));
+        assert!(objections.is_empty(), "{}", objections.join("\n"));
+    }
+}
+
+/// Returns a message for each bug that does not fail its step in the finished program with a no-op.
+fn no_op_objections(skeleton: &StagedSkeleton, grader: &Grader) -> Vec<String> {
+    let tasks = skeleton.tasks();
+    let mut objections = Vec::new();
+    for bug in skeleton.bugs.iter().filter(|bug| bug.detection == Detection::Failure) {
+        let switches = [&borrowed(&tasks)[..], &[NO_OP, &bug.name]].concat();
+        let is_harmless = HARMLESS_WITH_NO_OP.iter().any(|(name, _)| *name == bug.name);
+        let objection = match objection(grader, &switches, bug) {
+            None if is_harmless => "it is listed as harmless, but fails its step".to_owned(),
+            Some(objection) if !is_harmless => objection,
+            _ => continue,
+        };
+        objections.push(format!("{}: {objection}\n  to see a run: {}", bug.name, grader.command_line(&switches)));
+    }
+    objections
 }
 
 #[test]

@@ -1,11 +1,15 @@
 //! The steps for tasks 6 and 7 of part 2B: committing entries, and delivering them to the service.
 
+use labsim::note;
+use raft_interface::{AppendEntriesArgs, EntryId};
+
 use super::replication::{continues_without_s0, repairs_s0};
-use super::voting::{add_lone_entries, lone_entries};
+use super::voting::{add_lone_entries, depose_s0, lone_entries};
 use crate::steps::awaited::Awaited::Reaction;
 use crate::steps::awaited::Side::{Receiver, Sender};
 use crate::steps::calls::{ANY, Call, Fate, appends};
 use crate::steps::cluster::{Cluster, S0, S1, S2, S3, heartbeats};
+use crate::steps::edited_requests::with_edited_heartbeats;
 use grading::harness::Lab;
 
 /// Gives the leader, S0, a command, and waits until the `leader_commit` in its requests covers that command.
@@ -34,14 +38,14 @@ pub(super) fn commits(lab: &Lab) {
 }
 
 pub(super) fn old_term(lab: &Lab) {
-    let (cluster, old) = lone_entries(lab, 1);
-    cluster.elect(S1);
-    cluster.set(appends(S0, ANY), Fate::Arrives);
+    // The old entries fill a batch, so a request ends with one of them even if S0 appends a no-op when it is reelected.
+    let (cluster, old) = lone_entries(lab, 2);
+    depose_s0(&cluster);
     cluster.elect(S0);
     cluster.stores(S0, S1, &old);
     cluster.run_for(heartbeats(2));
 
-    // S1 acknowledges the old entry once more, and the reply arrives when S0's log ends with an entry of its own term.
+    // S1 acknowledges the old entries again, and the reply arrives when S0's log ends with an entry of its own term.
     cluster.set(appends(S0, S1), Fate::ReplyLate(heartbeats(0)));
     let since = labsim::elapsed();
     cluster.wait(heartbeats(1), || cluster.find(appends(S0, S1), |call| call.sent_at > since));
@@ -107,25 +111,28 @@ pub(super) fn catches_up(lab: &Lab) {
 /// Afterward, all servers have the same log.
 ///
 /// A leader that backs up exactly to the conflict, and sends entries with every heartbeat, never builds such a request.
-/// A follower's bug in AppendEntries rule 5 would then stay hidden until 2C, so the step edits a heartbeat instead.
+/// A follower's bug in AppendEntries rule 5 would then stay hidden until 2C, so the step edits the requests instead.
 fn heartbeat_before_conflict(cluster: &Cluster<'_>) {
     let route = appends(S1, S0);
-    let delay = heartbeats(4);
     add_lone_entries(cluster, 1);
-    cluster.elect(S1);
 
     cluster.with_slow_clock(S0, || {
-        cluster.set(route, Fate::Late(delay));
-        let since = labsim::elapsed();
-        let is_delayed = |call: &Call| call.sent_at > since && call.commands.is_empty();
-        let Some(heartbeat) = cluster.wait(heartbeats(2), || cluster.find(route, is_delayed)) else { return };
         cluster.set(route, Fate::Lost);
+        cluster.elect(S1);
         let committed = cluster.offer(S1);
         cluster.applies(&[S1], &committed);
-        if cluster.term(S1) == heartbeat.term {
-            cluster.raise_leader_commit(&heartbeat, committed.id.index);
-        }
-        cluster.run_for(delay);
+
+        // S1's first request names an entry from before its election, which S0 has too.
+        let Some(prev) = cluster.calls(route).first().map(|call| call.entry) else { return };
+        let EntryId { term, index } = committed.id;
+        note!("step", "the step sets `prev` to entry {} and `leader_commit` to {index} in each {route}", prev.index);
+        let edit = move |heartbeat: &mut AppendEntriesArgs| {
+            if heartbeat.term == term {
+                heartbeat.prev = prev;
+                heartbeat.leader_commit = index;
+            }
+        };
+        with_edited_heartbeats(cluster, route, edit, || cluster.run_for(heartbeats(3)));
     });
 
     cluster.set(appends(ANY, ANY), Fate::Arrives);

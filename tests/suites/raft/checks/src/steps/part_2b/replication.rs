@@ -43,17 +43,20 @@ pub(super) fn stores(lab: &Lab) {
 }
 
 pub(super) fn gap(lab: &Lab) {
-    let (cluster, _) = lone_entries(lab, 1);
+    let (cluster, _) = lone_entries(lab, 2);
+    cluster.set(appends(S1, S0), Fate::Lost);
     cluster.elect(S1);
-    // S0 has a different entry at the index of the first command, and no entry at the index of the second.
-    rejects_prev(&cluster, S1, S2);
-    rejects_prev(&cluster, S2, S1);
+    // S0 has a different entry at the index of the first command, and no entry at the index of the last. This holds
+    // whether or not each leader appends a no-op.
+    rejects_prev(&cluster, S1, S2, 1);
+    rejects_prev(&cluster, S2, S1, 2);
 }
 
-/// Gives `leader` a command that only `successor` stores, and elects `successor`, whose heartbeats S0 has to reject.
-fn rejects_prev(cluster: &Cluster<'_>, leader: usize, successor: usize) {
+/// Gives `leader` `count` commands that only `successor` stores, and elects `successor`, whose heartbeats S0 has to
+/// reject.
+fn rejects_prev(cluster: &Cluster<'_>, leader: usize, successor: usize, count: usize) {
     cluster.set(appends(leader, S0), Fate::Lost);
-    let missed = cluster.offer(leader);
+    let missed = cluster.offer_many(leader, count);
     cluster.stores(leader, successor, &missed);
     let route = appends(successor, S0);
     cluster.set(route, Fate::ReplyLost);
@@ -73,7 +76,8 @@ fn rejects_prev(cluster: &Cluster<'_>, leader: usize, successor: usize) {
 }
 
 pub(super) fn conflict(lab: &Lab) {
-    let (cluster, _) = lone_entries(lab, 2);
+    // S0's log is longer than S1's, even if S1 appends a no-op.
+    let (cluster, _) = lone_entries(lab, 3);
     cluster.cut_off(S0);
     cluster.elect(S1);
     let offer = cluster.offer(S1);
@@ -212,15 +216,16 @@ pub(super) fn old_reply(lab: &Lab) {
     let set_from_s0 = |peers: &[usize], fate| peers.iter().for_each(|peer| cluster.set(appends(S0, *peer), fate));
     let delay = timeouts(8);
 
-    // S1 acknowledges two entries in time, and a third one late.
+    // S1 acknowledges four entries in time, and a fifth one late. Later commands get the same indexes, even if each
+    // leader appends a no-op.
     cluster.elect(S0);
     set_from_s0(&[S2, S3, S4], Fate::Lost);
-    cluster.stores(S0, S1, &cluster.offer_many(S0, 2));
+    cluster.stores(S0, S1, &cluster.offer_many(S0, 4));
     set_from_s0(&[S1], Fate::ReplyLate(delay));
     let late = cluster.stores(S0, S1, &cluster.offer(S0));
     set_from_s0(&[S1], Fate::Lost);
 
-    // S2 replaces all three entries.
+    // S2 replaces all five entries.
     cluster.elect(S2);
     let replacement = cluster.offer(S2);
     cluster.stores(S2, S0, &replacement);
@@ -232,7 +237,7 @@ pub(super) fn old_reply(lab: &Lab) {
     cluster.run_for((late.sent_at + delay).saturating_sub(labsim::elapsed() + heartbeats(1)));
     set_from_s0(&[S3, S4], Fate::Lost);
     let first = cluster.offer(S0).id;
-    let last = cluster.offer(S0);
+    let last = cluster.offer_many(S0, 3);
     let early = || cluster.find(appends(S0, S2), |call| call.term == first.term && call.leader_commit >= first.index);
     if let Some(call) = cluster.wait(heartbeats(3), early) {
         let what = format!(

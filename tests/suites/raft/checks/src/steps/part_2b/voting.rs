@@ -3,7 +3,7 @@
 use crate::steps::awaited::Awaited::{Answer, Exchange, Request, Start};
 use crate::steps::awaited::Side::{Receiver, Sender};
 use crate::steps::calls::{ANY, Fate, appends, votes};
-use crate::steps::cluster::{Cluster, Offer, S0, S1, S2, timeouts};
+use crate::steps::cluster::{Cluster, Offer, S0, S1, S2, heartbeats, timeouts};
 use grading::harness::Lab;
 
 /// Elects S0, and gives it `count` commands that reach no other server. Returns the last of them.
@@ -20,6 +20,14 @@ pub(in crate::steps) fn add_lone_entries(cluster: &Cluster<'_>, count: usize) ->
     cluster.offer_many(S0, count)
 }
 
+/// Lets S1 win an election while S0 keeps its lone entries. S1's AppendEntries are lost, because they may carry a no-op
+/// that would replace those entries. Once another server is favored, S0 learns the term from its heartbeats' replies.
+pub(super) fn depose_s0(cluster: &Cluster<'_>) {
+    cluster.set(appends(S1, ANY), Fate::Lost);
+    cluster.wins(S1);
+    cluster.set(appends(S0, ANY), Fate::Arrives);
+}
+
 pub(super) fn start(lab: &Lab) {
     let (cluster, Offer { id: first, .. }) = lone_entries(lab, 1);
     let (second, term) = (cluster.offer(S0).id, cluster.term(S0));
@@ -33,6 +41,11 @@ pub(super) fn start(lab: &Lab) {
         &seen,
     );
     check_start(S0, [first.term, second.term] == [term; 2], "new entries to have the leader's term", &seen);
+    // After a no-op, even an index that is one too low is positive.
+    cluster.run_for(heartbeats(0));
+    let what = format!("S0's log to end at index {}, which `start` returned for the last command", second.index);
+    cluster.check_view(cluster.whom(Start(S0)), &what, |view| view.last.index <= second.index);
+
     let is_rejected = lab.start(S1, lab.any_command()).is_none();
     check_start(
         S1,
@@ -83,7 +96,7 @@ pub(super) fn short_log(lab: &Lab) {
 
     // A leader may ignore candidates, so S0 has to be a follower. S2 cannot win, so it keeps asking for S0's vote in
     // new terms.
-    cluster.elect(S1);
+    depose_s0(&cluster);
     cluster.set(votes(S2, S1), Fate::Lost);
     cluster.favor(S2);
     cluster.run_for(timeouts(4));
@@ -93,8 +106,7 @@ pub(super) fn short_log(lab: &Lab) {
 
 pub(super) fn later_term(lab: &Lab) {
     let (cluster, _) = lone_entries(lab, 3);
-    cluster.elect(S1);
-    cluster.set(appends(S1, ANY), Fate::Lost);
+    depose_s0(&cluster);
     // Without S2, S0 and S1 each need the other's vote.
     cluster.set(votes(ANY, S2), Fate::Lost);
     is_rejected(&cluster, S0, S1, &cluster.offer(S1));
