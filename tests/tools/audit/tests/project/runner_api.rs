@@ -38,7 +38,7 @@ fn a_thread_that_still_waits_after_a_kill_is_reported() {
 }
 
 #[test]
-fn a_panic_after_a_kill_only_ends_its_thread() {
+fn a_panic_after_a_kill_is_reported_without_a_penalty() {
     fn panics_after_20_ms(lab: &Lab, kill_after_ms: u64) {
         labsim::node::Node::new("S3").spawn("late", || {
             labsim::thread::sleep(Duration::from_millis(20));
@@ -47,7 +47,12 @@ fn a_panic_after_a_kill_only_ends_its_thread() {
         lab.run_for(Duration::from_millis(kill_after_ms));
         lab.kill_all();
     }
-    assert_eq!(run(Strictness::Lenient, |lab| panics_after_20_ms(lab, 10)).kind(), None);
+    let forgiven = run(Strictness::Strict, |lab| panics_after_20_ms(lab, 10));
+    assert_eq!((forgiven.kind(), forgiven.warnings.len()), (None, 0));
+    let [remark] = &forgiven.remarks[..] else { panic!("expected one remark: {:?}", forgiven.remarks) };
+    for part in ["S3's thread `late` panicked", "runner_api.rs:", "the receiver is gone"] {
+        assert!(remark.contains(part), "{remark}");
+    }
     assert_eq!(run(Strictness::Lenient, |lab| panics_after_20_ms(lab, 30)).kind(), Some(Kind::Panic));
 }
 

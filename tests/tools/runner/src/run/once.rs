@@ -229,8 +229,10 @@ fn attempt(job: Job, options: RunOptions<'_>) -> (Run, Trace, Record) {
             (stats.elapsed, stats.cpu, stats.steps, stats.hash) = (ended.elapsed, ended.cpu, ended.steps, ended.hash);
             let must_exit = ended.fatal || ended.abandoned && !printing_works(PRINT_TIMEOUT);
             run.process = ProcessState::new(ended.abandoned, must_exit);
-            if let Err(failure) = ended.result {
-                run.outcome = outcome_of(failure, ended.notes, &artifacts, &log);
+            match ended.result {
+                Ok(_) => {}
+                Err(failure) if is_after_kill(&failure, &artifacts) => run.remarks.extend(remark_on_panic(&failure)),
+                Err(failure) => run.outcome = outcome_of(failure, ended.notes, &artifacts, &log),
             }
             (trace, record) = (ended.trace, ended.record);
         }
@@ -275,6 +277,25 @@ fn limit_from(name: &str) -> Option<Duration> {
     variable(name)?.parse().ok().map(Duration::from_millis)
 }
 
+/// Returns true if `failure` only ends a server's thread after `kill`. Such a run passes, because the only requirement
+/// then is that the servers' threads end.
+fn is_after_kill(failure: &labsim::Failure, artifacts: &RunArtifacts) -> bool {
+    let ends_thread = matches!(failure.kind, FailureKind::Panic | FailureKind::LockHeld) && failure.node.is_some();
+    ends_thread && artifacts.killed.lock().is_some_and(|killed| failure.at >= killed)
+}
+
+/// Describes a panic after `kill`. Returns `None` if `failure` is not a panic.
+fn remark_on_panic(failure: &labsim::Failure) -> Option<String> {
+    let node = failure.node.as_ref().filter(|_| failure.kind == FailureKind::Panic)?;
+    let place = failure.place.as_ref().map(|place| format!(" at {place}")).unwrap_or_default();
+    let message = failure.message.lines().next().unwrap_or_default();
+    Some(format!(
+        "{node}'s thread `{}` panicked{place} after the test called `kill`. This ended the run early, but does not \
+         affect your score: {message}",
+        failure.thread
+    ))
+}
+
 /// Turns the failure with which the simulator ended a run into the run's outcome.
 fn outcome_of(
     failure: labsim::Failure,
@@ -282,11 +303,6 @@ fn outcome_of(
     artifacts: &RunArtifacts,
     log: &FindingLog,
 ) -> Outcome {
-    // After `kill`, the only requirement is that the servers' threads end, and a thread that panics has ended.
-    let ends_thread = matches!(failure.kind, FailureKind::Panic | FailureKind::LockHeld) && failure.node.is_some();
-    if ends_thread && artifacts.killed.lock().is_some_and(|killed| failure.at >= killed) {
-        return Outcome::Passed;
-    }
     let finding = finding_of_panic(&failure, artifacts).unwrap_or_else(|| log.cause_of(&failure));
     if is_excused(&failure, artifacts) {
         return Outcome::Excused(finding.into());
