@@ -4,7 +4,9 @@
 //! the event number and the call number.
 
 use std::any::Any;
+use std::cell::Cell;
 use std::fmt;
+use std::panic::Location;
 use std::sync::Arc;
 
 use labsim::node::Node;
@@ -78,6 +80,19 @@ impl ObservedMessage<'_> {
     pub fn is_leaving(&self) -> bool {
         matches!(self.moment, CallPhase::RequestLeaves | CallPhase::ReplyLeaves)
     }
+
+    /// Returns the source line that makes the call, if the message is a request that is leaving. An observer must call
+    /// this before it blocks or makes a call of its own.
+    #[doc(hidden)]
+    pub fn site(&self) -> Option<&'static Location<'static>> {
+        LATEST_SITE.get().filter(|_| self.moment == CallPhase::RequestLeaves)
+    }
+}
+
+thread_local! {
+    /// The source line of the latest call on this OS thread. A field of `ObservedMessage` would break programs that
+    /// construct or destructure one.
+    pub(crate) static LATEST_SITE: Cell<Option<&'static Location<'static>>> = const { Cell::new(None) };
 }
 
 pub(crate) type Observer = Arc<dyn Fn(&ObservedMessage<'_>) + Send + Sync>;

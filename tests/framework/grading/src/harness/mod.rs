@@ -39,6 +39,7 @@ mod forwarded_methods;
 mod leader_checks;
 mod membership_requests;
 mod observer;
+mod piled_up_calls;
 mod retained_commands;
 mod run_artifacts;
 mod server_lifecycle;
@@ -251,6 +252,7 @@ impl RaftGroup {
                 move |message| of_messages.show(&ServerEvent::Message(message)),
                 move |server, change| of_disks.show_written(server, change),
             );
+            self.watch_for_piled_up_calls();
         }
     }
 

@@ -44,6 +44,7 @@ mod other_systems;
 mod own_tests;
 mod packages;
 mod pasted_commands;
+mod piled_up_calls;
 mod program_table;
 mod rebuilds;
 mod recorded_events;

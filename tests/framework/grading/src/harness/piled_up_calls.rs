@@ -1,0 +1,103 @@
+//! Adds a remark, which has no penalty, if many threads of a server keep repeating their calls to the same peer.
+//!
+//! This happens if each heartbeat's thread retries until its call succeeds, while the peer is unreachable. The number
+//! of calls in flight does not reveal it, because a call over a cut link takes seconds to fail, so a correct leader has
+//! dozens in flight. Nor does a thread that calls again: a leader may have a loop for each peer, or a pool of threads.
+//! However, a loop is only one thread, and a pool takes only one thread for each heartbeat. A pool also sends bursts of
+//! entries, so a thread counts only if it has done nothing but repeat one call.
+
+use std::collections::HashMap;
+use std::panic::Location;
+use std::time::Duration;
+
+use labrpc::CallPhase;
+use labsim::node::NodeId;
+use labsim::thread::{self, ThreadId};
+use parking_lot::Mutex;
+
+use super::RaftGroup;
+use crate::student::student;
+
+/// The number of heartbeat intervals over which threads are counted.
+const INTERVALS: u32 = 10;
+/// The remark is added once this many threads repeat the same call within those intervals. This is twice as many as
+/// the heartbeats can explain.
+const THREADS_MAX: usize = 2 * INTERVALS as usize;
+/// The RPCs that a leader sends again with its next heartbeat.
+const METHODS: [&str; 2] = ["AppendEntries", "InstallSnapshot"];
+
+/// The caller, the peer and the source line of a call.
+#[derive(Clone, Copy, PartialEq)]
+struct Origin {
+    from: NodeId,
+    to: NodeId,
+    site: &'static Location<'static>,
+}
+
+#[derive(Default)]
+struct Unanswered {
+    /// The origin of all of a thread's calls, or `None` once the thread has received a reply or made a different call.
+    by_thread: HashMap<ThreadId, Option<Origin>>,
+    /// The threads that have recently repeated an unanswered call, each with the time at which it last did.
+    repeated: Vec<(ThreadId, Origin, Duration)>,
+    is_reported: bool,
+}
+
+impl Unanswered {
+    /// Records a call. If it is a repetition, returns the number of threads that have recently repeated the same call.
+    fn record(&mut self, thread: ThreadId, origin: Origin) -> Option<usize> {
+        let Some(previous) = self.by_thread.get_mut(&thread) else {
+            self.by_thread.insert(thread, Some(origin));
+            return None;
+        };
+        if *previous != Some(origin) {
+            *previous = None;
+            return None;
+        }
+        let now = labsim::elapsed();
+        let since = now.saturating_sub(student().heartbeat_interval().saturating_mul(INTERVALS));
+        self.repeated.retain(|(other, _, at)| *other != thread && *at > since);
+        self.repeated.push((thread, origin, now));
+        Some(self.repeated.iter().filter(|(_, other, _)| *other == origin).count())
+    }
+}
+
+impl RaftGroup {
+    /// Watches the calls between this group's servers, and adds at most one remark.
+    pub(super) fn watch_for_piled_up_calls(&self) {
+        let unanswered = Mutex::new(Unanswered::default());
+        let layout = self.layout().clone();
+        let weak = self.downgrade();
+        self.network().observe(move |message| {
+            // These two phases are observed on the thread that makes the call.
+            let is_on_caller = matches!(message.moment, CallPhase::RequestLeaves | CallPhase::ReplyArrives);
+            if !is_on_caller || !METHODS.contains(&message.method) {
+                return;
+            }
+            let Some(from) = layout.server(message.caller.id()) else { return };
+            let Some(to) = layout.server(message.server.id()) else { return };
+            let thread = thread::current().id();
+            let mut unanswered = unanswered.lock();
+            let Some(site) = message.site().filter(|_| !unanswered.is_reported) else {
+                unanswered.by_thread.insert(thread, None);
+                return;
+            };
+            let origin = Origin { from: message.caller.id(), to: message.server.id(), site };
+            if unanswered.record(thread, origin).is_some_and(|threads| threads >= THREADS_MAX)
+                && let Some(group) = weak.get()
+            {
+                unanswered.is_reported = true;
+                group.warn(format!(
+                    "{}'s calls to {} pile up, which does not affect your score: within {INTERVALS} heartbeat \
+                     intervals, {THREADS_MAX} threads each sent another {} after one without a reply, at {}:{}. Do not \
+                     retry a failed call, because the next heartbeat replaces it",
+                    layout.name_of(from),
+                    layout.name_of(to),
+                    message.method,
+                    site.file(),
+                    site.line(),
+                ));
+            }
+        });
+    }
+}
