@@ -66,7 +66,7 @@ pub fn pool(setting: &Setting) -> Pool {
 pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
     match task {
         Task::Seed | Task::Graded if mode != Mode::Recorded => Run::once(job, mode).into(),
-        Task::Seed | Task::Graded | Task::Recorded | Task::Abridged | Task::Replay(_) | Task::Examine(_) => {
+        Task::Seed | Task::Graded | Task::Recorded | Task::Abridged(_) | Task::Replay(_) | Task::Examine(_) => {
             with_page(job, task, None)
         }
         Task::Marking(statement, task) => with_page(job, task, Some(statement)),
@@ -109,7 +109,7 @@ pub(crate) fn execute(job: Job, mode: Mode, task: &Task) -> Report {
 fn with_page(job: Job, task: &Task, statement: Option<&Statement>) -> Report {
     let (mut report, record) = match task {
         Task::Replay(saved) | Task::Examine(Some(saved)) => saved.record(job),
-        Task::Abridged => once::record_at_most(job, None, RecordSize::Abridged),
+        Task::Abridged(focus) => once::record_at_most(job, None, RecordSize::Abridged, *focus),
         _ => once::record(job, None),
     };
     locate_change(&mut report, &record, statement);

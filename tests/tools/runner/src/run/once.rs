@@ -76,21 +76,27 @@ pub(crate) fn until_known<E>(mut attempt: impl FnMut() -> Result<Report, E>) -> 
 /// Simulates a job and records its events. `trial`, if given, selects which random decisions (such as faults) happen.
 /// If the run fails, the report lists the events that led there.
 pub(crate) fn record(job: Job, trial: Option<&Trial>) -> (Report, Record) {
-    record_at_most(job, trial, RecordSize::Full)
+    record_at_most(job, trial, RecordSize::Full, None)
 }
 
-/// Like [`record`], with a record of the given size.
-pub(crate) fn record_at_most(job: Job, trial: Option<&Trial>, size: RecordSize) -> (Report, Record) {
-    let options = RunOptions { size, ..RunOptions::recording(trial) };
+/// Like [`record`], with a record of the given size. It keeps the events around `focus`.
+pub(crate) fn record_at_most(
+    job: Job,
+    trial: Option<&Trial>,
+    size: RecordSize,
+    focus: Option<Duration>,
+) -> (Report, Record) {
+    let options = RunOptions { size, focus, ..RunOptions::recording(trial) };
     let (run, _, mut record) = attempt(job, options);
     let (mut story, mut origin, mut account) = explain(&run, &mut record);
 
     // A full record drops its oldest details, which may include the cause of a stall. Now that the stall's start is
     // known, record the run again around that time, unless the user is watching its output or debugging it.
     let is_watched = PRINTS_NOTES.load(Ordering::Relaxed) || crate::debug::moments::has_stop();
+    let is_focused = focus.is_some();
     let focus = story.as_ref().and_then(|story| story.since_us).map(Duration::from_micros);
     let may_repeat = run.has_ended_cleanly() && !is_watched && size.allows_repetition(&run.stats);
-    if focus.is_some() && record.dropped > 0 && may_repeat {
+    if focus.is_some() && !is_focused && record.dropped > 0 && may_repeat {
         let (again, _, focused) = attempt(job, RunOptions { focus, ..options });
         if again.is_same_as(&run) {
             record = focused;

@@ -46,7 +46,7 @@ impl Pool {
         }
         let task = match RecordSize::for_report(&run.stats) {
             Some(RecordSize::Full) => Task::Recorded,
-            Some(RecordSize::Abridged) => Task::Abridged,
+            Some(RecordSize::Abridged) => Task::Abridged(run.finding().and_then(|finding| finding.waited_since)),
             None => return Report { is_too_long: true, ..run.into() },
         };
         let Some(mut rerun) = self.run_isolated(run.job, task) else { return run.into() };

@@ -89,6 +89,7 @@ impl<'a> Stall<'a> {
         let receivers = |exchanges: &[&Exchange<'_>]| {
             Vec::from_iter(BTreeSet::from_iter(exchanges.iter().map(|it| self.trace.name(it.request.to)))).join(", ")
         };
+        let at_least = if all[0].send.number < self.trace.complete_from() { "at least " } else { "" };
         let everyone = receivers(&Vec::from_iter(all));
         let mut outcomes = BTreeMap::<_, Vec<_>>::new();
         all.iter().for_each(|exchange| outcomes.entry(&exchange.outcome).or_default().push(exchange));
@@ -100,11 +101,11 @@ impl<'a> Stall<'a> {
                 return format!(", and gets {reply}");
             }
             let senders = if receivers(alike) == everyone { "" } else { &format!(" from {}", receivers(alike)) };
-            format!(", and gets {reply} {} times{senders}", alike.len())
+            format!(", and gets {reply} {at_least}{} times{senders}", alike.len())
         });
         let sender = self.trace.actor(all[0].send);
         let request = quoted("requests", all.iter().map(|it| it.send)).unwrap_or_default();
-        format!("{sender} sends {request} {} times to {everyone}{}", all.len(), String::from_iter(outcomes))
+        format!("{sender} sends {request} {at_least}{} times to {everyone}{}", all.len(), String::from_iter(outcomes))
     }
 
     /// Adds a line to `clue` for the server's code that answered `exchange`, and returns a mark for that code.

@@ -166,6 +166,18 @@ impl Call {
         self.commands.get(usize::try_from(index.checked_sub(self.entry.index)?.checked_sub(1)?).ok()?)
     }
 
+    /// Returns true if both calls are rejected, and differ only in their numbers and times.
+    fn repeats_rejection(&self, earlier: &Self) -> bool {
+        let gist = |call: &Self| {
+            let [Reply { term, is_yes: false, retry_at, .. }] = call.replies[..] else { return None };
+            Some((call.term, call.sender, call.entry, call.leader_commit, call.fate, term, retry_at))
+        };
+        self.fate == Fate::Arrives
+            && gist(self).is_some()
+            && gist(self) == gist(earlier)
+            && self.commands == earlier.commands
+    }
+
     /// Describes the request and its reply for a failure report.
     pub(super) fn describe(&self) -> String {
         let Self { route: Route { rpc, from, to }, term, entry: EntryId { index, term: of_term }, .. } = *self;
@@ -195,6 +207,9 @@ impl Call {
 #[derive(Default)]
 pub(super) struct Calls {
     of_paper: Vec<Call>,
+    /// The positions in `of_paper` that a search visits. A step polls a thousand times, so it skips the middle of a
+    /// series of identical rejections, of which a leader that spins can get tens of thousands.
+    searched: Vec<usize>,
     /// The sender and send time of every request, including RPCs that are not in the paper.
     pub(super) requests: Vec<(usize, Duration)>,
 }
@@ -202,6 +217,14 @@ pub(super) struct Calls {
 impl Calls {
     pub(super) fn on(&self, route: Route) -> impl DoubleEndedIterator<Item = &Call> {
         self.of_paper.iter().filter(move |call| route.covers(call.route))
+    }
+
+    /// Returns the latest call on `route` that satisfies `is_meant`.
+    pub(super) fn find(&self, route: Route, is_meant: impl Fn(&Call) -> bool) -> Option<&Call> {
+        self.searched
+            .iter()
+            .map(|position| &self.of_paper[*position])
+            .rfind(|it| route.covers(it.route) && is_meant(it))
     }
 
     pub(super) fn fate_of(&self, number: u64) -> Option<Fate> {
@@ -249,6 +272,7 @@ impl Calls {
         };
         let route = Route { rpc, from: event.from.0 as usize, to: event.to.0 as usize };
         let fate = fate_of(route);
+        self.searched.push(self.of_paper.len());
         self.of_paper.push(Call {
             number: event.call,
             route,
@@ -271,7 +295,20 @@ impl Calls {
             call.replies.push(Reply { sent_at: event.at, term: event.term(), is_yes, retry_at });
         } else {
             call.has_returned = true;
+            let route = call.route;
+            self.skip_repeated_rejection(route);
         }
         None
+    }
+
+    /// If the last three calls that have returned on `route` are the same rejection, stops searching the middle one.
+    fn skip_repeated_rejection(&mut self, route: Route) -> Option<()> {
+        let calls = self.searched.iter().enumerate().rev().map(|(at, position)| (at, &self.of_paper[*position]));
+        let mut returned = calls.filter(|(_, call)| call.route == route && call.has_returned);
+        let [(_, last), (middle, second), (_, first)] = [returned.next()?, returned.next()?, returned.next()?];
+        if last.repeats_rejection(second) && second.repeats_rejection(first) {
+            self.searched.remove(middle);
+        }
+        Some(())
     }
 }

@@ -283,7 +283,7 @@ impl Cluster<'_> {
 
     /// Returns the latest call on `route` that satisfies `is_meant`. The predicate must not call into a server.
     pub(super) fn find(&self, route: Route, is_meant: impl Fn(&Call) -> bool) -> Option<Call> {
-        self.state.lock().calls.on(route).rfind(|call| is_meant(call)).cloned()
+        self.state.lock().calls.find(route, is_meant).cloned()
     }
 
     pub(super) fn calls(&self, route: Route) -> Vec<Call> {

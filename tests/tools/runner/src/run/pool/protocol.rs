@@ -11,6 +11,7 @@
 
 use std::hash::{BuildHasher, RandomState};
 use std::io::Write;
+use std::time::Duration;
 
 use grading::suites::Registry;
 use grading::watch::Strictness;
@@ -73,8 +74,9 @@ pub(crate) enum Task {
     Graded,
     /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,
-    /// Like `Recorded`, but keeps only the most important events of a very long run.
-    Abridged,
+    /// Like `Recorded`, but keeps only the most important events of a very long run, including those around the time at
+    /// which the test began to wait in vain.
+    Abridged(Option<Duration>),
     /// Runs the test under its seed, and writes its trace (the scheduler's thread switches) to the temporary file of
     /// this name.
     Traced(String),
