@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use grading::check::Code;
 use raft_interface::ServerId;
 
 use super::Run;
@@ -27,7 +28,9 @@ impl Awaited {
                 _ => {}
             }
         }
-        excused.extend(isolated.filter(|server| Some(*server) != run.server()));
+        // The finding's own server is never excused. Any server may happen to run at the time limit.
+        let own = run.server().filter(|_| run.finding.code != Code::TimeLimit);
+        excused.extend(isolated.filter(|server| Some(*server) != own));
         Self { excused, named: run.finding.awaited.iter().filter_map(|server| run.node_of(Some(*server))).collect() }
     }
 
