@@ -8,7 +8,7 @@ use raft_interface::{ServerId, Term};
 use super::server_map::ServerMap;
 use super::timeout_diagnosis::Diagnosis;
 use super::{ClusterModel, MessageEvent, RaftMessage, RequestSummary, at};
-use crate::events::value_formatting::listed;
+use crate::events::value_formatting::{joined, listed};
 
 /// The tolerance within which two intervals between elections count as equal.
 const ALIKE: Duration = Duration::from_millis(3);
@@ -103,9 +103,14 @@ impl Candidacies {
         let meant: Vec<&Candidacy> = self.all.iter().filter(|one| among.contains(&one.server)).collect();
         let late = &meant[meant.partition_point(|one| one.at < since)..];
         let is_last_of_another = self.all.last().is_some_and(|last| !among.contains(&last.server));
-        let nobody = if is_last_of_another { "none of these servers" } else { "no server" };
+        let names = joined(among);
+        let (none_since, never) = match (is_last_of_another, among) {
+            (false, _) => ("no server has started an election".to_owned(), "no server ever".to_owned()),
+            (true, [_]) => (format!("{names} has started no election"), format!("{names} never")),
+            (true, _) => (format!("{names} have started no election"), format!("{names} never")),
+        };
         let omits_others = self.all.iter().any(|one| one.at >= since && !among.contains(&one.server));
-        let servers = if omits_others { "these servers" } else { "servers" };
+        let servers = if omits_others { &names } else { "servers" };
         let has_unread_calls = model.has_pre_votes || model.other_calls.iter().next().is_some();
         let count = match (late, &meant[..]) {
             ([only], _) if omits_others => format!("{servers} started only one election, in term {}", only.term),
@@ -115,11 +120,11 @@ impl Candidacies {
                 let terms = if first == last { format!("term {last}") } else { format!("terms {first} to {last}") };
                 format!("{servers} started {} elections, in {terms}", late.len())
             }
-            (_, [.., last]) => format!("{nobody} has started an election since {}", at(last.at)),
+            (_, [.., last]) => format!("{none_since} since {}", at(last.at)),
             _ if has_unread_calls => {
-                format!("{nobody} ever requested votes, except perhaps in pre-votes or custom RPCs")
+                format!("{never} requested votes, except perhaps in pre-votes or custom RPCs")
             }
-            _ => format!("{nobody} ever requested votes"),
+            _ => format!("{never} requested votes"),
         };
         let mut found = Diagnosis { facts: vec![count], is_idle: late.is_empty(), ..Diagnosis::default() };
         if has_leaders {

@@ -293,10 +293,7 @@ fn a_leader_is_required_only_of_a_majority_that_reaches_each_other() {
     // A leader that can send but not receive still suppresses elections. `pre-vote` also enables check-quorum.
     let deaf = run("cut to A");
     assert!(deaf.code != Some(0) && deaf.stdout.contains("error[no-leader]"), "{deaf}");
-    assert!(
-        deaf.stdout.contains("none of these servers ever requested votes"),
-        "the leader has asked for votes: {deaf}"
-    );
+    assert!(deaf.stdout.contains(" never requested votes"), "the leader has asked for votes: {deaf}");
     assert!(!run("pre-vote\ncut to A").exits(0).stdout.contains("note:"));
 }
 

@@ -52,7 +52,7 @@ pub(super) fn most_frequent_call<'a>(run: &Run<'a>) -> Option<Event<'a>> {
 /// two.
 pub(super) fn exchange<'a>(run: &'a Run<'a>) -> Option<Story> {
     let (leader, peer, finding) = (run.server()?, run.peer()?, run.finding);
-    let won = run.last(leader, |event| event.won_term().is_some())?;
+    let won = run.wins().rfind(|win| win.node == Some(leader))?;
     let own =
         || requests(run).filter(|(event, sent)| (sent.from, sent.to) == (leader, peer) && event.number > won.number);
     let carrier = finding.index.and_then(|index| own().rfind(|(_, sent)| sent.indexes().contains(&index)));
@@ -74,7 +74,7 @@ pub(super) fn exchange<'a>(run: &'a Run<'a>) -> Option<Story> {
 pub(super) fn long_batch<'a>(run: &'a Run<'a>) -> Option<Story> {
     let leader = run.server()?;
     let sent = run.last(leader, is!(Send(request) if Some(request.entries().count() as u64) == run.finding.actual))?;
-    let won = run.last(leader, |event| event.won_term().is_some());
+    let won = run.wins().rfind(|win| win.node == Some(leader));
     Some(run.story([won, run.input_of(sent), Some(sent)].map(|event| run.described(event?))))
 }
 

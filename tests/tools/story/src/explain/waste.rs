@@ -12,7 +12,7 @@ use crate::walk::Subject;
 /// Shows the last elections, snapshots or disk writes, depending on what the finding measured.
 pub(super) fn story<'a>(run: &'a Run<'a>) -> Option<Story> {
     match run.finding.figure.as_deref()? {
-        LEADERS => Some(run.story_of_last(run.before.iter().filter(|event| event.won_term().is_some()))),
+        LEADERS => Some(run.story_of_last(run.wins())),
         CALL_MS => Some(run.story([])),
         SNAPSHOTS => Some(about(run, &[Subject::Snapshots])),
         DISK_BYTES => {

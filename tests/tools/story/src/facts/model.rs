@@ -20,7 +20,7 @@ pub(crate) struct Model<'a> {
     pub(crate) calls: Calls<'a>,
     pub(super) memberships: Memberships<'a>,
     /// The events in which a server first shows that it has won an election, in order.
-    pub(crate) wins: Vec<Event<'a>>,
+    pub(super) wins: Vec<Event<'a>>,
     /// The events in which the students' services receive each index, in order.
     pub(super) receipts: BTreeMap<Index, Vec<Event<'a>>>,
     /// The events in which `start` returns an entry, each with that entry.

@@ -100,6 +100,11 @@ impl<'a> Run<'a> {
         Some(ServerId(group.map_or(0, |group| group.first).checked_add(server?)?))
     }
 
+    /// Returns the elections that are won before the finding, in order.
+    pub(crate) fn wins(&self) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone + use<'a> {
+        self.model.wins[..self.wins.partition_point(|win| win.number < self.end.number)].iter().copied()
+    }
+
     pub(crate) fn has_views(&self) -> bool {
         self.before.iter().any(is!(Boot(_) | Role { .. }))
     }

@@ -15,7 +15,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use grading::check::{Code, Kind};
-use labsim::node::NodeId;
 use raft_interface::{EntryId, ServerId};
 
 use crate::events::What::{Boot, Crash, Decision, End, Loss, Restart, Snapshot, Stall, StallEnd, Warning};
@@ -128,7 +127,7 @@ impl<'a> Faults<'a> {
         let end = answered.or(steps.iter().map(|step| step.event).max())?;
         // A line about a client's request is also about its server.
         let nodes = acts.flat_map(|event| [event.node, event.sent().filter(|it| !it.is_of_raft()).map(|it| it.to)]);
-        let actors = nodes.flatten().filter(|node| run.topology.locate(NodeId(node.0)).is_some());
+        let actors = nodes.flatten().filter(|node| run.group_with(*node).is_some());
         Some(Self {
             run,
             trace,
@@ -142,10 +141,9 @@ impl<'a> Faults<'a> {
     /// remain because the run shrank poorly, or if `is_traced` is true, keeps only those that affect the story's own
     /// servers and callers after its first event.
     fn keep_those_of_the_service(&self, faults: &mut Vec<Fault<'a>>, is_traced: bool) {
-        let (finding, topology) = (self.run.finding, &self.run.topology);
+        let finding = self.run.finding;
         let receiver = |fault: &Fault<'_>| if let Loss { to, .. } = fault.event.what { Some(to) } else { None };
-        let is_to_a_server =
-            |fault: &Fault<'_>| receiver(fault).is_some_and(|to| topology.locate(NodeId(to.0)).is_some());
+        let is_to_a_server = |fault: &Fault<'_>| receiver(fault).is_some_and(|to| self.run.group_with(to).is_some());
         faults.retain(|fault| fault.weight != Weight::OtherSnapshot && !is_to_a_server(fault));
         if faults.len() <= LINES_MAX && !is_traced {
             return;

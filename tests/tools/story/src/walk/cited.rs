@@ -1,6 +1,5 @@
 //! Shows the calls and the narrated events that a lab's check cites, and what became of each call's requests.
 
-use labsim::node::NodeId;
 use raft_interface::RoleName;
 
 use super::Walk;
@@ -57,8 +56,8 @@ impl<'a> Walk<'a> {
     fn notable_requests<'c>(&self, call: &'c ClientCall<'a>) -> Vec<&'c Request<'a>> {
         let Some(last) = call.last_request() else { return Vec::new() };
         let is_notable = |request: &&Request<'a>| {
-            let server = request.send.sent().and_then(|sent| self.run.topology.locate(NodeId(sent.to.0)));
-            if server.is_some_and(|(group, _)| group.is_raft) {
+            let server = request.send.sent().and_then(|sent| self.run.group_with(sent.to));
+            if server.is_some_and(|group| group.is_raft) {
                 return request.arrivals.iter().any(|arrival| arrival.entry().is_some());
             }
             let is_retried = request.digest.is_some() && request.digest == last.digest;

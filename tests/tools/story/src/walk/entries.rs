@@ -36,7 +36,7 @@ impl<'a> Walk<'a> {
         }
 
         // Both entries were committed properly, so a leader was elected without the first one.
-        for won in self.trace.after(applies[0]).filter(|event| event.won_term().is_some()) {
+        for won in self.run.wins().filter(|win| win.number > applies[0].number) {
             let candidacy = self.run.election(won.node?, won.won_term()?).candidacy;
             if let Some(send) = candidacy.filter(|send| self.run.check_last_entry(send) == Verdict::Wrong(())) {
                 self.tell(Weight::Path, send, self.trace.sentence(send)? + "; it was never given that entry");

@@ -201,7 +201,7 @@ impl<'a> Walk<'a> {
     /// Shows the candidacy of `server` and the votes that it has received, and concludes with its win.
     fn show_election(&mut self, server: ServerId) -> Option<()> {
         let run = self.run;
-        let term = run.finding.term.or_else(|| run.before.iter().rev().find_map(TypedEvent::won_term))?;
+        let term = run.finding.term.or_else(|| run.wins().next_back()?.won_term())?;
         // An unused majority is detected at the server's next candidacy, so the election was one term earlier.
         let term = term.checked_sub((run.finding.code == Code::MajorityNotUsed).into())?;
         let election = run.election(server, term);
@@ -230,8 +230,8 @@ impl<'a> Walk<'a> {
     /// Shows the election of the other leader of the term, and a server that has voted for both.
     fn show_rival(&mut self, server: ServerId) -> Option<()> {
         let run = self.run;
-        let term = run.finding.term.or_else(|| run.before.iter().rev().find_map(TypedEvent::won_term))?;
-        let won = run.before.iter().find(|event| event.won_term() == Some(term) && event.node != Some(server))?;
+        let term = run.finding.term.or_else(|| run.wins().next_back()?.won_term())?;
+        let won = run.wins().find(|event| event.won_term() == Some(term) && event.node != Some(server))?;
         let rival = won.node?;
         self.show(Evidence, won);
         let own = run.election(server, term);
@@ -395,7 +395,7 @@ impl<'a> Walk<'a> {
     /// entries that reached each server instead.
     fn show_last_command(&mut self) -> Option<()> {
         let run = self.run;
-        let won = run.before.iter().rfind(|event| event.won_term().is_some())?;
+        let won = run.wins().next_back()?;
         self.show(Evidence, won);
         if !run.has_views() {
             let mut receivers = BTreeSet::new();
