@@ -6,7 +6,7 @@
 //! However, a loop is only one thread, and a pool takes only one thread for each heartbeat. A pool also sends bursts of
 //! entries, so a thread counts only if it has done nothing but repeat one call.
 
-use std::collections::HashMap;
+use std::cell::Cell;
 use std::panic::Location;
 use std::time::Duration;
 
@@ -34,31 +34,32 @@ struct Origin {
     site: &'static Location<'static>,
 }
 
+/// What a thread has done with the network so far.
+#[derive(Clone, Copy, PartialEq)]
+enum Calls {
+    None,
+    /// All of its calls have this origin, and none has had a reply.
+    Unanswered(Origin),
+    Other,
+}
+
+labsim::thread_local!(static CALLS: Cell<Calls> = const { Cell::new(Calls::None) });
+
 #[derive(Default)]
 struct Unanswered {
-    /// The origin of all of a thread's calls, or `None` once the thread has received a reply or made a different call.
-    by_thread: HashMap<ThreadId, Option<Origin>>,
     /// The threads that have recently repeated an unanswered call, each with the time at which it last did.
     repeated: Vec<(ThreadId, Origin, Duration)>,
     is_reported: bool,
 }
 
 impl Unanswered {
-    /// Records a call. If it is a repetition, returns the number of threads that have recently repeated the same call.
-    fn record(&mut self, thread: ThreadId, origin: Origin) -> Option<usize> {
-        let Some(previous) = self.by_thread.get_mut(&thread) else {
-            self.by_thread.insert(thread, Some(origin));
-            return None;
-        };
-        if *previous != Some(origin) {
-            *previous = None;
-            return None;
-        }
+    /// Records a repeated call, and returns the number of threads that have recently repeated the same one.
+    fn record(&mut self, thread: ThreadId, origin: Origin) -> usize {
         let now = labsim::elapsed();
         let since = now.saturating_sub(student().heartbeat_interval().saturating_mul(INTERVALS));
         self.repeated.retain(|(other, _, at)| *other != thread && *at > since);
         self.repeated.push((thread, origin, now));
-        Some(self.repeated.iter().filter(|(_, other, _)| *other == origin).count())
+        self.repeated.iter().filter(|(_, other, _)| *other == origin).count()
     }
 }
 
@@ -74,16 +75,18 @@ impl RaftGroup {
             if !is_on_caller || !METHODS.contains(&message.method) {
                 return;
             }
-            let Some(from) = layout.server(message.caller.id()) else { return };
-            let Some(to) = layout.server(message.server.id()) else { return };
-            let thread = thread::current().id();
+            let origin = message.site().map(|site| Origin { from: message.caller.id(), to: message.server.id(), site });
+            let now = origin.map_or(Calls::Other, Calls::Unanswered);
+            let is_repeated = CALLS.try_with(|calls| {
+                let before = calls.get();
+                calls.set(if before == Calls::None || before == now { now } else { Calls::Other });
+                before == now
+            });
+            let Some(origin @ Origin { site, .. }) = origin.filter(|_| is_repeated == Ok(true)) else { return };
+            let Some((from, to)) = layout.server(origin.from).zip(layout.server(origin.to)) else { return };
             let mut unanswered = unanswered.lock();
-            let Some(site) = message.site().filter(|_| !unanswered.is_reported) else {
-                unanswered.by_thread.insert(thread, None);
-                return;
-            };
-            let origin = Origin { from: message.caller.id(), to: message.server.id(), site };
-            if unanswered.record(thread, origin).is_some_and(|threads| threads >= THREADS_MAX)
+            if !unanswered.is_reported
+                && unanswered.record(thread::current().id(), origin) >= THREADS_MAX
                 && let Some(group) = weak.get()
             {
                 unanswered.is_reported = true;
