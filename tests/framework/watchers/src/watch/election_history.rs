@@ -110,7 +110,8 @@ impl Candidacies {
             (true, _) => (format!("{names} have started no election"), format!("{names} never")),
         };
         let omits_others = self.all.iter().any(|one| one.at >= since && !among.contains(&one.server));
-        let servers = if omits_others { &names } else { "servers" };
+        let candidates = joined(BTreeSet::from_iter(late.iter().map(|one| one.server)));
+        let servers = if omits_others { &candidates } else { "servers" };
         let has_unread_calls = model.has_pre_votes || model.other_calls.iter().next().is_some();
         let count = match (late, &meant[..]) {
             ([only], _) if omits_others => format!("{servers} started only one election, in term {}", only.term),

@@ -193,7 +193,7 @@ mod tests {
         }
         let broken = see(&mut watcher, Duration::from_millis(200), &view(3, 4, Some(2))).unwrap_err();
         assert_eq!(broken.rule, Some("OneVotePerTerm"));
-        assert_eq!(broken.message, "S3 voted for S1 and then for S2 in term 4, at 0.100s and 0.200s");
+        assert_eq!(broken.message, "S3 voted for both S1 and S2 in term 4, as seen at 0.100s and 0.200s");
     }
 
     #[test]

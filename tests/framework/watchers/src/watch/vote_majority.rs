@@ -138,12 +138,12 @@ impl Quorum {
         leader: ServerId,
         moment: Duration,
     ) -> Result<(), Finding> {
-        // The verdict always counts the leader's own vote. The message does so only if a request or a view shows it.
+        // The leader's own vote always counts, but only a request or a view shows that it was cast.
         let mut voters = self.votes.get(&(term, leader)).cloned().unwrap_or_default();
         let shows_own_vote = |view: LastView| (view.term, view.voted_for) == (term, Some(leader));
         let has_own_vote = voters.contains(&leader) || model.server(leader).last_view.is_some_and(shows_own_vote);
         voters.insert(leader);
-        let votes = voters.len() - usize::from(!has_own_vote);
+        let votes = voters.len();
         let own = model.in_force_before(leader);
         let is_hidden = model.has_changes() && model.server(leader).last_view.is_none();
         if is_hidden || own.by_majority(|server| voters.contains(&server)) {
@@ -156,7 +156,7 @@ impl Quorum {
                 .subject(format!("won the election for term {term} {how}")));
         }
         let count = own.configuration.members().count();
-        let own_vote = if has_own_vote { ", including its own" } else { "" };
+        let own_vote = if has_own_vote { ", including its own" } else { ", even if its own is counted" };
         let finding = |code| finding(code).expected(count as u64 / 2 + 1).subject(count).detail(own_vote);
         let completes_majority = |late: &StaleVotes| {
             own.by_majority(|server| voters.contains(&server) || late.arrivals.contains_key(&server))
@@ -309,7 +309,9 @@ mod tests {
 
     #[test]
     fn a_leader_has_its_own_vote_only_if_it_voted_for_itself_2a() {
-        for (vote, count) in [(S0, "only 1 of 3 votes, including its own"), (S1, "only 0 of 3 votes")] {
+        for (vote, count) in
+            [(S0, "only 1 of 3 votes, including its own"), (S1, "only 1 of 3 votes, even if its own is counted")]
+        {
             let leads = view(S0, 3, &[]).leads().votes_for(vote);
             let message = Cluster::new(3).show(&mut Quorum::default(), &leads).unwrap_err().message;
             assert!(message.ends_with(count), "{message}");

@@ -67,7 +67,9 @@ fn a_clerk_that_stays_with_a_leader_that_is_cut_off_is_blamed() {
     let message = finding.message();
     assert_eq!(finding.code, Code::ClerkStuck, "{message}");
     assert!(
-        ["not contacting the leader", "is cut off", "leader of term 2"].iter().all(|part| message.contains(part)),
+        ["not contacting the leader", "cannot reach a majority", "leader of term 2"]
+            .iter()
+            .all(|part| message.contains(part)),
         "{message}"
     );
     let repetition = story.iter().find(|step| step.starts_with("C0 sends Ask ")).expect("the story shows the request");

@@ -113,7 +113,7 @@ fn a_failure_comes_before_its_warnings_and_names_them_as_possible_causes() {
         .stdout;
     assert!(text.find("\nwarning[") > text.find("\nerror[time-limit]"), "{text}");
     let (error, _) = text.split_once("\n\nwarning[").expect("the warning follows");
-    assert!(error.contains("the test is waiting for"), "{text}");
+    assert!(error.contains("`main` starts waiting for another thread"), "{text}");
     cli.run(last_command(error)).exits(16).prints(&["error[time-limit]"]);
     cli.run(&format!("{} --html page.html", last_command(error).replacen("run ", "replay ", 1))).exits(16);
     let page = cli.read("page.html");

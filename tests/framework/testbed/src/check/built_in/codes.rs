@@ -129,7 +129,7 @@ const OTHER_COMMIT: &str = "{node} committed entry {index} of term {actual}[ at 
 const NEW_ENTRY: &str = "{node} appended entry {index} of term {actual}[ at {at}] while in term {term}";
 const GOES_BACK: &str = "{node}'s {figure} decreased from {expected} to {actual}[ at {at}]";
 const LAST_ENTRY: &str = "{node}'s RequestVote to {peer} in term {term}[ at {at}] claimed that its last entry \
-     was {index} of term {actual}|, but |it was actually {subject}";
+     was {index} of term {actual}|, but |its `View` implies {subject}";
 const FEW_VOTES: &str = "{node} became the leader of term {term}[ at {at}]|, but |it had only {actual} of \
      {subject} votes";
 const MATCH_INDEX: &str = "{node}, the leader of term {term}, had match index {actual} for {peer}[ at {at}]";
@@ -307,7 +307,7 @@ codes! {
     NeedlessStepDown = "needless-step-down", Some(Rule::Figure4), Warning, Liveness,
         "{node}, the leader of term {term}, became {subject}[ at {at}]|, although |it had not seen a higher term";
     SecondVote = "second-vote", Some(Rule::OneVotePerTerm), Safety, Safety,
-        "{node} voted for S{expected} and then for {peer} in term {term}[, at {since} and {at}]";
+        "{node} voted for both S{expected} and {peer} in term {term}[, as seen at {since} and {at}]";
     VoteTakenBack = "vote-taken-back", Some(Rule::OneVotePerTerm), Safety, Safety,
         "{node} voted for {peer} in term {term}[ at {since}]|, but |it cleared that vote in the same term[ at {at}]";
     VoteLeftOver = "vote-left-over", Some(Rule::OneVotePerTerm), Warning, Safety,

@@ -306,7 +306,7 @@ fn elections_of_other_servers_do_not_hide_a_candidacy_2a() {
     run.campaigns(S0, 20);
     assert!(run.why().1.starts_with("servers started 9 elections, in terms 1 to 20"), "{}", run.why().1);
     let of_one = run.liveness.why(&run.cluster.model, Duration::ZERO, run.cluster.moment, &[S0, S2]).text;
-    assert!(of_one.starts_with("S0 and S2 started only one election, in term 20"), "{of_one}");
+    assert!(of_one.starts_with("S0 started only one election, in term 20"), "{of_one}");
 }
 
 #[test]

@@ -37,7 +37,7 @@ impl Cluster<'_> {
 
     fn timed_out(&self, what: &str, awaited: Awaited, since: Duration) -> Finding {
         let whom = self.whom(awaited);
-        let mut seen = format!("the step started waiting for S{} at {}", whom.server, at(since));
+        let mut seen = format!("the step started waiting at {}", at(since));
         if let Some(route) = awaited.route() {
             seen += &match self.calls(route).iter().filter(|call| call.sent_at >= since).count() {
                 0 => format!(", and no {route} has been sent since"),

@@ -12,7 +12,7 @@ fn missed(switches: &str, step: &str) -> Report {
 #[ignore = "builds the workspace with bugs"]
 fn a_wait_for_all_followers_describes_the_one_that_is_behind() {
     missed("one-follower-rejects,no-view", "step_start_2b")
-        .says("the step started waiting for S1")
+        .says("AppendEntries from S0 to S1 has been sent")
         .marks_in("append_entries", ".lock()")
         .omits("to S2");
 }
