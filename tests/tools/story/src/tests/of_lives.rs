@@ -222,6 +222,19 @@ fn an_election_and_rejections_explain_a_stage_instead_of_a_sleep() {
 }
 
 #[test]
+fn a_rejection_of_a_deposed_leader_does_not_explain_a_stage() {
+    let mut run = RaftRun::with_views(3);
+    run.elect(0, 1);
+    let stale = run.send(2, 0, &[], 0);
+    run.elect(1, 2);
+    run.start(1);
+    run.reject_as_stale(&stale);
+    run.replicate(2, 0, &[2]);
+    let text = run.explain(1).join("\n");
+    assert!(text.contains("S1 sends it to S2") && !text.contains("rejects"), "{text}");
+}
+
+#[test]
 fn a_lost_announcement_is_named_with_the_call_that_arrives() {
     let mut run = RaftRun::with_views(3);
     run.elect(0, 1);

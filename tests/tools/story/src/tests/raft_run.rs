@@ -80,6 +80,11 @@ impl RaftRun {
         arrival
     }
 
+    /// Delivers a former leader's `request`, which its receiver rejects with the current term.
+    pub(super) fn reject_as_stale(&mut self, request: &Request) {
+        self.answer(&Request { term: self.leader.1, ..request.clone() }, false);
+    }
+
     pub(super) fn reply(&mut self, request: &Request, arrival: u64, success: bool) {
         let (leader, follower) = request.ends;
         if self.has_views && success && !request.terms.is_empty() {

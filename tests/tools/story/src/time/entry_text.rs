@@ -12,7 +12,7 @@ use super::life::{Life, LifeStep, Milestone, Scope};
 use super::progress::Progress;
 use super::tally::Tally;
 use crate::events::descriptions::{joined, millis, seconds, source_line};
-use crate::events::{Body, Event, Trace, What, find_server, topology};
+use crate::events::{Body, Event, Message, Trace, What, find_server, topology};
 use crate::facts::Model;
 
 /// The shortest stage for which the largest wait is shown.
@@ -156,8 +156,11 @@ impl<'a> Narrator<'_, 'a> {
             Some(format!("{} wins term {} at {}", model.trace.actor(win), win.won_term()?, seconds(win.at)))
         });
         let own = model.trace.on_node_until(Some(stage[1].server), end).rev().take_while(|it| it.number > begin);
-        let rejections =
-            own.filter(is!(What::Send(reply) if reply.body == Body::AppendReply { success: false })).count();
+        // Rejecting a deposed leader's request does not delay the entry.
+        let is_mismatch = |reply: &Message<'_>| {
+            reply.body == Body::AppendReply { success: false } && model.trace.term_asked(*reply) == reply.term
+        };
+        let rejections = own.filter_map(|event| event.sent()).filter(is_mismatch).count();
         let server = model.trace.name(stage[1].server);
         let plural = if rejections == 1 { "" } else { "s" };
         let rejections = (rejections > 0).then(|| format!("{server} rejects {rejections} request{plural}"));
