@@ -89,10 +89,13 @@ impl<'a> Stall<'a> {
         let receivers = |exchanges: &[&Exchange<'_>]| {
             Vec::from_iter(BTreeSet::from_iter(exchanges.iter().map(|it| self.trace.name(it.request.to)))).join(", ")
         };
-        let at_least = if all[0].send.number < self.trace.complete_from() { "at least " } else { "" };
+        let complete_from = self.trace.complete_from();
+        let at_least = if all[0].send.number < complete_from { "at least " } else { "" };
         let everyone = receivers(&Vec::from_iter(all));
         let mut outcomes = BTreeMap::<_, Vec<_>>::new();
-        all.iter().for_each(|exchange| outcomes.entry(&exchange.outcome).or_default().push(exchange));
+        // Before the complete part of the record, a missing reply may only have been dropped from it.
+        let known = all.iter().filter(|exchange| exchange.answer.is_some() || exchange.send.number >= complete_from);
+        known.for_each(|exchange| outcomes.entry(&exchange.outcome).or_default().push(exchange));
         let mut outcomes = Vec::from_iter(outcomes.into_values().filter(|alike| alike.len() > 1));
         outcomes.sort_by_key(|alike| Reverse(alike.len()));
         let outcomes = outcomes.iter().take(OUTCOMES_SHOWN).map(|alike| {

@@ -100,6 +100,21 @@ fn a_repeated_rejection_is_quoted_once_with_its_hint_and_heartbeats_are_omitted(
 }
 
 #[test]
+fn a_reply_that_the_record_has_dropped_is_not_counted_as_missing() {
+    let mut written = cluster();
+    for _ in 0..20 {
+        exchanges(&mut written, (0, 1), "AppendEntries", &numbers([("retry_at", 1)]));
+    }
+    written.add(0, "violation", 0, &[("provided", Value::List(Vec::new()))]);
+    let mut record = Record { dropped: 2, ..written.record() };
+    let replies = Vec::from_iter(record.events.iter().filter(|it| it.kind == "deliver").map(|it| it.number));
+    record.events.retain(|event| !replies[3..5].contains(&event.number));
+    let expected =
+        "S0 sends AppendEntries(a heartbeat) at least 20 times to S1, and gets \"no, retry at 1\" at least 18 times";
+    assert_eq!(lead_up(&Story::of_finding(&record, 3, Some(&behind()))), [expected]);
+}
+
+#[test]
 fn new_entries_end_a_repetition_only_if_the_leader_commits() {
     for commits in [false, true] {
         let mut written = begun();
