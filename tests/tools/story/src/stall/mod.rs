@@ -171,8 +171,11 @@ impl<'a> Stall<'a> {
         let ends = [self.run.server(), self.run.peer()];
         let awaited = self.run.cited().find_map(|event| event.sent()).map(|sent| sent.method);
         let is_awaited = |send: Event<'_>| send.sent().is_some_and(|sent| Some(sent.method) == awaited);
+        // A finding names only servers, so any client may be the other end.
         let is_between_ends = |send: &Event<'_>| {
-            send.sent().is_some_and(|it| ends.contains(&Some(it.from)) && ends.contains(&Some(it.to)))
+            let is_from_client = self.run.group_of(send).is_none();
+            send.sent()
+                .is_some_and(|it| (is_from_client || ends.contains(&Some(it.from))) && ends.contains(&Some(it.to)))
         };
         match clue.rank {
             _ if !clue.repetitions.is_empty() => clue.repetitions.iter().any(is_between_ends),

@@ -147,8 +147,8 @@ impl<'a> Stall<'a> {
     pub(super) fn repeated_service_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
         let won = self.run.latest_win(all[0].request.to, self.run.end)?;
         clue.lines[0].text += &format!("; the latest leader is {}", self.trace.actor(won));
-        // The client is right to retry if the check has proved that the refusal is wrong.
-        let is_refusal_wrong = self.run.finding.code == Code::OwnShardRefused;
+        // The client is right to retry if the check has proved that the refusal is wrong, or blames the server.
+        let is_refusal_wrong = self.run.finding.code == Code::OwnShardRefused || self.run.finding.last_act.is_some();
         let of_client = |mark: Option<Origin>| mark.filter(|_| !is_refusal_wrong);
         let (served, others): (Vec<_>, Vec<_>) = all.iter().partition(|it| Some(it.request.to) == won.node);
         let Some(served) = served.iter().find(|it| it.answer.is_some() && it.send.at >= won.at.max(self.since)) else {

@@ -115,6 +115,18 @@ fn a_reply_that_the_record_has_dropped_is_not_counted_as_missing() {
 }
 
 #[test]
+fn a_missed_expectation_shows_the_requests_that_a_client_repeats_to_its_server() {
+    let is_told = |server: u32| {
+        let mut written = cluster();
+        written.add(5, "invoke", 0, &[]);
+        (0..20).for_each(|_| exchanges(&mut written, (5, 1), "Put", &[("text", "no".into())]));
+        let finding = waited(Code::ExpectationMissed, 0).missed_by(server, grading::check::LastAct::HandledRequest(0));
+        texts(&end(written, 0, 0, &finding)).concat().contains("20 times to S1")
+    };
+    assert_eq!([1, 2].map(is_told), [true, false]);
+}
+
+#[test]
 fn new_entries_end_a_repetition_only_if_the_leader_commits() {
     for commits in [false, true] {
         let mut written = begun();
