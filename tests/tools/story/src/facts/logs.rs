@@ -98,6 +98,11 @@ impl<'a> History<'a> {
         self.0.get(&(server, index)).map_or(&[], Vec::as_slice)
     }
 
+    /// Returns the last change that may have happened by the event with this `number`, even if a snapshot follows it.
+    pub(crate) fn last(&self, server: ServerId, index: Index, number: u64) -> Option<Holding<'a>> {
+        self.at(server, index).iter().rfind(|holding| holding.since <= number).copied()
+    }
+
     /// Returns the highest index at which `server` has ever had an entry.
     pub(crate) fn last_index(&self, server: ServerId) -> Index {
         self.0.range((server, 0)..=(server, Index::MAX)).next_back().map_or(0, |((_, index), _)| *index)
@@ -137,7 +142,7 @@ impl<'a> Logs<'a> {
     /// Returns the entry that `server` has most likely at `index` in the event `until`, which is the last that it may
     /// have stored. Returns `None` if it has none, or if the record cannot tell.
     pub(crate) fn holding(&self, server: ServerId, index: Index, until: Event<'_>) -> Option<Holding<'a>> {
-        let last = *self.of(server).at(server, index).iter().rfind(|holding| holding.since <= until.number)?;
+        let last = self.of(server).last(server, index, until.number)?;
         (last.term.is_some() && self.lasts(server, index, &last, until)).then_some(last)
     }
 
@@ -145,8 +150,7 @@ impl<'a> Logs<'a> {
     /// possible, because a view may use any hash function.
     pub(crate) fn entry(&self, server: ServerId, index: Index, until: Event<'_>) -> Option<Shown> {
         let held = self.holding(server, index, until).filter(|held| held.is_settled_at(until.number))?;
-        let mut inferred = self.inferred.at(server, index).iter();
-        let carried = inferred.rfind(|it| it.since <= until.number).filter(|it| it.term == held.term);
+        let carried = self.inferred.last(server, index, until.number).filter(|it| it.term == held.term);
         Some(Shown { term: held.term?, digest: carried.and_then(|it| it.digest).or(held.digest)? })
     }
 

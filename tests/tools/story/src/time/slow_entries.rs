@@ -110,7 +110,7 @@ impl<'a> TestWait<'_, 'a> {
     fn entries_of(&self, leader: ServerId, since: Duration) -> Vec<(EntryId, Duration)> {
         let Self { run, progress, .. } = *self;
         let is_held = |entry: EntryId| {
-            run.logs.holding(leader, entry.index, run.end).is_some_and(|it| it.term == Some(entry.term))
+            run.logs.of(leader).last(leader, entry.index, run.end.number).is_some_and(|it| it.term == Some(entry.term))
         };
         let held =
             progress.entries.iter().filter(|(entry, _)| is_held(*entry)).map(|(entry, event)| (*entry, event.at));

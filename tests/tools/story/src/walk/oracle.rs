@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use grading::check::{Code, Finding};
 use labsim::record::Record;
-use raft_interface::{Index, ServerId, Term};
+use raft_interface::Index;
 
 use super::Walk;
 use super::replies::Answer;
@@ -116,7 +116,7 @@ impl Judgments {
                     for moment in [change.settled, next - 1].into_iter().filter(|_| change.settled < next) {
                         let is_compacted = bases.iter().any(|(number, base)| *number <= moment && *base >= index);
                         let is_known = !is_compacted && run.logs.upheavals(server, change.since, moment).is_empty();
-                        let shown = shown_term(run, server, index, moment);
+                        let shown = run.logs.shown.last(server, index, moment).and_then(|shown| shown.term);
                         let is_right = match change.term {
                             Some(_) => shown == change.term,
                             None => shown != changes[position - 1].term,
@@ -199,10 +199,6 @@ impl Judgments {
 
 fn base_of(snapshot: Event<'_>) -> Option<Index> {
     if let Snapshot(base) = snapshot.what { Some(base.index) } else { None }
-}
-
-fn shown_term(run: &Run<'_>, server: ServerId, index: Index, moment: u64) -> Option<Term> {
-    run.logs.shown.at(server, index).iter().rfind(|shown| shown.since <= moment)?.term
 }
 
 /// Returns whether the wait or the call that `time` is charged to lasts through all of it.

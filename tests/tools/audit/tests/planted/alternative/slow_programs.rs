@@ -19,7 +19,8 @@ fn slow(switches: &str, run: &str) -> Report {
 #[ignore = "builds the workspace with bugs"]
 fn entries_that_wait_for_a_heartbeat_are_shown_with_their_stage() {
     slow("entries-wait-for-heartbeat", "speed_3a --seed 0")
-        .marks_in("tick", "thread::sleep(")
+        .marks_in("start", ".lock()")
+        .says("although `ticker` wakes")
         .says("is appended, but not sent")
         .says("`ticker`")
         .says("= entry: cargo lab why speed_3a --seed 0 --entry ");
@@ -61,7 +62,7 @@ fn calls_that_keep_returning_until_the_time_limit_are_measured() {
 #[ignore = "builds the workspace with bugs"]
 fn slow_backtracking_is_shown_without_a_view() {
     slow("backs-up-by-one,no-view", "adversary_2b --seed 0")
-        .marks_in("tick", "thread::sleep(")
+        .marks_in("answered", ".lock()")
         .says("is behind: the `prev` index that it rejects moves from")
         .says("`ticker` of S");
 }
