@@ -73,7 +73,7 @@ fn a_thread_that_locks_twice_is_shown_at_both_places() {
 #[test]
 #[ignore = "builds the workspace with bugs"]
 fn a_report_begins_with_the_match_index_that_fell() {
-    let output = Workspace::with("match-index-assigned").report("step_installs_2d");
+    let output = Workspace::with("match-index-assigned,own-copy-not-counted").report("step_commits_2b");
     let (before, _) = output.rsplit_once("\nerror[expectation-missed]").unwrap();
     let (_, warning) = before.rsplit_once("warning[match-index-falls]").unwrap();
     assert!(warning.contains("fix this warning first"));
