@@ -75,6 +75,10 @@ impl RaftGroup {
             if !is_on_caller || !METHODS.contains(&message.method) {
                 return;
             }
+            // Each group has an observer, and only one of them may count a call.
+            let Some((from, to)) = layout.server(message.caller.id()).zip(layout.server(message.server.id())) else {
+                return;
+            };
             let origin = message.site().map(|site| Origin { from: message.caller.id(), to: message.server.id(), site });
             let now = origin.map_or(Calls::Other, Calls::Unanswered);
             let is_repeated = CALLS.try_with(|calls| {
@@ -83,7 +87,6 @@ impl RaftGroup {
                 before == now
             });
             let Some(origin @ Origin { site, .. }) = origin.filter(|_| is_repeated == Ok(true)) else { return };
-            let Some((from, to)) = layout.server(origin.from).zip(layout.server(origin.to)) else { return };
             let mut unanswered = unanswered.lock();
             if !unanswered.is_reported
                 && unanswered.record(thread::current().id(), origin) >= THREADS_MAX

@@ -368,7 +368,7 @@ impl CatchUp {
         } else {
             String::new()
         };
-        format!("{peer} has rejected {times} AppendEntries since {since}, {back}{advice}")
+        format!("{leader} has seen {peer} reject {times} AppendEntries since {since}, {back}{advice}")
     }
 }
 

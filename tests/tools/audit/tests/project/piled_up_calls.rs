@@ -84,3 +84,9 @@ fn threads_that_also_call_another_peer_get_no_remark() {
     }
     assert_eq!(remarks(send_bursts), [""; 0]);
 }
+
+#[test]
+fn a_call_counts_only_once_in_a_run_with_several_groups() {
+    let run = Run::once(Job::new(tests::suites::find("join_basic_4a").unwrap(), 0), Mode::Simulated);
+    assert_eq!(run.remarks, [""; 0]);
+}

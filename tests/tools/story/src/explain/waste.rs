@@ -34,7 +34,7 @@ pub(super) fn longest_log<'a>(run: &'a Run<'a>) -> Option<Story> {
     let held = Some(base + 1..state.log.last().index + 1).filter(|held| !held.is_empty());
     let grown = held.map(|held| run.last_step(format!("{server}'s log now has {}", span(&held))));
     let steps = [run.described_last(server, is!(Snapshot(_))), grown, run.described_last(server, is!(Write { .. }))];
-    let note =
-        (base == 0 && applied > 0).then(|| format!("{server} has applied {applied} entries, and has no snapshot"));
+    let note = (base == 0 && applied > 0)
+        .then(|| format!("{server} has applied {applied} entries, and its log still has all of them"));
     Some(Story { beside: note.into_iter().collect(), ..run.story(steps) })
 }

@@ -144,12 +144,8 @@ impl<'a> Stall<'a> {
     }
 }
 
-/// Quotes the first of the most common kind of `messages`. If others differ from it, the result has the form
-/// "requests like ...".
-fn quoted<'a>(plural: &str, messages: impl Iterator<Item = Event<'a>>) -> Option<String> {
-    let all = Vec::from_iter(messages.map(gist));
-    let mut kinds = BTreeMap::<_, Vec<_>>::new();
-    all.iter().for_each(|text| kinds.entry(without_numbers(text)).or_default().push(text));
-    let first = kinds.into_values().max_by_key(Vec::len)?[0];
-    Some(if all.iter().all(|other| other == first) { first.clone() } else { format!("{plural} like {first}") })
+/// Quotes the first of `messages`. If the others differ from it, the result has the form "requests like ...".
+fn quoted<'a>(plural: &str, mut messages: impl Iterator<Item = Event<'a>>) -> Option<String> {
+    let first = gist(messages.next()?);
+    Some(if messages.all(|other| gist(other) == first) { first } else { format!("{plural} like {first}") })
 }

@@ -379,8 +379,8 @@ fn a_log_that_is_too_long_has_no_count_of_messages_and_says_if_no_snapshot_was_m
     let long = story(Code::LimitExceeded, false);
     assert_eq!(lead_up(&long), ["S0's log now has entries 1 to 2"]);
     assert_eq!(long.steps[0].at, long.steps[1].at, "the log is described as it is at the finding");
-    assert!(long.beside[0].contains("has no snapshot"));
-    assert!(!story(Code::LimitExceeded, true).beside.concat().contains("has no snapshot"));
+    assert!(long.beside[0].contains("still has all of them"));
+    assert!(!story(Code::LimitExceeded, true).beside.concat().contains("still has all of them"));
     assert!(texts(&story(Code::MessageStorm, false))[0].starts_with("S0 sends 600 messages to S1"));
 }
 

@@ -161,7 +161,7 @@ fn the_progress_of_a_follower_that_catches_up_is_reported_2b() {
     let once = "S2 rejected an AppendEntries at 0.205s (prev was entry 8 of term 1)";
     run.expect_reason("NoProgress", &[leads, other, once]);
     (1..=3).for_each(|n| run.replicates(10 + n, id(1, 8 - n), &[1], false));
-    let back = "S2 has rejected 4 AppendEntries since 0.205s, as prev moved back entry by entry from 8 to 5, \
+    let back = "S0 has seen S2 reject 4 AppendEntries since 0.205s, as prev moved back entry by entry from 8 to 5, \
          with 3 more to go";
     run.expect_reason("NoProgress", &[leads, other, back]);
     run.replicates(20, id(1, 5), &[1], false);
@@ -190,7 +190,7 @@ fn a_follower_that_needs_the_snapshot_is_named_2d() {
         run.shows(&view(S2, 1, &[1, 1]));
         [10, 11].into_iter().for_each(|call| run.replicates(call, id(1, 8), &[1], false));
         let payload =
-            format!("S2 has rejected 2 AppendEntries since 0.205s, each with entry 8 of term 1 as prev: {helps}");
+            format!("S0 has seen S2 reject 2 AppendEntries since 0.205s, each with entry 8 of term 1 as prev: {helps}");
         assert!(run.why().1.contains(&payload), "{}", run.why().1);
     }
 }
