@@ -37,7 +37,7 @@ impl Function {
             let Some(name) = declared_name(line) else { continue };
             let mut depth = 0;
             let is_end = |end: &&str| {
-                let code = end.split(" // ").next().unwrap_or_default();
+                let code = end.split("//").next().unwrap_or_default().trim_end();
                 depth += code.matches('{').count() as isize - code.matches('}').count() as isize;
                 depth <= 0 && code.ends_with(['}', ';'])
             };
@@ -146,7 +146,7 @@ impl Raft {
 
     #[test]
     fn a_function_ends_at_its_closing_brace_whatever_its_indentation() {
-        let functions = Function::all_in("a.rs", "fn one() {\n    if so {\n}\n    two();\n  }\nfn two() {}");
+        let functions = Function::all_in("a.rs", "fn one() {\n    if so {\n}\n    //~if two() {\n  }\nfn two() {}");
         assert_eq!(Vec::from_iter(functions.into_iter().map(|function| function.lines)), [1..=5, 6..=6]);
     }
 
