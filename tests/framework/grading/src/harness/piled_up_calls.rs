@@ -6,7 +6,8 @@
 //! However, a loop is only one thread, and a pool takes only one thread for each heartbeat. A pool also sends bursts of
 //! entries, so a thread counts only if it has done nothing but repeat one call.
 
-use std::cell::Cell;
+use std::collections::btree_map::{BTreeMap, Entry};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::panic::Location;
 use std::time::Duration;
 
@@ -34,32 +35,32 @@ struct Origin {
     site: &'static Location<'static>,
 }
 
-/// What a thread has done with the network so far.
-#[derive(Clone, Copy, PartialEq)]
-enum Calls {
-    None,
-    /// All of its calls have this origin, and none has had a reply.
-    Unanswered(Origin),
-    Other,
-}
-
-labsim::thread_local!(static CALLS: Cell<Calls> = const { Cell::new(Calls::None) });
-
 #[derive(Default)]
 struct Unanswered {
+    /// The origin of all of a thread's calls, or `None` once the thread has received a reply or made a different call.
+    /// The key is a hash, because thread IDs have no order. A thread-local would make each killed thread unwind again.
+    by_thread: BTreeMap<u64, Option<Origin>>,
     /// The threads that have recently repeated an unanswered call, each with the time at which it last did.
     repeated: Vec<(ThreadId, Origin, Duration)>,
     is_reported: bool,
 }
 
 impl Unanswered {
-    /// Records a repeated call, and returns the number of threads that have recently repeated the same one.
-    fn record(&mut self, thread: ThreadId, origin: Origin) -> usize {
+    /// Records a call, or a reply if there is no `origin`. If it is a repeated call, returns the number of threads that
+    /// have recently repeated the same one.
+    fn record(&mut self, thread: ThreadId, origin: Option<Origin>) -> Option<usize> {
+        let key = BuildHasherDefault::<DefaultHasher>::default().hash_one(thread);
+        let previous = match self.by_thread.entry(key) {
+            Entry::Vacant(first) => return first.insert(origin).and(None),
+            Entry::Occupied(previous) => previous.into_mut(),
+        };
+        previous.take_if(|previous| Some(*previous) != origin);
+        let origin = (*previous)?;
         let now = labsim::elapsed();
         let since = now.saturating_sub(student().heartbeat_interval().saturating_mul(INTERVALS));
         self.repeated.retain(|(other, _, at)| *other != thread && *at > since);
         self.repeated.push((thread, origin, now));
-        self.repeated.iter().filter(|(_, other, _)| *other == origin).count()
+        Some(self.repeated.iter().filter(|(_, other, _)| *other == origin).count())
     }
 }
 
@@ -75,21 +76,14 @@ impl RaftGroup {
             if !is_on_caller || !METHODS.contains(&message.method) {
                 return;
             }
-            // Each group has an observer, and only one of them may count a call.
             let Some((from, to)) = layout.server(message.caller.id()).zip(layout.server(message.server.id())) else {
                 return;
             };
             let origin = message.site().map(|site| Origin { from: message.caller.id(), to: message.server.id(), site });
-            let now = origin.map_or(Calls::Other, Calls::Unanswered);
-            let is_repeated = CALLS.try_with(|calls| {
-                let before = calls.get();
-                calls.set(if before == Calls::None || before == now { now } else { Calls::Other });
-                before == now
-            });
-            let Some(origin @ Origin { site, .. }) = origin.filter(|_| is_repeated == Ok(true)) else { return };
             let mut unanswered = unanswered.lock();
             if !unanswered.is_reported
-                && unanswered.record(thread::current().id(), origin) >= THREADS_MAX
+                && unanswered.record(thread::current().id(), origin) >= Some(THREADS_MAX)
+                && let Some(Origin { site, .. }) = origin
                 && let Some(group) = weak.get()
             {
                 unanswered.is_reported = true;
