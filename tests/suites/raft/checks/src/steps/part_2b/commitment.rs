@@ -125,10 +125,10 @@ fn heartbeat_before_conflict(cluster: &Cluster<'_>) {
         // S1's first request names an entry from before its election, which S0 has too.
         let Some(prev) = cluster.calls(route).first().map(|call| call.entry) else { return };
         let EntryId { term, index } = committed.id;
-        note!("step", "the step sets `prev` to entry {} and `leader_commit` to {index} in each {route}", prev.index);
+        note!("step", "the step sets `leader_commit` to {index} in each {route} whose `prev` is entry {}", prev.index);
+        // The watchers judge a reply by the `prev` that was sent, so that must stay as it is.
         let edit = move |heartbeat: &mut AppendEntriesArgs| {
-            if heartbeat.term == term {
-                heartbeat.prev = prev;
+            if (heartbeat.term, heartbeat.prev) == (term, prev) {
                 heartbeat.leader_commit = index;
             }
         };
