@@ -39,7 +39,6 @@ mod forwarded_methods;
 mod leader_checks;
 mod membership_requests;
 mod observer;
-mod piled_up_calls;
 mod retained_commands;
 mod run_artifacts;
 mod server_lifecycle;
@@ -252,7 +251,9 @@ impl RaftGroup {
                 move |message| of_messages.show(&ServerEvent::Message(message)),
                 move |server, change| of_disks.show_written(server, change),
             );
-            self.watch_for_piled_up_calls();
+            let weak = self.downgrade();
+            let warn = move |remark: String| weak.get().into_iter().for_each(|group| group.warn(remark.clone()));
+            crate::watch::watch_for_piled_up_calls(self.network(), self.layout().clone(), Box::new(warn));
         }
     }
 

@@ -51,6 +51,7 @@
 //! |---|---|
 //! | `cluster_model.rs`, `server_model.rs` | track each server's views |
 //! | `saved_state_estimate.rs` | estimates what each server's disk may contain |
+//! | `piled_up_calls.rs` | adds a remark if many threads keep repeating an unanswered call |
 //! | `pending_requests.rs` | tracks the requests that each server has not answered yet |
 //! | `dispatch.rs`, `watcher.rs` | pass each event to the watchers in a fixed order |
 //! | `deferred_events.rs` | postpones some checks until a server's critical section has ended |
@@ -107,6 +108,7 @@ mod overdue_elections;
 mod panic_diagnosis;
 mod pending_requests;
 mod persist_before_send;
+mod piled_up_calls;
 mod pre_vote_detection;
 mod progress_history;
 mod recovery_check;
@@ -152,6 +154,7 @@ pub use self::message_terms::Terms;
 pub use self::one_vote_per_term::OneVotePerTerm;
 pub use self::pending_requests::{PendingRequest, RequestSummary};
 pub use self::persist_before_send::{Persisted, Promise};
+pub use self::piled_up_calls::watch_for_piled_up_calls;
 pub use self::progress_history::Liveness;
 pub use self::recovery_check::RecoveryCheck;
 pub use self::saved_state_estimate::OnDisk;

@@ -11,12 +11,12 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::panic::Location;
 use std::time::Duration;
 
-use labrpc::CallPhase;
+use labrpc::{CallPhase, Network};
 use labsim::node::NodeId;
 use labsim::thread::{self, ThreadId};
 use parking_lot::Mutex;
+use testbed::topology::GroupLayout;
 
-use super::RaftGroup;
 use crate::student::student;
 
 /// The number of heartbeat intervals over which threads are counted.
@@ -64,40 +64,36 @@ impl Unanswered {
     }
 }
 
-impl RaftGroup {
-    /// Watches the calls between this group's servers, and adds at most one remark.
-    pub(super) fn watch_for_piled_up_calls(&self) {
-        let unanswered = Mutex::new(Unanswered::default());
-        let layout = self.layout().clone();
-        let weak = self.downgrade();
-        self.network().observe(move |message| {
-            // These two phases are observed on the thread that makes the call.
-            let is_on_caller = matches!(message.moment, CallPhase::RequestLeaves | CallPhase::ReplyArrives);
-            if !is_on_caller || !METHODS.contains(&message.method) {
-                return;
-            }
-            let Some((from, to)) = layout.server(message.caller.id()).zip(layout.server(message.server.id())) else {
-                return;
-            };
-            let origin = message.site().map(|site| Origin { from: message.caller.id(), to: message.server.id(), site });
-            let mut unanswered = unanswered.lock();
-            if !unanswered.is_reported
-                && unanswered.record(thread::current().id(), origin) >= Some(THREADS_MAX)
-                && let Some(Origin { site, .. }) = origin
-                && let Some(group) = weak.get()
-            {
-                unanswered.is_reported = true;
-                group.warn(format!(
-                    "{}'s calls to {} pile up, which does not affect your score: within {INTERVALS} heartbeat \
+/// Watches the calls between the servers of a group, and passes at most one remark to `warn`.
+#[doc(hidden)]
+pub fn watch_for_piled_up_calls(network: &Network, layout: GroupLayout, warn: Box<dyn Fn(String) + Send + Sync>) {
+    let unanswered = Mutex::new(Unanswered::default());
+    network.observe(move |message| {
+        // These two phases are observed on the thread that makes the call.
+        let is_on_caller = matches!(message.moment, CallPhase::RequestLeaves | CallPhase::ReplyArrives);
+        if !is_on_caller || !METHODS.contains(&message.method) {
+            return;
+        }
+        let Some((from, to)) = layout.server(message.caller.id()).zip(layout.server(message.server.id())) else {
+            return;
+        };
+        let origin = message.site().map(|site| Origin { from: message.caller.id(), to: message.server.id(), site });
+        let mut unanswered = unanswered.lock();
+        if !unanswered.is_reported
+            && unanswered.record(thread::current().id(), origin) >= Some(THREADS_MAX)
+            && let Some(Origin { site, .. }) = origin
+        {
+            unanswered.is_reported = true;
+            warn(format!(
+                "{}'s calls to {} pile up, which does not affect your score: within {INTERVALS} heartbeat \
                      intervals, {THREADS_MAX} threads each sent another {} after one without a reply, at {}:{}. Do not \
                      retry a failed call, because the next heartbeat replaces it",
-                    layout.name_of(from),
-                    layout.name_of(to),
-                    message.method,
-                    site.file(),
-                    site.line(),
-                ));
-            }
-        });
-    }
+                layout.name_of(from),
+                layout.name_of(to),
+                message.method,
+                site.file(),
+                site.line(),
+            ));
+        }
+    });
 }
