@@ -1,7 +1,7 @@
 //! Explains the findings in which there is no wrong value to trace: deadlocks, timeouts, timers, traffic and panics.
 //!
 //! A finding's code selects a list of *explainers*. Each recognizes one pattern of events, and returns `None` if the
-//! run does not match it. If the finding is a lack of progress, [`stall`](crate::stall) adds its clues to that story.
+//! run does not match it. If the finding is a lack of progress, `choice.rs` adds the stall's clues to that story.
 //!
 //! | File | Topic |
 //! |---|---|

@@ -75,7 +75,7 @@ pub(crate) enum Task {
     /// Runs the test under its seed and records the events. Stores the HTML page if the run fails.
     Recorded,
     /// Like `Recorded`, but keeps only the most important events of a very long run, including those around the time at
-    /// which the test began to wait in vain.
+    /// which the wait that timed out began.
     Abridged(Option<Duration>),
     /// Runs the test under its seed, and writes its trace (the scheduler's thread switches) to the temporary file of
     /// this name.
