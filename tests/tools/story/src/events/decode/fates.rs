@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use labsim::record::{Field, Value};
 
-use super::fields::{from_micros, is};
+use super::fields::{from_micros, is, text};
 use super::{LossCause, TypedEvent, What};
 
 const LAYERS: [&str; 4] = ["link", "rules", "diversion", "arrival fault"];
@@ -26,11 +26,7 @@ pub(crate) struct Explanation<'a> {
 impl<'a> Explanation<'a> {
     fn read(fields: &'a [Field]) -> Option<Self> {
         let field = |name| fields.iter().find(|(known, _)| *known == name).map(|(_, value)| value);
-        let text = |name| match field(name)? {
-            Value::Text(text) => Some(&**text),
-            Value::Shared(text) => Some(&**text),
-            _ => None,
-        };
+        let text = |name| text(field(name)?);
         let stage = if let Some(Value::Number(stage)) = field("stage") { Some(*stage) } else { None };
         let delay = match field("delay_us") {
             Some(Value::Fraction(micros)) => from_micros(*micros).unwrap_or_default(),

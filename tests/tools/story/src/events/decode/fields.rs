@@ -100,25 +100,62 @@ impl Key {
     pub(crate) const WOKEN_BY: Self = Self("woken_by");
 }
 
+/// Defines a method of [`TypedEvent`] for each row, which reads one field with the given function.
+macro_rules! accessors {
+    ($($(#[$doc:meta])* $method:ident: $type:ty = $($read:ident)::+($field:literal);)*) => {
+        impl<'a> TypedEvent<'a> {
+            $($(#[$doc])* pub(crate) fn $method(&self) -> $type { $($read)::+(self.raw, $field) })*
+        }
+    };
+}
+
+accessors! {
+    /// Returns the event's source location. For a change of state, that is where the critical section began.
+    place: Option<&'a str> = Event::text_of("place");
+    /// Returns the source location of the call that sends this event's request.
+    site: Option<&'a str> = Event::text_of("site");
+    /// Returns the source lines of the thread's stack, outermost first.
+    stack: Vec<&'a str> = texts("stack");
+    /// Returns the digest of the event's payload, such as a command, a request or a snapshot.
+    digest: Option<u64> = Event::number_of("digest");
+    /// Returns the digests of the entries in the request that is sent in this event.
+    digests: &'a [u64] = numbers("digests");
+    sends_configuration: bool = is("has_configuration");
+    /// If this event delivers the rejection of an unknown method, returns the methods that the server does have.
+    known_methods: Option<&'a str> = Event::text_of("known_methods");
+    has_wrong_type: bool = has("has_wrong_type");
+    /// Returns the *narration*, a sentence that a lab attaches to one of its own events to describe it.
+    narration: Option<&'a str> = Event::text_of("narration");
+    is_highlight: bool = has("is_highlight");
+    /// Returns true if this event records that a program exited. The crash that follows only stops its threads.
+    is_exit: bool = has("is_exit");
+    /// Returns true if the thread holds a lock during this event.
+    is_locked: bool = is("is_locked");
+    /// Returns the lock that the thread takes, or begins to wait for.
+    lock: Option<u64> = Event::number_of("lock");
+    /// Returns the locks that the thread holds during this wait or request.
+    held_locks: Vec<Held> = list("holds");
+    /// Returns true if the thread notifies a Condvar in or after this critical section.
+    notifies: bool = is("notifies");
+    /// Returns the time at which the wait that begins in this event ends, if it ever does.
+    wait_end: Option<Duration> = moment("until_us");
+    /// Returns the index from which a follower's rejection asks the leader to retry.
+    retry_hint: Option<Index> = Event::number_of("retry_at");
+    channel: Option<u64> = Event::number_of("channel");
+    /// Returns the finding that a `violation` or `warning` event stores.
+    finding: Option<Finding> = structure("finding");
+    /// Returns the threads that had failed, held a lock or waited at the end of the run. Older files list none.
+    threads: Vec<Thread> = list("threads");
+    /// Returns the threads whose lock acquisition orders form a cycle, and so could deadlock.
+    lock_cycle: Vec<Thread> = list("cycle");
+    /// Returns the name of the failing thread's node.
+    node_name: Option<&'a str> = Event::text_of("node_name");
+}
+
 impl<'a> TypedEvent<'a> {
     pub(crate) fn get(&self, key: Key) -> Option<u64> {
         let inferred = self.links.get().and_then(|links| links.iter().find(|(own, _)| *own == key));
         inferred.map(|(_, value)| *value).or_else(|| self.raw.number_of(key.0))
-    }
-
-    /// Returns the event's source location. For a change of state, that is where the critical section began.
-    pub(crate) fn place(&self) -> Option<&'a str> {
-        self.raw.text_of("place")
-    }
-
-    /// Returns the source location of the call that sends this event's request.
-    pub(crate) fn site(&self) -> Option<&'a str> {
-        self.raw.text_of("site")
-    }
-
-    /// Returns the source lines of the thread's stack, outermost first.
-    pub(crate) fn stack(&self) -> Vec<&'a str> {
-        texts(self.raw, "stack")
     }
 
     /// Returns true if the event has a `server` field, as changes to a server's state do.
@@ -126,24 +163,10 @@ impl<'a> TypedEvent<'a> {
         self.raw.number_of("server").is_some()
     }
 
-    /// Returns the digest of the event's payload, such as a command, a request or a snapshot.
-    pub(crate) fn digest(&self) -> Option<u64> {
-        self.raw.number_of("digest")
-    }
-
-    /// Returns the digests of the entries in the request that is sent in this event.
-    pub(crate) fn digests(&self) -> &'a [u64] {
-        numbers(self.raw, "digests")
-    }
-
     /// Returns the entries in the request that is sent in this event, with their indexes.
     pub(crate) fn sent_entries(&self) -> impl Iterator<Item = (Index, Shown)> + use<'a> {
         let entries = self.sent().into_iter().flat_map(|request| request.entries());
         entries.zip(self.digests()).map(|((index, term), &digest)| (index, Shown { term, digest }))
-    }
-
-    pub(crate) fn sends_configuration(&self) -> bool {
-        is(self.raw, "has_configuration")
     }
 
     /// If this event delivers a client's request, returns the log entry that the server appended for the request.
@@ -165,53 +188,10 @@ impl<'a> TypedEvent<'a> {
         self.diverted_by() == Some(SCENARIO)
     }
 
-    /// If this event delivers the rejection of an unknown method, returns the methods that the server does have.
-    pub(crate) fn known_methods(&self) -> Option<&'a str> {
-        self.raw.text_of("known_methods")
-    }
-
-    pub(crate) fn has_wrong_type(&self) -> bool {
-        self.raw.field("has_wrong_type").is_some()
-    }
-
     /// Returns true if this is the last link event of a change to a group's partition.
     pub(crate) fn changes_partition(&self) -> bool {
         // A lab's own event may also have a field named `groups`.
         self.raw.field("groups").is_some() && self.narration().is_none()
-    }
-
-    /// Returns the *narration*, a sentence that a lab attaches to one of its own events to describe it.
-    pub(crate) fn narration(&self) -> Option<&'a str> {
-        self.raw.text_of("narration")
-    }
-
-    pub(crate) fn is_highlight(&self) -> bool {
-        self.raw.field("is_highlight").is_some()
-    }
-
-    /// Returns true if this event records that a program exited. The crash that follows only stops its threads.
-    pub(crate) fn is_exit(&self) -> bool {
-        self.raw.field("is_exit").is_some()
-    }
-
-    /// Returns true if the thread holds a lock during this event.
-    pub(crate) fn is_locked(&self) -> bool {
-        is(self.raw, "is_locked")
-    }
-
-    /// Returns the lock that the thread takes, or begins to wait for.
-    pub(crate) fn lock(&self) -> Option<u64> {
-        self.raw.number_of("lock")
-    }
-
-    /// Returns the locks that the thread holds during this wait or request.
-    pub(crate) fn held_locks(&self) -> Vec<Held> {
-        structure(self.raw, "holds").unwrap_or_default()
-    }
-
-    /// Returns true if the thread notifies a Condvar in or after this critical section.
-    pub(crate) fn notifies(&self) -> bool {
-        is(self.raw, "notifies")
     }
 
     /// Returns what the thread begins to wait for in this event.
@@ -223,20 +203,6 @@ impl<'a> TypedEvent<'a> {
     pub(crate) fn is_input(&self) -> bool {
         let is_idle = self.wait().is_some_and(|wait| !matches!(wait, Wait::Lock | Wait::Send));
         is_idle || self.does(Action::Take) || self.does(Action::Request)
-    }
-
-    /// Returns the time at which the wait that begins in this event ends, if it ever does.
-    pub(crate) fn wait_end(&self) -> Option<Duration> {
-        moment(self.raw, "until_us")
-    }
-
-    /// Returns the index from which a follower's rejection asks the leader to retry.
-    pub(crate) fn retry_hint(&self) -> Option<Index> {
-        self.raw.number_of("retry_at")
-    }
-
-    pub(crate) fn channel(&self) -> Option<u64> {
-        self.raw.number_of("channel")
     }
 
     /// Returns true if this event sends or receives an `ApplyMsg` on a channel.
@@ -257,26 +223,6 @@ impl<'a> TypedEvent<'a> {
     /// Returns true if the event happened in the crate `raft`, as opposed to a service on top of it.
     pub(crate) fn is_in_raft(&self) -> bool {
         self.place().is_some_and(|place| place.starts_with("raft/"))
-    }
-
-    /// Returns the finding that a `violation` or `warning` event stores.
-    pub(crate) fn finding(&self) -> Option<Finding> {
-        structure(self.raw, "finding")
-    }
-
-    /// Returns the threads that had failed, held a lock or waited at the end of the run. Older files list none.
-    pub(crate) fn threads(&self) -> Vec<Thread> {
-        structure(self.raw, "threads").unwrap_or_default()
-    }
-
-    /// Returns the threads whose lock acquisition orders form a cycle, and so could deadlock.
-    pub(crate) fn lock_cycle(&self) -> Vec<Thread> {
-        structure(self.raw, "cycle").unwrap_or_default()
-    }
-
-    /// Returns the name of the failing thread's node.
-    pub(crate) fn node_name(&self) -> Option<&'a str> {
-        self.raw.text_of("node_name")
     }
 
     /// Returns the files that the course provides, or `None` if the record is too old to list them.
@@ -323,18 +269,29 @@ pub(super) fn structure<T: DeserializeOwned>(event: &Event, name: &str) -> Optio
     serde_json::from_value(serde_json::to_value(event.field(name)?).ok()?).ok()
 }
 
+fn list<T: DeserializeOwned>(event: &Event, name: &str) -> Vec<T> {
+    structure(event, name).unwrap_or_default()
+}
+
+fn has(event: &Event, name: &str) -> bool {
+    event.field(name).is_some()
+}
+
 pub(super) fn numbers<'a>(event: &'a Event, name: &str) -> &'a [u64] {
     if let Some(Value::Numbers(numbers)) = event.field(name) { numbers } else { &[] }
 }
 
 pub(super) fn texts<'a>(event: &'a Event, name: &str) -> Vec<&'a str> {
     let Some(Value::List(values)) = event.field(name) else { return Vec::new() };
-    let texts = values.iter().filter_map(|value| match value {
-        Value::Text(text) => Some(&**text),
-        Value::Shared(text) => Some(&**text),
+    values.iter().filter_map(text).collect()
+}
+
+pub(super) fn text(value: &Value) -> Option<&str> {
+    match value {
+        Value::Text(text) => Some(text),
+        Value::Shared(text) => Some(text),
         _ => None,
-    });
-    texts.collect()
+    }
 }
 
 pub(super) fn is(event: &Event, name: &str) -> bool {
