@@ -14,7 +14,7 @@ pub(crate) type Event<'a> = &'a TypedEvent<'a>;
 pub(crate) struct Trace<'a> {
     record: &'a Record,
     pub(crate) events: Vec<TypedEvent<'a>>,
-    /// For each RPC ID, the indexes in `events` of its messages and losses.
+    /// For each RPC ID, the indexes in `events` of its messages, duplicates, losses and failure.
     calls: BTreeMap<u64, Vec<usize>>,
     /// For each node, the indexes in `events` of its events.
     nodes: BTreeMap<Option<ServerId>, Vec<usize>>,
@@ -33,9 +33,7 @@ impl<'a> Trace<'a> {
         for (position, event) in events.iter().enumerate() {
             threads.entry(event.thread).or_default().push(position);
             nodes.entry(event.node).or_default().push(position);
-            if let What::Send(Message { call, .. }) | What::Deliver(Message { call, .. }) | What::Loss { call, .. } =
-                event.what
-            {
+            if let Some(call) = event.call().filter(|_| !matches!(event.what, What::Diversion { .. })) {
                 calls.entry(call).or_default().push(position);
             }
         }
@@ -101,12 +99,23 @@ impl<'a> Trace<'a> {
         let all = positions.map_or(&[][..], Vec::as_slice);
         let [first, end] =
             [numbers.start, numbers.end].map(|it| all.partition_point(|at| self.events[*at].number < it));
-        all[first..end].iter().map(|position| &self.events[*position])
+        all[first..end.max(first)].iter().map(|position| &self.events[*position])
     }
 
     /// Returns the earlier events on the node of `event` since its last restart, the latest first.
     pub(crate) fn since_restart(&'a self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> + Clone {
         self.on_node_before(event).take_while(|other| !matches!(other.what, What::Restart))
+    }
+
+    /// Returns the events of `thread` that have one of these `numbers`, in order.
+    pub(crate) fn of_thread(&'a self, thread: u32, numbers: Range<u64>) -> impl DoubleEndedIterator<Item = Event<'a>> {
+        self.within(self.threads.get(&thread), numbers)
+    }
+
+    /// Returns the event in which the program spawned `thread`, or `None` if the test or the network spawned it.
+    pub(crate) fn spawn_of(&'a self, thread: u32) -> Option<Event<'a>> {
+        let waker = self.of_thread(thread, 0..u64::MAX).find_map(|event| event.get(Key::WAKER))?;
+        self.event(waker).filter(|spawn| spawn.does(Action::Spawn) && spawn.thread != thread)
     }
 
     /// Returns the earlier events of the thread of `event`, the latest first.
@@ -136,7 +145,7 @@ impl<'a> Trace<'a> {
         self.event(cause_chains::origin(self.record, event.raw)?.number)
     }
 
-    /// Returns the messages and losses of the RPC with this ID, in order.
+    /// Returns the messages, duplicates, losses and failure of the RPC with this ID, in order.
     pub(crate) fn of_call(&self, call: u64) -> impl DoubleEndedIterator<Item = &TypedEvent<'a>> + Clone {
         self.calls.get(&call).into_iter().flatten().map(|position| &self.events[*position])
     }

@@ -18,7 +18,7 @@ use raft_interface::ServerId;
 pub use self::list::write_calls;
 pub use self::stages::explain_call;
 pub(crate) use self::stages::fields_for_page;
-use crate::events::What::{Crash, Deliver, Duplicate, Loss, NoReply, Resume, Send};
+use crate::events::What::{Crash, Deliver, Loss, NoReply, Resume, Send};
 use crate::events::descriptions::shortened;
 use crate::events::{Body, Event, Message, Trace};
 
@@ -62,16 +62,9 @@ pub(crate) struct Rpcs<'a> {
 impl<'a> Rpcs<'a> {
     pub(crate) fn new(trace: &'a Trace<'a>) -> Self {
         let mut by_number = BTreeMap::<_, Rpc<'a>>::new();
-        for event in
-            trace.events.iter().filter(is!(Send(_) | Deliver(_) | Loss { .. } | Duplicate { .. } | NoReply { .. }))
-        {
-            if let Some(request) = event.sent().filter(|sent| sent.is_request) {
-                let rpc = Rpc { send: event, request, events: Vec::new(), outcome: Outcome::Unknown };
-                by_number.entry(request.call).or_insert(rpc);
-            }
-            if let Some(rpc) = event.call().and_then(|call| by_number.get_mut(&call)) {
-                rpc.events.push(event);
-            }
+        for (send, request) in trace.events.iter().filter_map(|it| Some((it, it.sent().filter(|it| it.is_request)?))) {
+            let events = trace.of_call(request.call).filter(|event| event.number >= send.number).collect();
+            by_number.entry(request.call).or_insert(Rpc { send, request, events, outcome: Outcome::Unknown });
         }
 
         let is_old = trace.events.iter().filter(is!(Loss { .. })).any(|loss| loss.explanation().is_none());

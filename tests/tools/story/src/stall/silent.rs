@@ -25,9 +25,11 @@ impl<'a> Stall<'a> {
         let is_at_start = |spawn: Event<'a>| {
             first_uses.get(&spawn.node).is_none_or(|first| spawn.number < *first)
                 && spawns.get(&(spawn.node, spawn.place())) <= Some(&1)
-                && self.thread_of(spawn).is_some_and(|parent| self.spawn_of(parent).is_none())
+                && self.trace.spawn_of(spawn.thread).is_none()
         };
-        self.threads.values().map(Vec::as_slice).filter(|it| self.spawn_of(it).is_some_and(is_at_start)).collect()
+        let permanent =
+            self.threads.iter().filter(|(thread, _)| self.trace.spawn_of(**thread).is_some_and(is_at_start));
+        permanent.map(|(_, events)| &events[..]).collect()
     }
 
     /// Describes the permanent threads that have exited. It skips a thread that never waited for input, which had a

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::{Clue, Rank, Stall};
 use crate::events::Action::{Lock, Put, Request, Spawn, Take};
 use crate::events::What::{self, Call, Compact, Deliver, Flow, Invoke, Return, Send, ThreadBegin, ThreadEnd, Waits};
-use crate::events::{Event, Key, Wait};
+use crate::events::{Event, Wait};
 
 /// The events of one thread, in order. There is at least one.
 pub(super) type Thread<'s, 'a> = &'s [Event<'a>];
@@ -19,15 +19,12 @@ impl<'a> Stall<'a> {
         self.trace.full_name(self.trace.thread_name(event), event.node)
     }
 
-    /// Returns the event in which the student's code spawned `thread`, or `None` if the test or the network spawned it.
-    pub(super) fn spawn_of(&self, thread: Thread<'_, 'a>) -> Option<Event<'a>> {
-        self.trace.linked(thread.iter().find(|event| event.is_for_tracing())?, Key::WAKER).filter(is!(Flow(Spawn)))
-    }
-
     /// Returns true if `thread` belongs to the test, and so runs the student's code only during a call.
     pub(super) fn is_of_test(&self, thread: Thread<'_, 'a>) -> bool {
         let is_handler = thread.iter().any(is!(Deliver(message) if message.is_request));
-        !is_handler && thread.iter().any(is!(ThreadBegin | Invoke { .. })) && self.spawn_of(thread).is_none()
+        !is_handler
+            && thread.iter().any(is!(ThreadBegin | Invoke { .. }))
+            && self.trace.spawn_of(thread[0].thread).is_none()
     }
 
     /// If `thread` has long been stuck at a line of the student's code, returns its waits there (several if it polls).

@@ -4,13 +4,12 @@
 //! that thread, and a reply leads through the handler that sent it. But if the waking thread was only reacting to
 //! unrelated input, such as a new request, the time belongs to the wait that it happened to end.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
 use super::outages::Outages;
 use crate::events::What::{Decision, Diversion, Duplicate, Loss, Preempt, State};
-use crate::events::{Action, Event, Key, Trace, Wait, What};
+use crate::events::{Event, Key, Trace, Wait, What};
 
 /// A thread that records nothing for longer than this is waiting in provided code.
 const RUNNING_MAX: Duration = Duration::from_millis(1);
@@ -33,14 +32,13 @@ pub(crate) enum Cause<'a> {
 
 pub(crate) type Span<'a> = (Cause<'a>, Range<Duration>);
 
-/// The events of a run by thread.
+/// The part of a record in which time can be measured.
 pub(crate) struct Timeline<'a> {
     pub(super) trace: &'a Trace<'a>,
     /// The time from which the record has every event.
     pub(super) complete_since: Duration,
     /// The number of the first event in that part.
     complete_from: u64,
-    threads: BTreeMap<u32, Vec<Event<'a>>>,
     pub(super) faults: Vec<Event<'a>>,
 }
 
@@ -60,20 +58,10 @@ struct Path<'t, 'a> {
 impl<'a> Timeline<'a> {
     pub(crate) fn new(trace: &'a Trace<'a>) -> Self {
         let complete_from = trace.complete_from();
-        let complete = &trace.events[trace.events.partition_point(|event| event.number < complete_from)..];
-        let mut threads = BTreeMap::<_, Vec<_>>::new();
-        // These events happen in passing, and do not show what their thread is waiting for.
-        let is_aside: fn(Event<'_>) -> bool =
-            is!(State(_) | Preempt | Loss { .. } | Duplicate { .. } | Diversion { .. } | Decision);
-        for event in complete.iter().filter(|event| !is_aside(event)) {
-            threads.entry(event.thread).or_default().push(event);
-        }
-        let complete_since = match complete.first() {
-            _ if trace.is_complete() => Duration::ZERO,
-            first => first.map_or(Duration::MAX, |first| first.at),
-        };
+        let first = trace.event(complete_from).map_or(Duration::MAX, |first| first.at);
+        let complete_since = if trace.is_complete() { Duration::ZERO } else { first };
         let faults = trace.events.iter().filter(Outages::is_relevant).collect();
-        Self { trace, complete_since, complete_from, threads, faults }
+        Self { trace, complete_since, complete_from, faults }
     }
 
     /// Returns the spans between `since` and `event`, the latest first.
@@ -88,14 +76,10 @@ impl<'a> Timeline<'a> {
 
     /// Returns the last event of `thread` whose number is below `end`.
     pub(super) fn last_of(&self, thread: u32, end: u64) -> Option<Event<'a>> {
-        let events = self.threads.get(&thread)?;
-        events[..events.partition_point(|event| event.number < end)].last().copied()
-    }
-
-    /// Returns the event in which the program spawned `thread`.
-    pub(super) fn spawn_of(&self, thread: u32) -> Option<Event<'a>> {
-        let first = self.threads.get(&thread)?.iter().find(|event| event.get(Key::WAKER).is_some())?;
-        self.trace.linked(first, Key::WAKER).filter(|spawn| spawn.does(Action::Spawn) && spawn.thread != thread)
+        // These events happen in passing, and do not show what their thread is waiting for.
+        let is_aside: fn(Event<'_>) -> bool =
+            is!(State(_) | Preempt | Loss { .. } | Duplicate { .. } | Diversion { .. } | Decision);
+        self.trace.of_thread(thread, self.complete_from..end).rfind(|event| !is_aside(event))
     }
 }
 
@@ -196,11 +180,11 @@ impl<'t, 'a> Path<'t, 'a> {
                 return Some(send);
             }
             What::NoReply { call, .. } => {
-                let send = trace.of_call(call).next()?;
+                let send = trace.of_call(call).find(is!(What::Send(_)))?;
                 self.charge(Cause::Call(send), send.at);
                 return Some(send);
             }
-            What::ThreadBegin => return self.timeline.spawn_of(event.thread).or_else(|| trace.cause(event)),
+            What::ThreadBegin => return trace.spawn_of(event.thread).or_else(|| trace.cause(event)),
             What::Timer { waited } if !follows_wait => self.charge(Cause::Wait(event), event.at.saturating_sub(waited)),
             What::Sync { .. } => self.charge(Cause::Disk, previous?.at),
             _ => {}

@@ -95,7 +95,7 @@ impl<'a> TestWait<'_, 'a> {
         let sender = challenge.last_request.and_then(|request| {
             let own = latest(request.thread)?;
             let sends_again = loops.contains(&request.site()) && !matches!(own.what, What::ThreadEnd);
-            if sends_again { Some(own) } else { latest(self.timeline.spawn_of(request.thread)?.thread) }
+            if sends_again { Some(own) } else { latest(self.run.trace.spawn_of(request.thread)?.thread) }
         });
         match sender {
             Some(event) => self.timeline.spans_of_thread(event, challenge.silence.clone()),
