@@ -27,6 +27,11 @@ pub fn observe(observer: Observer) {
     in_simulation(|core| core.recording.moment_observer.set(Some(observer)));
 }
 
+/// Returns the running thread's serial number, or `None` outside a simulation. Threads are numbered from 1.
+pub fn running_thread() -> Option<u32> {
+    in_simulation(Core::current_serial)
+}
+
 /// Returns the virtual time and the name of the running thread, or `None` outside a simulation.
 pub fn position() -> Option<String> {
     in_simulation(|core| format!("{}, thread {}", Seconds(core.now()), core.full_name(core.running.slot())))

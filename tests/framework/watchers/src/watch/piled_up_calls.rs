@@ -6,14 +6,11 @@
 //! However, a loop is only one thread, and a pool takes only one thread for each heartbeat. A pool also sends bursts of
 //! entries, so a thread counts only if it has done nothing but repeat one call.
 
-use std::collections::btree_map::{BTreeMap, Entry};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::panic::Location;
 use std::time::Duration;
 
 use labrpc::{CallPhase, Network};
 use labsim::node::NodeId;
-use labsim::thread::{self, ThreadId};
 use parking_lot::Mutex;
 use testbed::topology::GroupLayout;
 
@@ -35,32 +32,50 @@ struct Origin {
     site: &'static Location<'static>,
 }
 
+/// The calls that a thread has made so far.
+#[derive(Clone, Copy)]
+enum History {
+    Empty,
+    /// All calls have this origin, and none has had a reply.
+    Unanswered(Origin),
+    /// The thread has received a reply, or has made different calls.
+    Other,
+}
+
 #[derive(Default)]
 struct Unanswered {
-    /// The origin of all of a thread's calls, or `None` once the thread has received a reply or made a different call.
-    /// The key is a hash, because thread IDs have no order. A thread-local would make each killed thread unwind again.
-    by_thread: BTreeMap<u64, Option<Origin>>,
+    /// Each thread's calls, by its serial number. A thread-local would make each killed thread unwind again.
+    by_thread: Vec<History>,
     /// The threads that have recently repeated an unanswered call, each with the time at which it last did.
-    repeated: Vec<(ThreadId, Origin, Duration)>,
+    repeated: Vec<(usize, Origin, Duration)>,
     is_reported: bool,
 }
 
 impl Unanswered {
     /// Records a call, or a reply if there is no `origin`. If it is a repeated call, returns the number of threads that
     /// have recently repeated the same one.
-    fn record(&mut self, thread: ThreadId, origin: Option<Origin>) -> Option<usize> {
-        let key = BuildHasherDefault::<DefaultHasher>::default().hash_one(thread);
-        let previous = match self.by_thread.entry(key) {
-            Entry::Vacant(first) => return first.insert(origin).and(None),
-            Entry::Occupied(previous) => previous.into_mut(),
-        };
-        previous.take_if(|previous| Some(*previous) != origin);
-        let origin = (*previous)?;
+    fn record(&mut self, thread: usize, origin: Option<Origin>) -> Option<usize> {
+        if self.by_thread.len() <= thread {
+            self.by_thread.resize(2 * thread + 1, History::Empty);
+        }
+        let history = &mut self.by_thread[thread];
+        match (*history, origin) {
+            (History::Unanswered(previous), Some(origin)) if previous == origin => {
+                return Some(self.count(thread, origin));
+            }
+            (History::Empty, Some(origin)) => *history = History::Unanswered(origin),
+            _ => *history = History::Other,
+        }
+        None
+    }
+
+    /// Records that `thread` repeats a call, and returns the number of threads that have recently repeated it.
+    fn count(&mut self, thread: usize, origin: Origin) -> usize {
         let now = labsim::elapsed();
         let since = now.saturating_sub(student().heartbeat_interval().saturating_mul(INTERVALS));
         self.repeated.retain(|(other, _, at)| *other != thread && *at > since);
         self.repeated.push((thread, origin, now));
-        Some(self.repeated.iter().filter(|(_, other, _)| *other == origin).count())
+        self.repeated.iter().filter(|(_, other, _)| *other == origin).count()
     }
 }
 
@@ -80,7 +95,8 @@ pub fn watch_for_piled_up_calls(network: &Network, layout: GroupLayout, warn: Bo
         let origin = message.site().map(|site| Origin { from: message.caller.id(), to: message.server.id(), site });
         let mut unanswered = unanswered.lock();
         if !unanswered.is_reported
-            && unanswered.record(thread::current().id(), origin) >= Some(THREADS_MAX)
+            && let Some(thread) = labsim::moments::running_thread()
+            && unanswered.record(thread as usize, origin) >= Some(THREADS_MAX)
             && let Some(Origin { site, .. }) = origin
         {
             unanswered.is_reported = true;
