@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
-use labsim::record::{Event, Record};
+use labsim::record::Record;
 
 use super::TypedEvent;
 use super::decode::rewriting;
@@ -57,14 +57,14 @@ impl LogFilter {
         Ok(filter)
     }
 
-    pub(crate) fn admits(&self, event: &Event) -> bool {
+    pub(crate) fn admits(&self, event: &TypedEvent<'_>) -> bool {
         if self.time.as_ref().is_some_and(|time| !time.contains(&event.at)) {
             return false;
         }
         let Some(calls) = &self.calls else { return true };
-        match TypedEvent::decode(event).call().and_then(|call| calls.get(&call)) {
+        match event.call().and_then(|call| calls.get(&call)) {
             Some(is_admitted) => *is_admitted,
-            None => !self.has_methods && self.admits_nodes(rewriting::nodes(event)),
+            None => !self.has_methods && self.admits_nodes(rewriting::nodes(event.raw)),
         }
     }
 

@@ -60,7 +60,7 @@ pub fn write_filtered_log(
         "thread" | "thread_end" => !callers.contains(&event.thread),
         kind => kind != "preempt",
     };
-    for event in events.into_iter().filter(is_shown).filter(|event| filter.admits(event)) {
+    for event in events.into_iter().filter(is_shown).filter(|event| filter.admits(&TypedEvent::decode(event))) {
         match format {
             LogFormat::Dslogs => write_dslogs(record, &named_groups, event, to)?,
             LogFormat::Short => write_short(record, event, to)?,

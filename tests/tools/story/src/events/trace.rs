@@ -7,7 +7,7 @@ use grading::check::Finding;
 use labsim::record::Record;
 use raft_interface::{ServerId, Term};
 
-use super::{Action, Key, LogFilter, Message, TypedEvent, What, cause_chains, descriptions, links};
+use super::{Action, Key, Message, TypedEvent, What, cause_chains, descriptions, links};
 
 pub(crate) type Event<'a> = &'a TypedEvent<'a>;
 
@@ -150,9 +150,14 @@ impl<'a> Trace<'a> {
         self.calls.get(&call).into_iter().flatten().map(|position| &self.events[*position])
     }
 
+    /// Returns the events in which the request of the RPC with this ID and its duplicates reach the server, in order.
+    pub(crate) fn arrivals_of(&self, call: u64) -> impl DoubleEndedIterator<Item = &TypedEvent<'a>> {
+        self.of_call(call).filter(|event| event.arrived_request().is_some())
+    }
+
     /// Returns the event that sends the request to which `message` belongs.
     pub(crate) fn sending_of(&self, message: Message<'_>) -> Option<&TypedEvent<'a>> {
-        self.of_call(message.call).find(|event| event.sent().is_some_and(|sent| sent.is_request))
+        self.of_call(message.call).find(|event| event.sent_request().is_some())
     }
 
     /// Returns the `flow` event in which a thread makes the request that `send` sends.
@@ -174,6 +179,11 @@ impl<'a> Trace<'a> {
     pub(crate) fn reply_to(&self, arrival: Event<'_>) -> Option<&TypedEvent<'a>> {
         let is_its_reply = |reply: Message<'_>| reply.delivery == Some(arrival.number);
         self.of_call(arrival.arrived()?.call).find(|event| event.sent().is_some_and(is_its_reply))
+    }
+
+    /// Like [`reply_to`](Self::reply_to), but returns the reply itself.
+    pub(crate) fn reply_message(&self, arrival: Event<'_>) -> Option<Message<'a>> {
+        self.reply_to(arrival)?.sent()
     }
 
     /// Returns true if `crash` is not a fault, but only stops the threads of a program that has exited.
@@ -214,10 +224,6 @@ impl<'a> Trace<'a> {
 }
 
 impl TypedEvent<'_> {
-    pub(crate) fn passes(&self, filter: &LogFilter) -> bool {
-        filter.admits(self.raw)
-    }
-
     pub(crate) fn is_caused_by(&self, cause: Event<'_>) -> bool {
         self.raw.causes.contains(&cause.number)
     }

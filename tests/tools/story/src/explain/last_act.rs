@@ -22,7 +22,7 @@ impl Act {
         match **run.finding.last_act.as_ref()? {
             LastAct::SentRequest(call) => request(run, server, call),
             LastAct::HandledRequest(call) => {
-                let arrival = run.trace.of_call(call).rfind(is!(Deliver(message) if message.is_request))?;
+                let arrival = run.trace.arrivals_of(call).next_back()?;
                 let deed = format!("handles the {} of call {call}", arrival.arrived()?.method);
                 Self::new(run, run.section_handling(arrival)?, &deed)
             }

@@ -85,7 +85,7 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
 /// reset is required for a request from the current leader, a granted vote, and the start of an election.
 fn is_reason_to_wait(run: &Run<'_>, event: Event<'_>) -> Option<bool> {
     let Some(request) = event.arrived() else { return event.candidacy().map(|_| true) };
-    match run.trace.reply_to(event)?.sent()? {
+    match run.trace.reply_message(event)? {
         Message { body: Body::VoteReply { granted }, .. } => Some(granted),
         reply => request.is_of_leader().then_some(reply.term <= request.term),
     }

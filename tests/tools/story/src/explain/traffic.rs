@@ -124,5 +124,5 @@ fn summed_up(run: &Run<'_>, time: Range<Duration>) -> Option<Story> {
 }
 
 fn requests<'a>(run: &Run<'a>) -> impl DoubleEndedIterator<Item = Sent<'a>> + use<'a> {
-    run.before.iter().filter_map(|event| Some((event, event.sent().filter(|sent| sent.is_request)?)))
+    run.before.iter().filter_map(|event| Some((event, event.sent_request()?)))
 }

@@ -22,6 +22,7 @@ pub(crate) struct ClientCall<'a> {
 
 pub(crate) struct Request<'a> {
     pub(crate) send: Event<'a>,
+    pub(crate) message: Message<'a>,
     pub(crate) digest: Option<u64>,
     /// The events in which the request and its duplicates reach the server.
     pub(crate) arrivals: Vec<Event<'a>>,
@@ -41,7 +42,7 @@ impl<'a> Calls<'a> {
     pub(super) fn new(trace: &'a Trace<'a>) -> Self {
         let mut calls = Self::default();
         for call in trace.events.iter().filter_map(|event| ClientCall::new(trace, event)) {
-            let rpcs = call.requests.iter().filter_map(|request| request.send.call());
+            let rpcs = call.requests.iter().map(|request| request.message.call);
             calls.invokes.extend(rpcs.map(|rpc| (rpc, call.invoke.number)));
             calls.by_invoke.insert(call.invoke.number, call);
         }
@@ -61,11 +62,15 @@ impl<'a> Calls<'a> {
 
 impl<'a> Request<'a> {
     /// Returns the request that `send` sends. Replies are not examined, so `is_answered` is always false.
-    pub(crate) fn new(trace: &'a Trace<'a>, send: Event<'a>) -> Option<Self> {
-        let message = send.sent().filter(|message| message.is_request)?;
-        let arrivals = trace.of_call(message.call).filter(is!(Deliver(copy) if copy.is_request)).collect();
+    fn new(trace: &'a Trace<'a>, send: Event<'a>) -> Option<Self> {
+        let message = send.sent_request()?;
         let digest = trace.step_sending(send).and_then(TypedEvent::digest);
-        Some(Self { send, digest, arrivals, is_answered: false })
+        Some(Self { send, message, digest, arrivals: trace.arrivals_of(message.call).collect(), is_answered: false })
+    }
+
+    /// Returns true if this request is `other`, or has the same digest.
+    fn is_copy_of(&self, other: &Self) -> bool {
+        self.send.number == other.send.number || self.digest.is_some() && self.digest == other.digest
     }
 }
 
@@ -183,7 +188,7 @@ impl<'a> ClientCall<'a> {
                 }
                 Crash => return Some(Self { end: event.number, ..call }),
                 Deliver(reply) if !reply.is_request => {
-                    let is_its = |request: &&mut Request<'_>| request.send.call() == Some(reply.call);
+                    let is_its = |request: &&mut Request<'_>| request.message.call == reply.call;
                     let Some(request) = call.requests.iter_mut().rfind(is_its) else { continue };
                     request.is_answered = true;
                     call.reply = trace.cause(event);
@@ -204,29 +209,23 @@ impl<'a> ClientCall<'a> {
     /// Returns the request that got the last reply, or else the last request.
     pub(crate) fn last_request(&self) -> Option<&Request<'a>> {
         let answered = self.reply.and_then(|reply| reply.sent()).map(|reply| reply.call);
-        let is_answered = |request: &&Request<'_>| request.send.sent().map(|sent| sent.call) == answered;
+        let is_answered = |request: &&Request<'_>| Some(request.message.call) == answered;
         self.requests.iter().rfind(is_answered).filter(|_| self.result.is_some()).or(self.requests.last())
     }
 
     /// Returns the `deliver` events of the last request, and of all requests that have the same digest.
     pub(crate) fn copies(&self) -> Vec<Event<'a>> {
         let Some(last) = self.last_request() else { return Vec::new() };
-        let is_copy = |request: &&Request<'_>| {
-            request.send.number == last.send.number || request.digest.is_some() && request.digest == last.digest
-        };
-        self.requests.iter().filter(is_copy).flat_map(|request| request.arrivals.iter().copied()).collect()
+        let copies = self.requests.iter().filter(|request| request.is_copy_of(last));
+        copies.flat_map(|request| request.arrivals.iter().copied()).collect()
     }
 
     /// Returns the call's requests that use the same method as the last one, but are not known to be identical to it.
     /// Each may be a retry with a new ID, or may ask for something else.
     pub(crate) fn variants(&self) -> impl Iterator<Item = &Request<'a>> + Clone {
         let last = self.last_request();
-        let method = |request: &Request<'a>| request.send.sent().map(|sent| sent.method);
         self.requests.iter().filter(move |request| {
-            last.is_some_and(|last| {
-                let differs = request.digest.is_none() || request.digest != last.digest;
-                request.send.number != last.send.number && method(request) == method(last) && differs
-            })
+            last.is_some_and(|last| request.message.method == last.message.method && !request.is_copy_of(last))
         })
     }
 }

@@ -69,10 +69,6 @@ impl<'a> Run<'a> {
         intake.and_then(|intake| intake.begin).is_some_and(|begin| begin.number < until.number)
     }
 
-    pub(crate) fn is_rejected(&self, arrival: Event<'a>) -> bool {
-        self.trace.reply_to(arrival).and_then(|reply| reply.sent()).is_some_and(|reply| reply.is_rejection())
-    }
-
     /// Returns the entry at `index` in the request that `event` sends or delivers.
     pub(crate) fn entry_in(&self, event: Event<'a>, index: Index) -> Option<Shown> {
         let request = event.message().filter(|request| request.indexes().contains(&index))?;

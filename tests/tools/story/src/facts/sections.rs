@@ -117,7 +117,7 @@ impl<'a> Run<'a> {
         let stack = self.stack_of(send);
         let earlier =
             self.trace.on_node_before(send).take_while(|event| !matches!(event.what, Invoke { .. } | Restart));
-        let depth = earlier.filter(|event| event.sent().is_some_and(|sent| sent.is_request)).find_map(|previous| {
+        let depth = earlier.filter(|event| event.sent_request().is_some()).find_map(|previous| {
             self.stack_of(previous).iter().zip(&stack).position(|((_, theirs), (_, own))| theirs != own)
         });
         stack.get(depth.unwrap_or(0)).copied()

@@ -251,9 +251,8 @@ impl<'a> Faults<'a> {
             let Loss { call, is_request: false, why, .. } = event.what else { return None };
             let mut messages = self.trace.of_call(call).filter(|it| it.number < event.number);
             // Skip replies that are described elsewhere: in the line of their request, or as a scenario's diversion.
-            if messages.clone().any(|it| {
-                self.told.contains(&it.number) && it.sent().is_some_and(|it| it.is_request && !it.is_of_raft())
-            }) {
+            let mut told = messages.clone().filter(|it| self.told.contains(&it.number));
+            if told.any(|it| it.sent_request().is_some_and(|request| !request.is_of_raft())) {
                 return None;
             }
             let send = messages.rfind(|it| it.sent().is_some_and(|sent| !sent.is_request))?;

@@ -106,8 +106,7 @@ fn row(run: &Run<'_>, server: ServerId) -> Vec<String> {
     // Skip requests that the server answered with a higher term, because they came from a deposed leader.
     let heard = events().filter(|_| *role != RoleName::Leader).find_map(|event| {
         let request = event.arrived().filter(|request| request.is_of_leader())?;
-        let is_current =
-            run.trace.reply_to(event).and_then(|reply| reply.sent()).map_or(*term, |reply| reply.term) <= request.term;
+        let is_current = run.trace.reply_message(event).map_or(*term, |reply| reply.term) <= request.term;
         is_current.then(|| format!("{} {}", request.from, seconds(event.at)))
     });
     let rejected = events().find_map(|event| {

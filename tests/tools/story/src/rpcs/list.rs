@@ -27,7 +27,7 @@ pub fn write_calls(record: &Record, filter: &LogFilter, to: &mut dyn Write) -> i
         )
     };
     write_row(["call", "sent", "from", "to", "took", "result", "request"])?;
-    for rpc in Rpcs::new(&trace).iter().filter(|rpc| rpc.send.passes(filter)) {
+    for rpc in Rpcs::new(&trace).iter().filter(|rpc| filter.admits(rpc.send)) {
         let is_duplicated = rpc.events.iter().any(is!(Duplicate { .. }));
         write_row([
             &rpc.request.call.to_string(),
@@ -44,7 +44,7 @@ pub fn write_calls(record: &Record, filter: &LogFilter, to: &mut dyn Write) -> i
 
 fn result(rpc: &Rpc<'_>) -> String {
     match rpc.outcome {
-        Outcome::Replied(arrival) if rpc.sending_of(arrival).is_some_and(|it| it.is_refusal()) => "refused".to_owned(),
+        Outcome::Replied(arrival) if rpc.is_refused_in(arrival) => "refused".to_owned(),
         Outcome::Replied(arrival) => {
             shortened(&arrival.arrived().map(reply_words).unwrap_or_default(), RESULT_WIDTH, "..")
         }

@@ -61,25 +61,25 @@ pub(crate) struct Rpcs<'a> {
 
 impl<'a> Rpcs<'a> {
     pub(crate) fn new(trace: &'a Trace<'a>) -> Self {
-        let mut by_number = BTreeMap::<_, Rpc<'a>>::new();
-        for (send, request) in trace.events.iter().filter_map(|it| Some((it, it.sent().filter(|it| it.is_request)?))) {
-            let events = trace.of_call(request.call).filter(|event| event.number >= send.number).collect();
-            by_number.entry(request.call).or_insert(Rpc { send, request, events, outcome: Outcome::Unknown });
-        }
-
         let is_old = trace.events.iter().filter(is!(Loss { .. })).any(|loss| loss.explanation().is_none());
         let crashes = BTreeMap::from_iter(trace.events.iter().filter(is!(Crash)).map(|it| ((it.node, it.number), it)));
         let complete_from = trace.complete_from();
-        for rpc in by_number.values_mut() {
-            let node = rpc.send.node;
-            let crash = crashes.range((node, rpc.send.number)..=(node, u64::MAX)).next();
-            let is_known = !is_old && rpc.send.number >= complete_from;
-            rpc.outcome = match (rpc.result(), crash) {
+        let mut by_number = BTreeMap::new();
+        for (send, request) in trace.events.iter().filter_map(|event| Some((event, event.sent_request()?))) {
+            let events = Vec::from_iter(trace.of_call(request.call).filter(|event| event.number >= send.number));
+            let result = events.iter().find_map(|&event| match event.what {
+                Deliver(message) if !message.is_request => Some(Outcome::Replied(event)),
+                NoReply { .. } => Some(Outcome::Lost(event)),
+                _ => None,
+            });
+            let crash = crashes.range((send.node, send.number)..=(send.node, u64::MAX)).next();
+            let outcome = match (result, crash) {
                 (Some(result), _) => result,
-                (None, Some((_, crash))) if is_known => Outcome::Crashed(crash),
-                (None, None) if is_known => Outcome::Pending,
-                _ => Outcome::Unknown,
+                _ if is_old || send.number < complete_from => Outcome::Unknown,
+                (None, Some((_, crash))) => Outcome::Crashed(crash),
+                (None, None) => Outcome::Pending,
             };
+            by_number.entry(request.call).or_insert(Rpc { send, request, events, outcome });
         }
         let resumptions = trace.events.iter().filter(is!(Resume)).map(|event| (event.node, event.number)).collect();
         let has_explanations = trace.events.iter().any(|it| it.explanation().is_some() || !it.delays().is_empty());
@@ -93,14 +93,6 @@ impl<'a> Rpcs<'a> {
 }
 
 impl<'a> Rpc<'a> {
-    fn result(&self) -> Option<Outcome<'a>> {
-        self.events.iter().find_map(|&event| match event.what {
-            Deliver(message) if !message.is_request => Some(Outcome::Replied(event)),
-            NoReply { .. } => Some(Outcome::Lost(event)),
-            _ => None,
-        })
-    }
-
     /// Returns the event in which the caller stops waiting.
     pub(crate) fn end(&self) -> Option<Event<'a>> {
         match self.outcome {
@@ -118,7 +110,7 @@ impl<'a> Rpc<'a> {
         let is_rejected = |arrival: Event<'_>| {
             self.events.iter().any(|it| it.is_caused_by(arrival) && (it.is_refusal() || it.is_corrupt_request()))
         };
-        let arrivals = self.events.iter().copied().filter(is!(Deliver(message) if message.is_request));
+        let arrivals = self.events.iter().copied().filter(|event| event.arrived_request().is_some());
         arrivals.filter(move |arrival| !is_rejected(arrival))
     }
 
@@ -131,9 +123,10 @@ impl<'a> Rpc<'a> {
         !is_in_transit && !has_caller_left && replies.nth(1).is_some_and(|second| loss.is_caused_by(second))
     }
 
-    /// Returns the event that sends the reply which arrives in `arrival`.
-    fn sending_of(&self, arrival: Event<'_>) -> Option<Event<'a>> {
-        self.events.iter().copied().find(|event| event.sent().is_some() && arrival.is_caused_by(event))
+    /// Returns true if the reply that arrives in `arrival` is a refusal.
+    fn is_refused_in(&self, arrival: Event<'_>) -> bool {
+        let send = self.events.iter().find(|event| event.sent().is_some() && arrival.is_caused_by(event));
+        send.is_some_and(|send| send.is_refusal())
     }
 }
 

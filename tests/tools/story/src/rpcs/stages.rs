@@ -109,11 +109,8 @@ impl<'a> Rpcs<'a> {
                     self.wait_for_thread(rpc, event).unwrap_or_default(),
                 )
             }
-            Deliver(_) => {
-                let reply = rpc.sending_of(event);
-                let result = if reply.is_some_and(|it| it.is_refusal()) { "Refused" } else { "the reply" };
-                format!("stage 8: the call returns {result} after {took}")
-            }
+            Deliver(_) if rpc.is_refused_in(event) => format!("stage 8: the call returns Refused after {took}"),
+            Deliver(_) => format!("stage 8: the call returns the reply after {took}"),
             Loss { .. } if event.is_loss_in_server() => explained(event.explanation(), "no reply is sent"),
             Loss { why: LossCause::Unawaited, .. } if rpc.is_about_second_reply(event) => {
                 "stage 6: the second reply is discarded, because only the first reply to a call counts".to_owned()

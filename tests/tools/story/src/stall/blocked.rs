@@ -8,11 +8,11 @@ use grading::check::Code;
 
 use super::threads::{Thread, times};
 use super::{Clue, Rank, Stall};
+use crate::Origin;
 use crate::events::Action::{Lock, Put, Request, Take};
 use crate::events::What::{self, Deliver, Flow, Kill, Loss, ThreadEnd, Waits};
 use crate::events::descriptions::{seconds, source_line};
 use crate::events::{Event, Wait};
-use crate::{Origin, facts};
 
 /// The maximum number of threads that a line lists as waiting for a lock.
 const WAITERS_SHOWN: usize = 2;
@@ -126,13 +126,13 @@ impl<'a> Stall<'a> {
     }
 
     fn awaits_lost_call(&self, thread: Thread<'_, 'a>) -> bool {
-        let last = thread.iter().rfind(is!(What::Send(_) | ThreadEnd));
-        last.and_then(|send| facts::Request::new(self.trace, send)).is_some_and(|request| request.arrivals.is_empty())
+        let last = thread.iter().rfind(is!(What::Send(_) | ThreadEnd)).and_then(|send| send.sent_request());
+        last.is_some_and(|request| self.trace.arrivals_of(request.call).next().is_none())
     }
 
     /// Returns the `deliver` event of the request that `thread` handles, if it has been unanswered for a long time.
     fn unanswered_request(&self, thread: Thread<'_, 'a>) -> Option<Event<'a>> {
-        let arrival = *thread.iter().find(is!(Deliver(message) if message.is_request))?;
+        let arrival = *thread.iter().find(|event| event.arrived_request().is_some())?;
         let is_dropped = self.trace.of_call(arrival.arrived()?.call).any(is!(Loss { .. }));
         (self.is_old(arrival) && !is_dropped && self.trace.reply_to(arrival).is_none()).then_some(arrival)
     }

@@ -59,7 +59,7 @@ impl<'a> Stall<'a> {
             if event.does(Take) || event.wait().is_some_and(|wait| wait != Wait::Lock) {
                 last_calls.remove(&event.thread);
             }
-            let Some(request) = event.sent().filter(|sent| sent.is_request) else { continue };
+            let Some(request) = event.sent_request() else { continue };
             let Some(site) = self.run.own_place(event).filter(|_| self.peers_of(event).contains(&request.to)) else {
                 continue;
             };

@@ -35,7 +35,7 @@ impl<'a> Stall<'a> {
         }
         let mut series = BTreeMap::<_, Vec<_>>::new();
         for &send in &self.events {
-            let Some(request) = send.sent().filter(|sent| sent.is_request) else { continue };
+            let Some(request) = send.sent_request() else { continue };
             let is_in_stall = match outer_calls.get(&send.node) {
                 Some(call) if call.end >= self.run.end.number => send.number > call.invoke.number,
                 call => send.at >= self.since && call.is_none_or(|call| send.number > call.end),

@@ -21,7 +21,7 @@ impl<'a> Stall<'a> {
 
     /// Returns true if `thread` belongs to the test, and so runs the student's code only during a call.
     pub(super) fn is_of_test(&self, thread: Thread<'_, 'a>) -> bool {
-        let is_handler = thread.iter().any(is!(Deliver(message) if message.is_request));
+        let is_handler = thread.iter().any(|event| event.arrived_request().is_some());
         !is_handler
             && thread.iter().any(is!(ThreadBegin | Invoke { .. }))
             && self.trace.spawn_of(thread[0].thread).is_none()

@@ -166,7 +166,7 @@ impl<'t, 'a> Path<'t, 'a> {
         let Timeline { trace, .. } = *self.timeline;
         let previous = self.timeline.last_of(event.thread, event.number);
         let follows_wait = previous.is_some_and(|previous| previous.wait().is_some());
-        let is_input = matches!(event.what, What::Call { .. }) || event.arrived().is_some_and(|it| it.is_request);
+        let is_input = matches!(event.what, What::Call { .. }) || event.arrived_request().is_some();
         if is_input && let Some(wait) = self.return_to_woken() {
             return self.timeline.last_of(wait.thread, wait.number);
         }

@@ -44,9 +44,9 @@ impl<'a> Walk<'a> {
             }
             None => self.show(Cited, invoke),
         }
-        let messages = Vec::from_iter(notable.iter().filter_map(|request| request.send.sent()));
+        let messages = Vec::from_iter(notable.iter().map(|request| request.message));
         for request in notable {
-            let other = messages.iter().rfind(|other| Some(other.body) != request.send.sent().map(|own| own.body));
+            let other = messages.iter().rfind(|other| other.body != request.message.body);
             self.show_request(request.send, other.copied());
         }
     }
@@ -56,16 +56,14 @@ impl<'a> Walk<'a> {
     fn notable_requests<'c>(&self, call: &'c ClientCall<'a>) -> Vec<&'c Request<'a>> {
         let Some(last) = call.last_request() else { return Vec::new() };
         let is_notable = |request: &&Request<'a>| {
-            let server = request.send.sent().and_then(|sent| self.run.group_with(sent.to));
-            if server.is_some_and(|group| group.is_raft) {
+            if self.run.group_with(request.message.to).is_some_and(|group| group.is_raft) {
                 return request.arrivals.iter().any(|arrival| arrival.entry().is_some());
             }
             let is_retried = request.digest.is_some() && request.digest == last.digest;
             request.arrivals.len() > 1 || !request.is_answered && (is_retried || !request.arrivals.is_empty())
         };
         let earlier = call.requests.iter().filter(|request| request.send.number != last.send.number);
-        let method = |request: &Request<'a>| request.send.sent().map(|sent| sent.method);
-        let mut earlier = earlier.filter(|request| method(request) == method(last)).filter(is_notable);
+        let mut earlier = earlier.filter(|request| request.message.method == last.message.method).filter(is_notable);
         let mut notable = Vec::from_iter(earlier.next().into_iter().chain(earlier.next_back()));
         if !notable.is_empty() || call.result.is_none() || is_notable(&last) {
             notable.push(last);
@@ -83,8 +81,8 @@ impl<'a> Walk<'a> {
 
     /// Adds lines for a request and its first duplicate. A long request is shortened to where it differs from `other`.
     fn show_request(&mut self, send: Event<'a>, other: Option<Message<'a>>) -> Option<()> {
-        let request = send.sent()?;
-        let arrivals = Request::new(self.trace, send)?.arrivals;
+        let request = send.sent_request()?;
+        let arrivals = Vec::from_iter(self.trace.arrivals_of(request.call));
         let [client, server] = [request.from, request.to].map(|node| self.trace.name(node));
         let mut text = format!("{client} sends {} to {server}", says(request, other));
         match arrivals.first() {

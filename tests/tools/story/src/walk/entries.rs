@@ -148,7 +148,8 @@ impl<'a> Walk<'a> {
             return back(Wrong::Commit(apply, index));
         }
         if let Some(arrival) = self.last_request_as_follower(shown) {
-            if run.is_rejected(arrival) && arrival.arrived()?.commit() >= index {
+            let is_rejected = self.trace.reply_message(arrival).is_some_and(|reply| reply.is_rejection());
+            if is_rejected && arrival.arrived()?.commit() >= index {
                 return self
                     .mark_handler(arrival, &format!("this request is rejected, but entry {index} is then applied"));
             }

@@ -43,7 +43,7 @@ impl<'a> Walk<'a> {
         match subject {
             Subject::Input => self.show(Evidence, self.input()),
             Subject::Sender => {
-                let request = self.input()?.arrived().filter(|message| message.is_request)?;
+                let request = self.input()?.arrived_request()?;
                 let has_role = |event: Event<'_>| event.won_term().or(event.candidacy()) == Some(request.term);
                 self.show(Context, run.last(request.from, has_role));
             }

@@ -23,7 +23,7 @@ impl Walk<'_> {
         let is_wrong_here = match run.finding.code {
             code if is_local(code) => true,
             // Only a request's handler qualifies, because a leader computes its commit index from state set elsewhere.
-            Code::CommitPastLog => input.arrived().is_some_and(|message| message.is_request),
+            Code::CommitPastLog => input.arrived_request().is_some(),
             // The proof holds if one handler changed the state and replied without any write to disk in between.
             Code::TermNotSaved | Code::VoteNotSaved | Code::EntryNotSaved | Code::SnapshotNotSaved => {
                 let change = run.promised_change(noticed.node?, noticed)?;

@@ -209,6 +209,14 @@ impl<'a> TypedEvent<'a> {
         if let What::Deliver(message) = self.what { Some(message) } else { None }
     }
 
+    pub(crate) fn sent_request(&self) -> Option<Message<'a>> {
+        self.sent().filter(|message| message.is_request)
+    }
+
+    pub(crate) fn arrived_request(&self) -> Option<Message<'a>> {
+        self.arrived().filter(|message| message.is_request)
+    }
+
     pub(crate) fn message(&self) -> Option<Message<'a>> {
         self.sent().or(self.arrived())
     }
