@@ -47,6 +47,8 @@ mod tests;
 mod time;
 mod walk;
 
+use std::collections::BTreeMap;
+
 use self::findings::codes_like;
 pub use self::findings::is_above_raft;
 pub use self::origin::Origin;
@@ -60,3 +62,12 @@ pub use self::story::{Fact, Field, LockOrder, NamedLock, Relation, Step, Story, 
 pub use self::time::{TimeAccount, explain_entry};
 #[doc(hidden)]
 pub use self::walk::Judgments;
+
+/// Collects the values that share a key. The values of each key keep their order.
+fn grouped<K: Ord, V>(pairs: impl IntoIterator<Item = (K, V)>) -> BTreeMap<K, Vec<V>> {
+    let mut groups = BTreeMap::<K, Vec<V>>::new();
+    for (key, value) in pairs {
+        groups.entry(key).or_default().push(value);
+    }
+    groups
+}

@@ -8,6 +8,7 @@ use labsim::record::Record;
 use raft_interface::{ServerId, Term};
 
 use super::{Action, Key, Message, TypedEvent, What, cause_chains, descriptions, links};
+use crate::grouped;
 
 pub(crate) type Event<'a> = &'a TypedEvent<'a>;
 
@@ -27,16 +28,11 @@ impl<'a> Trace<'a> {
         let mut events = Vec::from_iter(record.events.iter().map(TypedEvent::decode));
         links::elections::mark(&mut events);
         links::disk_owners::mark(&mut events);
-        let mut calls = BTreeMap::<_, Vec<_>>::new();
-        let mut nodes = BTreeMap::<_, Vec<_>>::new();
-        let mut threads = BTreeMap::<_, Vec<_>>::new();
-        for (position, event) in events.iter().enumerate() {
-            threads.entry(event.thread).or_default().push(position);
-            nodes.entry(event.node).or_default().push(position);
-            if let Some(call) = event.call().filter(|_| !matches!(event.what, What::Diversion { .. })) {
-                calls.entry(call).or_default().push(position);
-            }
-        }
+        let positions = || events.iter().zip(0..);
+        let of_calls = positions().filter(|(event, _)| !matches!(event.what, What::Diversion { .. }));
+        let calls = grouped(of_calls.filter_map(|(event, position)| Some((event.call()?, position))));
+        let nodes = grouped(positions().map(|(event, position)| (event.node, position)));
+        let threads = grouped(positions().map(|(event, position)| (event.thread, position)));
         Self { record, events, calls, nodes, threads }
     }
 

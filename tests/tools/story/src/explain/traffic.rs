@@ -2,18 +2,15 @@
 //! required message.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
-
-use raft_interface::ServerId;
 
 use super::STEPS_MAX;
 use crate::events::What::{Deliver, Loss, Send};
 use crate::events::descriptions::{message, millis, seconds, span};
 use crate::events::{Event, Message};
 use crate::facts::Run;
-use crate::{Step, Story, step};
+use crate::{Step, Story, grouped, step};
 
 /// The length of the time window in which requests are counted to find a message storm.
 const WINDOW: Duration = Duration::from_millis(100);
@@ -40,11 +37,8 @@ pub(super) fn storm<'a>(run: &'a Run<'a>) -> Option<Story> {
 
 /// Finds the line of the student's code that sent the most requests, and returns its last request.
 pub(super) fn most_frequent_call<'a>(run: &Run<'a>) -> Option<Event<'a>> {
-    let mut by_line = BTreeMap::<_, Vec<_>>::new();
-    for (send, _) in requests(run).filter(|(send, _)| send.site().is_some_and(|site| run.is_own(site))) {
-        by_line.entry(send.site()).or_default().push(send);
-    }
-    by_line.into_values().max_by_key(Vec::len)?.pop()
+    let own = requests(run).filter(|(send, _)| send.site().is_some_and(|site| run.is_own(site)));
+    grouped(own.map(|(send, _)| (send.site(), send))).into_values().max_by_key(Vec::len)?.pop()
 }
 
 /// Explains why a follower does not catch up with its leader. It shows whether the last request with the missing entry
@@ -92,10 +86,8 @@ fn fate(run: &Run<'_>, request: Message<'_>) -> Option<Step> {
 /// busiest pairs of sender and receiver gets a line: the number of requests, their pace, how many were sent in reaction to a reply,
 /// and the largest one.
 fn summed_up(run: &Run<'_>, time: Range<Duration>) -> Option<Story> {
-    let mut all: BTreeMap<(ServerId, ServerId, &str), Vec<Sent<'_>>> = BTreeMap::new();
-    for (event, sent) in requests(run).filter(|(event, _)| time.contains(&event.at)) {
-        all.entry((sent.from, sent.to, sent.method)).or_default().push((event, sent));
-    }
+    let during = requests(run).filter(|(event, _)| time.contains(&event.at));
+    let all = grouped(during.map(|(event, sent)| ((sent.from, sent.to, sent.method), (event, sent))));
     let mut most: Vec<_> =
         all.into_values().map(|all| (all.iter().map(|(_, sent)| sent.bytes).sum::<u64>(), all)).collect();
     most.sort_by_key(|(bytes, all)| Reverse((*bytes, all.len())));

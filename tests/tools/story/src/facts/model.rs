@@ -11,6 +11,7 @@ use super::logs::Logs;
 use super::majorities::Memberships;
 use super::services;
 use crate::events::{Event, Trace};
+use crate::grouped;
 
 /// What a record proves about its servers and clients, whether or not the run has failed.
 pub(crate) struct Model<'a> {
@@ -32,10 +33,6 @@ impl<'a> Model<'a> {
         let events = trace.events.iter();
         let logs = Logs::new(trace);
         services::link(trace, &logs);
-        let mut receipts = BTreeMap::<_, Vec<_>>::new();
-        for (index, receipt) in events.clone().filter_map(|event| Some((event.received_index()?, event))) {
-            receipts.entry(index).or_default().push(receipt);
-        }
         Self {
             trace,
             logs,
@@ -43,7 +40,7 @@ impl<'a> Model<'a> {
             memberships: Memberships::new(trace, &topology),
             topology,
             wins: events.clone().filter(|event| event.won_term().is_some()).collect(),
-            receipts,
+            receipts: grouped(events.clone().filter_map(|event| Some((event.received_index()?, event)))),
             accepted_commands: events.filter_map(|event| Some((event, event.returned_entry()?))).collect(),
         }
     }

@@ -8,11 +8,11 @@ use grading::check::Code;
 
 use super::threads::{Thread, times};
 use super::{Clue, Rank, Stall};
-use crate::Origin;
 use crate::events::Action::{Lock, Put, Request, Take};
 use crate::events::What::{self, Deliver, Flow, Kill, Loss, ThreadEnd, Waits};
 use crate::events::descriptions::{seconds, source_line};
 use crate::events::{Event, Wait};
+use crate::{Origin, grouped};
 
 /// The maximum number of threads that a line lists as waiting for a lock.
 const WAITERS_SHOWN: usize = 2;
@@ -22,10 +22,8 @@ const LOCKS_MAX: usize = 16;
 impl<'a> Stall<'a> {
     /// Returns a clue about the holder of each lock that threads spent a long time waiting for.
     pub(super) fn held_locks(&self) -> Vec<Clue<'a>> {
-        let mut by_lock = BTreeMap::<_, Vec<_>>::new();
-        for &wait in self.events.iter().filter(is!(Waits(Wait::Lock))).filter(|wait| self.end_of(wait) >= self.since) {
-            by_lock.entry(wait.lock()).or_default().push(wait);
-        }
+        let waits = self.events.iter().filter(is!(Waits(Wait::Lock))).filter(|wait| self.end_of(wait) >= self.since);
+        let by_lock = grouped(waits.map(|&wait| (wait.lock(), wait)));
         let needed = by_lock.values().filter(|waits| self.time_covered(waits) >= self.long);
         needed.take(LOCKS_MAX).filter_map(|waits| self.holder(waits)).collect()
     }

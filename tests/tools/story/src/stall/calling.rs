@@ -12,6 +12,7 @@ use super::{Clue, Rank, Stall};
 use crate::events::Action::Take;
 use crate::events::descriptions::seconds;
 use crate::events::{Event, Wait};
+use crate::grouped;
 use crate::rpcs::{Outcome, Rpc, Rpcs};
 
 /// The shortest time for which a call must delay another peer to be reported. It exceeds any usual heartbeat interval.
@@ -36,18 +37,13 @@ impl<'a> Stall<'a> {
             return Vec::new();
         }
         let rpcs = Rpcs::new(self.trace);
-        let mut times = RequestTimes::new();
-        for Rpc { send, request, .. } in rpcs.iter() {
-            times.entry((request.from, request.to, request.term)).or_default().push(send.at);
-        }
+        let times =
+            grouped(rpcs.iter().map(|Rpc { send, request, .. }| ((request.from, request.to, request.term), send.at)));
 
-        let mut by_server = BTreeMap::<_, Vec<_>>::new();
-        for rpc in rpcs.iter().filter(|rpc| rpc.send.number < self.run.end.number && self.awaited.is_expected(rpc.send))
-        {
-            if rpc.send.site().is_some_and(|site| sites.contains(site)) {
-                by_server.entry(rpc.request.from).or_default().extend(self.holdup(rpc, &times));
-            }
-        }
+        let expected =
+            rpcs.iter().filter(|rpc| rpc.send.number < self.run.end.number && self.awaited.is_expected(rpc.send));
+        let sequential = expected.filter(|rpc| rpc.send.site().is_some_and(|site| sites.contains(site)));
+        let by_server = grouped(sequential.filter_map(|rpc| Some((rpc.request.from, self.holdup(rpc, &times)?))));
         by_server.values().filter_map(|holdups| self.describe_holdups(holdups)).collect()
     }
 

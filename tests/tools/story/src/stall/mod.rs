@@ -33,7 +33,7 @@ use crate::events::What::{self, Check, Crash, Return};
 use crate::events::{Event, Trace};
 use crate::facts::{Awaited, Run};
 use crate::time::has_calls_until_time_limit;
-use crate::{Origin, Step};
+use crate::{Origin, Step, grouped};
 
 /// A wait or a silence counts as long if it lasts this long or a third of the stall, whichever is shorter.
 const LONG: Duration = Duration::from_secs(5);
@@ -127,8 +127,7 @@ impl<'a> Stall<'a> {
         let long = LONG.min(run.end.at.saturating_sub(since) / 3);
         let crashes = BTreeMap::from_iter(run.before.iter().filter(is!(Crash)).map(|crash| (crash.node, crash.number)));
         let events = Vec::from_iter(run.before.iter().filter(|event| crashes.get(&event.node) < Some(&event.number)));
-        let mut threads = BTreeMap::<_, Vec<_>>::new();
-        events.iter().for_each(|&event| threads.entry(event.thread).or_default().push(event));
+        let threads = grouped(events.iter().map(|&event| (event.thread, event)));
         Some(Self { run, trace: run.trace, since, long, events, threads, awaited })
     }
 

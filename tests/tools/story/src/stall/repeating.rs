@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Clue, Rank, Stall};
-use crate::Origin;
 use crate::events::What::{self, Invoke};
 use crate::events::descriptions::without_numbers;
 use crate::events::sentences::gist;
 use crate::events::{Event, Message, Wait};
 use crate::facts::ClientCall;
+use crate::{Origin, grouped};
 
 /// How often a request must be sent to one server to count as repeated.
 const REPEATS_MIN: usize = 3;
@@ -92,10 +92,9 @@ impl<'a> Stall<'a> {
         let complete_from = self.trace.complete_from();
         let at_least = if all[0].send.number < complete_from { "at least " } else { "" };
         let everyone = receivers(&Vec::from_iter(all));
-        let mut outcomes = BTreeMap::<_, Vec<_>>::new();
         // Before the complete part of the record, a missing reply may only have been dropped from it.
         let known = all.iter().filter(|exchange| exchange.answer.is_some() || exchange.send.number >= complete_from);
-        known.for_each(|exchange| outcomes.entry(&exchange.outcome).or_default().push(exchange));
+        let outcomes = grouped(known.map(|exchange| (&exchange.outcome, exchange)));
         let mut outcomes = Vec::from_iter(outcomes.into_values().filter(|alike| alike.len() > 1));
         outcomes.sort_by_key(|alike| Reverse(alike.len()));
         let outcomes = outcomes.iter().take(OUTCOMES_SHOWN).map(|alike| {

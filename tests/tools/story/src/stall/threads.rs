@@ -1,11 +1,10 @@
 //! Describes what a thread is doing at the end of a stall: it has exited, it waits, or it polls.
 
-use std::collections::BTreeMap;
-
 use super::{Clue, Rank, Stall};
 use crate::events::Action::{Lock, Put, Request, Spawn, Take};
 use crate::events::What::{self, Call, Compact, Deliver, Flow, Invoke, Return, Send, ThreadBegin, ThreadEnd, Waits};
 use crate::events::{Event, Wait};
+use crate::grouped;
 
 /// The events of one thread, in order. There is at least one.
 pub(super) type Thread<'s, 'a> = &'s [Event<'a>];
@@ -97,8 +96,7 @@ impl<'a> Stall<'a> {
         }
 
         // Skip threads with the waiter's job and the test's own queries, which rarely change the awaited condition.
-        let mut by_line = BTreeMap::<_, Vec<_>>::new();
-        sections.for_each(|section| by_line.entry(section.place()).or_default().push(section));
+        let by_line = grouped(sections.map(|section| (section.place(), section)));
         let candidates = by_line.values().filter_map(|all| {
             let last = *all.last()?;
             let call = self.trace.in_thread_before(last).find(is!(Call { .. } | Compact { .. } | Return { .. }));

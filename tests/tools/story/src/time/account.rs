@@ -1,6 +1,5 @@
 //! Chooses what to measure for a failure about time, and summarizes the result in the few lines of a report.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use grading::check::{Code, Finding, Rule, RuleId};
@@ -14,10 +13,10 @@ use super::progress::Progress;
 use super::slow_calls;
 use super::slow_entries::TestWait;
 use super::tally::{Silence, Tally};
-use crate::Origin;
 use crate::events::What;
 use crate::events::descriptions::{millis, seconds};
 use crate::facts::{Awaited, Run};
+use crate::{Origin, grouped};
 
 /// The most waits that an account lists.
 const SHARES_MAX: usize = 3;
@@ -142,11 +141,8 @@ impl TimeAccount {
 
 /// Marks the critical section after which a leader is silent for the longest time in total.
 fn mark_of_silences<'a>(run: &Run<'a>, silences: &[Silence<'a>]) -> Option<Origin> {
-    let mut by_line = BTreeMap::<_, Vec<_>>::new();
-    for silence in silences {
-        let Some(section) = run.section_for(silence.after, silence.send) else { continue };
-        by_line.entry(section.place()).or_default().push((section, silence));
-    }
+    let sections = silences.iter().filter_map(|it| Some((run.section_for(it.after, it.send)?, it)));
+    let by_line = grouped(sections.map(|(section, silence)| (section.place(), (section, silence))));
     let alike = by_line.into_values().max_by_key(|all| all.iter().map(|(_, it)| it.time()).sum::<Duration>())?;
     let (section, Silence { send, waits, .. }) = alike[alike.len() / 2];
     let label = format!(
