@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use grading::check::Finding;
 use labsim::record::Record;
-use raft_interface::{ServerId, Term};
+use raft_interface::{EntryId, ServerId, Term};
 
 use super::{Action, Key, Message, TypedEvent, What, cause_chains, descriptions, links};
 use crate::grouped;
@@ -180,6 +180,14 @@ impl<'a> Trace<'a> {
     /// Like [`reply_to`](Self::reply_to), but returns the reply itself.
     pub(crate) fn reply_message(&self, arrival: Event<'_>) -> Option<Message<'a>> {
         self.reply_to(arrival)?.sent()
+    }
+
+    /// If `start` returns an entry in `end`, returns the event that calls it, the server, and that entry.
+    pub(crate) fn start_ending_in(&self, end: Event<'_>) -> Option<(&TypedEvent<'a>, ServerId, EntryId)> {
+        let What::Return { call, entry } = end.what else { return None };
+        let call = self.event(call)?;
+        let What::Call { server, .. } = call.what else { return None };
+        Some((call, server, entry?))
     }
 
     /// Returns true if `crash` is not a fault, but only stops the threads of a program that has exited.

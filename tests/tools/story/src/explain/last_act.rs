@@ -5,7 +5,7 @@ use raft_interface::ServerId;
 
 use crate::events::Action::{Load, Lock};
 use crate::events::Event;
-use crate::events::What::{Call, Compact, Crash, Deliver, Flow, Kill, Restart, Return, Role, Send, Term};
+use crate::events::What::{Call, Compact, Crash, Deliver, Flow, Kill, Restart, Return, Send, Term};
 use crate::facts::Run;
 use crate::{Origin, Step};
 
@@ -80,10 +80,7 @@ fn request<'a>(run: &'a Run<'a>, server: ServerId, call: u64) -> Option<Act> {
 /// Returns the section in which a server last changed its role or term, or else its first one since it started.
 fn role_change<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Act> {
     let own = run.events_of(server).rev().take_while(|event| !matches!(event.what, Crash));
-    let is_change = |event: &Event<'_>| {
-        matches!(event.what, Role { .. } | Term { .. }) || event.candidacy().or(event.won_term()).is_some()
-    };
-    let Some(change) = own.clone().find(is_change) else {
+    let Some(change) = own.clone().find(|event| event.changes_role_or_term()) else {
         let first = own.filter(|event| event.does(Lock) && run.own_place(event).is_some()).last()?;
         return Act::new(run, first, "takes its lock");
     };

@@ -6,7 +6,7 @@ use raft_interface::{EntryId, PeerProgress, ServerId};
 use super::about;
 use crate::Story;
 use crate::events::descriptions::span;
-use crate::events::{Action, Event, Key, ServerState};
+use crate::events::{Action, Event, Key, ServerState, What};
 use crate::facts::{Run, is_empty_command};
 use crate::walk::Walk;
 
@@ -23,7 +23,9 @@ pub(super) fn impossible<'a>(run: &'a Run<'a>) -> Option<Story> {
 /// Lists the inconsistent indexes in the server's state, and shows the changes that led to an invalid next index.
 fn inconsistencies<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Story> {
     let Some(state) = run.now(server) else {
-        let base = run.state_at_crash(server).map(|state| state.log.base.index).filter(|base| *base > 0)?;
+        let crash = run.last(server, is!(What::Crash))?;
+        let state = run.state_after(server, |event| event.number < crash.number);
+        let base = state.map(|state| state.log.base.index).filter(|base| *base > 0)?;
         let line = format!(
             "{server} has published no view since it restarted; its snapshot contained {}",
             span(&(1..base + 1))

@@ -53,7 +53,8 @@ pub(super) fn exchange<'a>(run: &'a Run<'a>) -> Option<Story> {
     let mut steps = match (carrier, finding.index) {
         (Some((event, sent)), _) => vec![run.described(event), fate(run, sent)],
         (None, Some(index)) => {
-            vec![run.described(won), run.source_of(leader, index, None, run.end).and_then(|it| run.described(it))]
+            let source = run.sources_of(leader, index, None, run.end).next();
+            vec![run.described(won), source.and_then(|source| run.described(source))]
         }
         (None, None) if finding.waited_since.is_some() => return None,
         (None, None) => vec![run.described(won)],

@@ -4,48 +4,30 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raft_interface::{EntryId, Index, ServerId, Shown, Term};
 
-use super::logs::{History, Holding};
+use super::logs::Holding;
 use super::{Intake, Run, Verdict};
 use crate::events::What::{Append, Apply, Call, Crash, Deliver, Invoke, Restart, Return};
 use crate::events::{Body, Event, Message};
 
 impl<'a> Run<'a> {
-    /// Returns the last event before `until` that gave `server` an entry at `index`: a change of its view, a request
-    /// that it did not reject, or a call of its `start`. If `digest` is given, the entry must have that digest.
-    pub(crate) fn source_of(
+    /// Returns the last events before `until` that gave `server` an entry at `index`: first a change of its view, and
+    /// then a request that it did not reject or a call of its `start`. Either may be missing. If `digest` is given, the
+    /// entry must have that digest.
+    pub(crate) fn sources_of(
         &self,
         server: ServerId,
         index: Index,
         digest: Option<u64>,
         until: Event<'a>,
-    ) -> Option<Event<'a>> {
-        let shown = self.source_in(&self.logs.shown, (server, index), digest, until);
-        shown.or_else(|| self.request_or_call_with(server, index, digest, until))
-    }
-
-    /// Like [`source_of`](Self::source_of), but considers only requests and calls of `start`, and not the view.
-    pub(crate) fn request_or_call_with(
-        &self,
-        server: ServerId,
-        index: Index,
-        digest: Option<u64>,
-        until: Event<'a>,
-    ) -> Option<Event<'a>> {
-        self.source_in(&self.logs.inferred, (server, index), digest, until).filter(|source| source.sent().is_none())
-    }
-
-    fn source_in(
-        &self,
-        history: &History<'a>,
-        (server, index): (ServerId, Index),
-        digest: Option<u64>,
-        until: Event<'a>,
-    ) -> Option<Event<'a>> {
+    ) -> impl Iterator<Item = Event<'a>> + use<'a> {
         let is_earlier = |it: &&Holding<'a>| it.since.max(it.event.number) < until.number;
         let is_it = |it: &&Holding<'a>| it.digest.is_some() && digest.is_none_or(|_| it.digest == digest);
-        let last = history.at(server, index).iter().filter(is_earlier).rfind(is_it)?;
-        // A digest identifies the entry, so its source may be of any age.
-        (digest.is_some() || self.logs.lasts(server, index, last, until)).then_some(last.event)
+        let [shown, inferred] = [&self.logs.shown, &self.logs.inferred].map(|history| {
+            let last = history.at(server, index).iter().filter(is_earlier).rfind(is_it)?;
+            // A digest identifies the entry, so its source may be of any age.
+            (digest.is_some() || self.logs.lasts(server, index, last, until)).then_some(last.event)
+        });
+        shown.into_iter().chain(inferred.filter(|source| source.sent().is_none()))
     }
 
     /// Returns the AppendEntries requests that the server of `event` had begun to handle and did not reject, the latest
@@ -57,9 +39,10 @@ impl<'a> Run<'a> {
 
     /// Returns the first request that told the server of `event` that `index` is committed. InstallSnapshot counts too.
     pub(crate) fn announcement_before(&self, event: Event<'a>, index: Index) -> Option<Message<'a>> {
-        let announces = |arrival: &Event<'a>| {
-            let has_commit = arrival.arrived().is_some_and(|request| request.commit() >= index);
-            has_commit && self.is_taken_in(arrival, event) || brings_snapshot_with(arrival, index)
+        let announces = |arrival: &Event<'a>| match arrival.what {
+            Deliver(Message { body: Body::SnapshotRequest { last }, .. }) => last.index >= index,
+            Deliver(request) => request.commit() >= index && self.is_taken_in(arrival, event),
+            _ => false,
         };
         self.trace.on_node_before(event).rfind(announces)?.arrived()
     }
@@ -83,8 +66,7 @@ impl<'a> Run<'a> {
             Deliver(request) if request.to == from => {
                 request.end() == last || request.entries().any(|it| it == (last.index, last.term))
             }
-            Return { call, entry } => entry == Some(last) && self.trace.event(call).filter(is_call_on(from)).is_some(),
-            _ => false,
+            _ => self.trace.start_ending_in(event).is_some_and(|(_, server, entry)| server == from && entry == last),
         };
         let is_known = self.trace.is_complete() && !self.may_have_configurations() && self.records_starts();
         let is_right = is_known.then(|| last.index == 0 || self.trace.before(send).any(brings));
@@ -154,11 +136,9 @@ impl<'a> Run<'a> {
         until: Event<'a>,
     ) -> impl Iterator<Item = (Event<'a>, EntryId)> + use<'a, '_> {
         let earlier = self.accepted_commands.iter().rev().filter(move |(end, _)| end.number < until.number);
-        let calls = earlier.filter(move |(_, entry)| entry.index == index).filter_map(|(end, entry)| match end.what {
-            Return { call, .. } => Some((self.trace.event(call)?, *entry)),
-            _ => None,
-        });
-        calls.filter(move |(call, _)| is_call_on(on)(call))
+        let ends = earlier.filter(move |(_, entry)| entry.index == index);
+        let starts = ends.filter_map(|(end, _)| self.trace.start_ending_in(end));
+        starts.filter_map(move |(call, server, entry)| (server == on).then_some((call, entry)))
     }
 
     /// Finds the first AppendEntries that sends a command at a different index than `start` assigned to it on the
@@ -192,15 +172,7 @@ impl<'a> Run<'a> {
         // If another server sent it, or after a restart, the bug may be in the log and not in this request.
         let has_restarted =
             self.trace.on_node_before(send).any(|event| matches!(event.what, Restart) && event.number > call.number);
-        (is_call_on(send.node?)(&call) && !has_restarted && self.trace.is_complete()).then_some((send, index))
+        let is_sender = matches!(call.what, Call { server, .. } if Some(server) == send.node);
+        (is_sender && !has_restarted && self.trace.is_complete()).then_some((send, index))
     }
-}
-
-/// Returns true if `event` is the arrival of a leader's snapshot that covers `index`.
-fn brings_snapshot_with(event: Event<'_>, index: Index) -> bool {
-    matches!(event.what, Deliver(Message { body: Body::SnapshotRequest { last }, .. }) if last.index >= index)
-}
-
-fn is_call_on(on: ServerId) -> impl Fn(&Event<'_>) -> bool {
-    move |call| matches!(call.what, Call { server, .. } if server == on)
 }

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use raft_interface::{EntryId, Index, ServerId, Shown, Term};
+use raft_interface::{Index, ServerId, Shown, Term};
 
-use crate::events::What::{Append, Boot, Call, Crash, Deliver, Flow, Return, Send, Truncate};
+use crate::events::What::{Append, Boot, Crash, Deliver, Flow, Return, Send, Truncate};
 use crate::events::{Action, Body, Event, Message, Trace};
 
 /// The event number of something that the record never shows.
@@ -211,7 +211,7 @@ impl<'a> Logs<'a> {
                 self.upheavals.entry(event.node?).or_default().push(event);
                 self.latest_terms.remove(&event.node?);
             }
-            Return { call, entry } => self.note_start(trace.event(call)?, entry?, event)?,
+            Return { .. } => self.note_start(trace, event)?,
             Send(request) if request.is_of_leader() => {
                 // A thread can send a request long after it has built it.
                 let is_late = self.latest_terms.get(&request.from).is_some_and(|(term, _)| *term > request.term);
@@ -224,8 +224,8 @@ impl<'a> Logs<'a> {
         Some(())
     }
 
-    fn note_start(&mut self, call: Event<'a>, entry: EntryId, end: Event<'a>) -> Option<()> {
-        let Call { server, .. } = call.what else { return None };
+    fn note_start(&mut self, trace: &'a Trace<'a>, end: Event<'a>) -> Option<()> {
+        let (call, server, entry) = trace.start_ending_in(end)?;
         let is_late = self.latest_terms.get(&server).is_some_and(|(term, _)| *term > entry.term);
         let changes = self.inferred.0.entry((server, entry.index)).or_default();
         let new =

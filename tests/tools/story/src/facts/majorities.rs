@@ -161,7 +161,7 @@ impl<'a> Run<'a> {
     /// time does not matter, because the cluster's members never change.
     fn first_step_with(&self, shown: Event<'a>, index: Index) -> Option<Event<'a>> {
         let server = shown.node.filter(|_| self.may_have_configurations())?;
-        let since = self.source_of(server, index, None, shown).map_or(0, |source| source.number);
+        let since = self.sources_of(server, index, None, shown).next().map_or(0, |source| source.number);
         self.trace.on_node_before(shown).rfind(|event| event.number >= since)
     }
 

@@ -58,9 +58,4 @@ impl<'a> Model<'a> {
     pub(crate) fn wins_in(&self, group: &GroupLayout, end: u64) -> impl DoubleEndedIterator<Item = Event<'a>> {
         self.wins.iter().copied().filter(move |win| win.number < end && self.group_of(win) == Some(group))
     }
-
-    /// Returns the win with the highest term in the group of `server`, before the event `until`.
-    pub(crate) fn latest_win(&self, server: ServerId, until: Event<'_>) -> Option<Event<'a>> {
-        self.wins_in(self.group_with(server)?, until.number).max_by_key(|win| win.won_term())
-    }
 }

@@ -105,6 +105,11 @@ impl<'a> Run<'a> {
         self.model.wins[..self.wins.partition_point(|win| win.number < self.end.number)].iter().copied()
     }
 
+    /// Returns the win with the highest term in the group of `server`, before the finding.
+    pub(crate) fn latest_win(&self, server: ServerId) -> Option<Event<'a>> {
+        self.wins_in(self.group_with(server)?, self.end.number).max_by_key(|win| win.won_term())
+    }
+
     pub(crate) fn has_views(&self) -> bool {
         self.before.iter().any(is!(Boot(_) | Role { .. }))
     }
@@ -144,13 +149,9 @@ impl<'a> Run<'a> {
         folded(&self.group, &self.before[..self.before.partition_point(is_before)])
     }
 
-    pub(crate) fn state_after(&self, server: ServerId, event: Event<'_>) -> Option<ServerState> {
-        self.cluster_after(|other| other.number <= event.number).server(server).cloned()
-    }
-
-    pub(crate) fn state_at_crash(&self, server: ServerId) -> Option<ServerState> {
-        let crash = self.last(server, is!(Crash))?;
-        self.cluster_after(|other| other.number < crash.number).server(server).cloned()
+    /// Like [`cluster_after`](Self::cluster_after), for one server. Returns `None` if it is down or has no view.
+    pub(crate) fn state_after(&self, server: ServerId, is_before: impl Fn(Event<'_>) -> bool) -> Option<ServerState> {
+        self.cluster_after(|event| is_before(event)).server(server).cloned()
     }
 
     /// Returns the state of a server at the finding, or `None` if it is down or has no view.

@@ -32,7 +32,7 @@ impl<'a> Stall<'a> {
             return self.silence(last.filter(|_| !is_reset)?, "");
         }
         let peer = self.run.peer()?;
-        let won = self.run.latest_win(server, self.run.end).filter(|won| won.node == Some(server))?;
+        let won = self.run.latest_win(server).filter(|won| won.node == Some(server))?;
         // Skip the late request that ended the silence, if that is the event at which the finding was reported.
         let mut earlier = own.filter(|event| event.at < self.run.end.at);
         let last = earlier.rfind(is!(Send(request) if request.is_request && request.to == peer))?;
@@ -106,11 +106,7 @@ impl<'a> Stall<'a> {
         let mark = match request.body {
             // Blame the candidate if the check measured equal timeouts, or if elections repeat although they succeed.
             Body::VoteRequest { .. } if self.run.finding.actual.is_some() => sender,
-            Body::VoteRequest { .. }
-                if self.run.latest_win(request.to, self.run.end).is_some_and(|won| !self.is_old(won)) =>
-            {
-                sender
-            }
+            Body::VoteRequest { .. } if self.run.latest_win(request.to).is_some_and(|won| !self.is_old(won)) => sender,
             Body::VoteRequest { .. } if is_rejected => handler,
             // Blame the follower if its retry hint does not move the leader to an earlier index.
             Body::AppendRequest { prev, .. } if is_rejected && last.answer?.retry_hint() > Some(prev.index) => handler,
@@ -145,7 +141,7 @@ impl<'a> Stall<'a> {
     /// Completes the clue for a repeated client request by marking the client's or the service's code, whichever should
     /// have ended the repetition. Only the leader's replies are considered.
     pub(super) fn repeated_service_request(&self, all: &[Exchange<'a>], mut clue: Clue<'a>) -> Option<Clue<'a>> {
-        let won = self.run.latest_win(all[0].request.to, self.run.end)?;
+        let won = self.run.latest_win(all[0].request.to)?;
         clue.lines[0].text += &format!("; the latest leader is {}", self.trace.actor(won));
         // The client is right to retry if the check has proved that the refusal is wrong, or blames the server.
         let is_refusal_wrong = self.run.finding.code == Code::OwnShardRefused || self.run.finding.last_act.is_some();

@@ -71,7 +71,7 @@ impl<'a> Stall<'a> {
         if last.request.is_of_raft() {
             return self.repeated_raft_request(repeated, clue);
         }
-        if self.run.latest_win(last.request.to, self.run.end).is_some() {
+        if self.run.latest_win(last.request.to).is_some() {
             return self.repeated_service_request(repeated, clue);
         }
         // Blame a client's retry loop, because a client decides when its call ends. A machine that makes no client

@@ -110,8 +110,10 @@ impl<'a> Progress<'a> {
     }
 
     fn note(&mut self, event: Event<'a>) {
-        if let What::Return { call, entry: Some(entry) } = event.what {
-            return self.note_start(call, entry);
+        if let Some((call, server, entry)) = self.model.trace.start_ending_in(event)
+            && self.is_member(server)
+        {
+            return self.add(entry, Milestone::Submitted, server, call);
         }
         let Some(server) = event.node.filter(|node| self.is_member(*node)) else { return };
         match event.what {
@@ -140,16 +142,6 @@ impl<'a> Progress<'a> {
 
     fn note_applied(&mut self, server: ServerId, event: Event<'a>, index: Index) {
         self.rise(Milestone::Applied, server, 0, Advance { event, index });
-    }
-
-    /// Notes that the test's call of `start` in the event `call` returns `entry`.
-    fn note_start(&mut self, call: u64, entry: EntryId) {
-        let Some(call) = self.model.trace.event(call) else { return };
-        if let What::Call { server, .. } = call.what
-            && self.is_member(server)
-        {
-            self.add(entry, Milestone::Submitted, server, call);
-        }
     }
 
     fn note_request(&mut self, send: Event<'a>, request: Message<'a>) {

@@ -96,7 +96,7 @@ impl<'a> TestWait<'_, 'a> {
     }
 
     fn last_win(&self) -> Option<Event<'a>> {
-        self.run.latest_win(ServerId(self.progress.group.first), self.run.end)
+        self.run.latest_win(ServerId(self.progress.group.first))
     }
 
     /// Returns the servers that must apply an entry. A client's call depends only on the leader.

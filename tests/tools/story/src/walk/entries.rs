@@ -90,9 +90,7 @@ impl<'a> Walk<'a> {
         // A view may compute its digests in its own way, so that they match no command.
         let is_comparable =
             |source: &Event<'a>| source.appended(index).is_none_or(|entry| run.command_with(entry.digest).is_some());
-        let theirs = carrier
-            .or_else(|| run.source_of(commit.from, index, None, send).filter(is_comparable))
-            .or_else(|| run.request_or_call_with(commit.from, index, None, send));
+        let theirs = carrier.or_else(|| run.sources_of(commit.from, index, None, send).find(is_comparable));
         let theirs = theirs.and_then(|source| match run.entry_in(source, index).or(source.appended(index)) {
             Some(entry) => Some(entry.digest),
             None => source.digest(),

@@ -64,10 +64,10 @@ impl<'a> Walk<'a> {
             Subject::PeerEntry => self.show_entry(run.peer()?, 0)?,
             Subject::LastEntry => {
                 let request = self.input().unwrap_or(run.end);
-                let shown = run.state_after(server, request).map(|state| state.log.last().index);
-                let last = shown
-                    .or_else(|| run.accepted_before(request).iter().map(|(_, it)| it.end()).max().map(|it| it.index));
-                self.show(Evidence, run.source_of(server, last?, None, request));
+                let shown =
+                    run.state_after(server, |event| event.number <= request.number).map(|state| state.log.last());
+                let last = shown.or_else(|| run.accepted_before(request).iter().map(|(_, it)| it.end()).max())?;
+                self.show(Evidence, run.sources_of(server, last.index, None, request).next());
             }
             Subject::Acknowledgments => {
                 let mut peers = BTreeSet::new();
@@ -138,15 +138,12 @@ impl<'a> Walk<'a> {
 
     /// Shows how `server` got the role and the term that it had before the critical section of `until`.
     fn show_office(&mut self, server: ServerId, until: Event<'_>) -> Option<()> {
-        let is_change = |event: Event<'_>| {
-            matches!(event.what, Role { .. } | Term { .. } | Boot(_))
-                || event.won_term().or(event.candidacy()).is_some()
-        };
+        let is_change = |event: Event<'_>| event.changes_role_or_term() || matches!(event.what, Boot(_));
         self.show_change(self.run.last(server, |event| event.at < until.at && is_change(event))?)
     }
 
     fn show_change(&mut self, change: Event<'a>) -> Option<()> {
-        let state = self.run.cluster_after(|event| event.at <= change.at).server(change.node?).cloned();
+        let state = self.run.state_after(change.node?, |event| event.at <= change.at);
         let Some(state) = state.filter(|_| matches!(change.what, Term { .. })) else {
             let is_first_start = matches!(&change.what, Boot(whole) if whole.state.term == 0);
             return (!is_first_start).then(|| self.show(Evidence, change));
@@ -274,9 +271,9 @@ impl<'a> Walk<'a> {
         self.show(Evidence, used.filter(|used| used.at < run.end.at || matches!(used.what, Apply { .. })));
 
         // If the log ends before `index`, show the source of its last entry instead.
-        let state = run.cluster_after(|event| event.number < until.number).server(server).cloned();
+        let state = run.state_after(server, |event| event.number < until.number);
         let held = state.as_ref().map_or(index, |state| index.min(state.log.last().index));
-        let source = run.source_of(server, held, used.and_then(TypedEvent::digest), until);
+        let source = run.sources_of(server, held, used.and_then(TypedEvent::digest), until).next();
         self.show(Evidence, source);
         if state.as_ref().is_some_and(|state| held <= state.log.base.index) {
             let mut earlier = self.trace.on_node_before(until).filter(|it| it.node == Some(server));

@@ -247,6 +247,11 @@ impl<'a> TypedEvent<'a> {
         self.reveals.filter(|(role, _)| *role == RoleName::Candidate).map(|(_, term)| term)
     }
 
+    /// Returns true if the server's view changes its role or term here, or if the server starts or wins an election.
+    pub(crate) fn changes_role_or_term(&self) -> bool {
+        matches!(self.what, What::Role { .. } | What::Term { .. }) || self.reveals.is_some()
+    }
+
     /// Returns the entry at `index`, if this event appends it to the server's log or loads it at startup.
     pub(crate) fn appended(&self, index: Index) -> Option<Shown> {
         match &self.what {
