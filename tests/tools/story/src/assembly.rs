@@ -8,7 +8,7 @@ use labsim::record::Record;
 use crate::choice::{Candidates, Chosen, choose};
 use crate::events::descriptions::seconds;
 use crate::events::sentences::entry;
-use crate::events::{Event, GroupRecord, Trace, What, add_faults, add_fields, server_id, topology};
+use crate::events::{GroupRecord, Trace, What, add_faults, add_fields, server_id, topology};
 use crate::facts::{Awaited, Model, Run};
 use crate::findings::headline;
 use crate::overview::{fault_summary, highlights, server_table};
@@ -36,8 +36,7 @@ impl Story {
     pub fn with_origin(record: &Record, servers: usize, finding: &Finding) -> (Self, Option<Origin>) {
         let trace = Trace::new(record);
         let model = Model::new(&trace, topology(record, servers));
-        let Chosen { story, origin, .. } =
-            Self::assemble(&model, GroupRecord::of_finding(record, servers, finding), finding);
+        let Chosen { story, origin, .. } = Self::assemble(record, &model, finding);
         (story, origin)
     }
 
@@ -52,15 +51,15 @@ impl Story {
         add_faults(record, servers);
         let trace = Trace::new(record);
         let model = Model::new(&trace, topology(record, servers));
-        let Chosen { story, origin, account, repetitions } =
-            Self::assemble(&model, GroupRecord::of_finding(record, servers, finding), finding);
+        let Chosen { story, origin, account, repetitions } = Self::assemble(record, &model, finding);
         let mut fields = derived_fields::of(&model);
         fields.extend(repetitions.into_iter().map(|send| (send, ("is_repetition", true.into()))));
         add_fields(record, fields);
         (story, origin, account)
     }
 
-    fn assemble(model: &Model<'_>, group: GroupRecord<'_>, finding: &Finding) -> Chosen {
+    fn assemble(record: &Record, model: &Model<'_>, finding: &Finding) -> Chosen {
+        let group = GroupRecord::of_finding(record, &model.topology, finding);
         let mut local = finding.clone();
         if local.group.take() != group.layout.name {
             local.node = None; // The finding's server is not in this group.
@@ -140,11 +139,10 @@ impl Story {
 fn no_op(run: &Run<'_>) -> Option<String> {
     let (event, no_op) = run.first_no_op().filter(|_| run.finding.class() != Class::Warning)?;
     let is_about_indexes = matches!(run.finding.code, Code::ApplyOutOfOrder | Code::AppliedWithOtherTerm);
-    let is_applied = |event: &Event<'_>| matches!(event.what, What::Apply { command: "", .. });
     let requirement = match run.has_empty_command(no_op) {
         Some(false) => "A no-op must have an empty command",
         None if is_about_indexes => "A no-op must have an empty command, and the service must receive it",
-        Some(true) if is_about_indexes && !run.before.iter().any(|event| is_applied(&event)) => {
+        Some(true) if is_about_indexes && !run.before.iter().any(is!(What::Apply { command: "", .. })) => {
             "The service must receive a no-op like any other entry, at its index in the log"
         }
         _ => return None,

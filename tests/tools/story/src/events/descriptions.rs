@@ -167,6 +167,11 @@ pub(crate) fn source_line(place: &str) -> String {
     place.rsplit_once(':').map(|(line, _)| line).filter(|line| line.contains(':')).unwrap_or(place).to_owned()
 }
 
+/// Formats a location as ` (file:line)`, or as an empty string if it is unknown.
+pub(crate) fn located(place: Option<&str>) -> String {
+    place.map(|place| format!(" ({})", source_line(place))).unwrap_or_default()
+}
+
 /// Returns the name of the node that an event belongs to, or `-` if it has none.
 pub(super) fn node(record: &Record, event: &Event) -> String {
     node_of(event).map_or("-".to_owned(), |node| machine(record, server_id(node)))

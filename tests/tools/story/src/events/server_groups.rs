@@ -79,8 +79,7 @@ impl<'a> GroupRecord<'a> {
     /// Extracts the events of the server group that a finding is about, for tests with several groups. If the finding
     /// names no group, it takes the group of the thread at fault, or else the test's initial group, or else the group
     /// that acted last.
-    pub(crate) fn of_finding(record: &'a Record, servers: usize, finding: &Finding) -> Self {
-        let topology = topology(record, servers);
+    pub(crate) fn of_finding(record: &'a Record, topology: &Topology, finding: &Finding) -> Self {
         let group_of = |event: &Event| Some(topology.locate(event.node?)?.0);
         let mut before = record.events.iter().rev().filter(|event| event.at <= finding.at);
         let is_by_thread = finding.node.is_none() && !finding.is_omission;
@@ -90,7 +89,7 @@ impl<'a> GroupRecord<'a> {
             .or_else(|| topology.find(""))
             .or_else(|| before.find_map(group_of))
             .or(topology.groups.first());
-        Self::new(record, &topology, group.map_or_else(|| GroupLayout::unnamed(0), Clone::clone))
+        Self::new(record, topology, group.map_or_else(|| GroupLayout::unnamed(0), Clone::clone))
     }
 
     fn new(whole: &'a Record, topology: &Topology, layout: GroupLayout) -> Self {

@@ -94,17 +94,12 @@ impl ClusterState {
         self.cut.iter().copied().filter(|(from, to)| self.is_server(*from) && self.is_server(*to)).collect()
     }
 
-    /// Returns whether the servers for which `counts` is true form a majority in the configuration of `server`, or
-    /// `None` if the configuration is unknown.
-    pub(crate) fn is_majority(&self, server: ServerId, counts: impl Fn(ServerId) -> bool) -> Option<bool> {
-        Some(quorum::by_majority(&self.known_configuration(server)?, counts))
-    }
-
+    /// Like [`configuration`](Self::configuration), but returns `None` if the record may hide a later one.
     pub(crate) fn known_configuration(&self, server: ServerId) -> Option<Configuration> {
         (!self.has_hidden_configuration).then(|| self.configuration(server).into_owned())
     }
 
-    /// Returns true if replaying `event` may change the result of [`is_majority`](Self::is_majority).
+    /// Returns true if replaying `event` may change the result of [`known_configuration`](Self::known_configuration).
     pub(crate) fn affects_majorities(event: &TypedEvent<'_>) -> bool {
         match event.what {
             What::Boot(_) | What::State(_) | What::Crash | What::Restart => true,
@@ -131,7 +126,7 @@ impl ClusterState {
         let reaches_majority = |server: ServerId| {
             let joined = self.joined_to(server);
             let is_reached = |peer| peer == server || joined.contains(&peer) && !self.is_down(peer);
-            self.is_majority(server, is_reached) != Some(false)
+            self.known_configuration(server).is_none_or(|known| quorum::by_majority(&known, is_reached))
         };
         self.ids().filter(|server| !self.is_down(*server) && !reaches_majority(*server)).collect()
     }

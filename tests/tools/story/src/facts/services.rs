@@ -19,12 +19,12 @@ use crate::events::{Action, Body, Event, Key, Message, Trace, TypedEvent};
 /// Sets [`TypedEvent::links`] for the events of `trace`.
 pub(super) fn link<'a>(trace: &'a Trace<'a>, logs: &Logs<'a>) {
     let (fields, servers, threads, spawning_sections) = Default::default();
-    let mut inference = Inference { logs, fields, servers, threads, spawning_sections };
+    let mut inference = Inference { trace, logs, fields, servers, threads, spawning_sections };
     // Indexes are inferred by counting commands, so `flow` events are usable only if no event was dropped. The other
     // events still show which handler appended an entry.
     let is_usable = |event: &Event<'_>| trace.is_complete() || !matches!(event.what, Flow(_));
     for event in trace.events.iter().filter(is_usable) {
-        inference.step(trace, event);
+        inference.step(event);
     }
     for links in Vec::from_iter(inference.fields).chunk_by(|((one, _), _), ((other, _), _)| one == other) {
         let ((event, _), _) = links[0];
@@ -34,6 +34,7 @@ pub(super) fn link<'a>(trace: &'a Trace<'a>, logs: &Logs<'a>) {
 }
 
 struct Inference<'l, 'a> {
+    trace: &'a Trace<'a>,
     logs: &'l Logs<'a>,
     fields: BTreeMap<(u64, Key), u64>,
     servers: BTreeMap<ServerId, Server<'a>>,
@@ -89,7 +90,7 @@ struct Thread<'a> {
 }
 
 impl<'a> Inference<'_, 'a> {
-    fn step(&mut self, trace: &'a Trace<'a>, event: Event<'a>) -> Option<()> {
+    fn step(&mut self, event: Event<'a>) -> Option<()> {
         let server = self.servers.entry(event.node?).or_default();
         let thread = self.threads.entry(event.thread).or_default();
         if thread.section.is_none() {
@@ -116,7 +117,7 @@ impl<'a> Inference<'_, 'a> {
             }
             Append { from, ref entries } => {
                 let handled = thread.request;
-                self.note_append(trace, event, handled, EntryId { index: from, term: entries.first()?.term });
+                self.note_append(event, handled, EntryId { index: from, term: entries.first()?.term });
             }
             Deliver(message) if message.is_request => {
                 thread.request = Some(event);
@@ -141,7 +142,7 @@ impl<'a> Inference<'_, 'a> {
             }
             Send(request) if !server.submitted.is_empty() => self.note_sent_entries(event, request),
             Sync { .. } => {
-                let request = thread.request.or_else(|| waking_request(trace, event));
+                let request = thread.request.or_else(|| waking_request(self.trace, event));
                 self.set(event, Key::REQUEST, request.map(number));
             }
             Flow(action) if !event.is_in_raft() => self.note_service_step(event, action)?,
@@ -269,18 +270,12 @@ impl<'a> Inference<'_, 'a> {
 
     /// Links an appended entry to the client request that it was appended for. `handled` is the request that the
     /// appending thread is handling, if any.
-    fn note_append(
-        &mut self,
-        trace: &'a Trace<'a>,
-        append: Event<'a>,
-        handled: Option<Event<'a>>,
-        entry: EntryId,
-    ) -> Option<()> {
+    fn note_append(&mut self, append: Event<'a>, handled: Option<Event<'a>>, entry: EntryId) -> Option<()> {
         let server = self.servers.get(&append.node?)?;
         let digest = append.appended(entry.index)?.digest;
         let encoder = server.submitted.iter().find(|(_, own)| *own == digest).map(|(request, _)| *request);
         // A background thread may also append other requests' commands, so use its waker only if no other is pending.
-        let waker = || waking_request(trace, append).filter(|it| server.unassigned.iter().eq([&it.number]));
+        let waker = || waking_request(self.trace, append).filter(|it| server.unassigned.iter().eq([&it.number]));
         let request = handled.or(encoder).or_else(waker).filter(|request| is_from_client(request))?;
         self.assign_entry(request, entry)
     }

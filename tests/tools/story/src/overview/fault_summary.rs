@@ -42,8 +42,7 @@ pub(crate) fn last_faults(trace: &Trace<'_>, events: &[TypedEvent<'_>], group: &
 pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Duration, String)> {
     let trace = Trace::new(record);
     let is_step = |event: &TypedEvent<'_>| story.steps.iter().any(|step| step.event == event.number);
-    let leaders = of_all_groups(record, servers, |record, _| {
-        let trace = Trace::new(record);
+    let leaders = of_all_groups(record, servers, |trace, _| {
         let leaders = trace.events.iter().filter(|event| event.won_term().is_some() && !is_step(event));
         leaders.filter_map(|event| Some((event.at, trace.sentence(event)?))).collect()
     });
@@ -60,22 +59,22 @@ pub fn repairs(record: &Record, servers: usize) -> Vec<(Duration, String)> {
 }
 
 /// Collects timed lines of text from all server groups of a run, sorted by time. `lines_of` makes the lines of one
-/// group from its record and its number of servers.
+/// group from its events and its number of servers.
 fn of_all_groups(
     record: &Record,
     servers: usize,
-    lines_of: impl Fn(&Record, usize) -> Vec<(Duration, String)>,
+    lines_of: impl for<'a> Fn(&'a Trace<'a>, usize) -> Vec<(Duration, String)>,
 ) -> Vec<(Duration, String)> {
     let mut all = Vec::new();
     for group in GroupRecord::all(record, servers) {
-        all.extend(lines_of(&group.record, group.servers()).into_iter().map(|(at, line)| (at, group.named(&line))));
+        let lines = lines_of(&Trace::new(&group.record), group.servers());
+        all.extend(lines.into_iter().map(|(at, line)| (at, group.named(&line))));
     }
     all.sort_by_key(|(at, _)| *at);
     all
 }
 
-fn repairs_in_group(record: &Record, servers: usize) -> Vec<(Duration, String)> {
-    let trace = Trace::new(record);
+fn repairs_in_group<'a>(trace: &'a Trace<'a>, servers: usize) -> Vec<(Duration, String)> {
     let mut held = BTreeSet::new();
     let of_events = trace.events.iter().filter_map(|event| match event.what {
         Link { from, to, is_held: Some(true), .. } => held.replace((from, to)).and(None),

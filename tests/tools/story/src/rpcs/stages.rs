@@ -8,7 +8,7 @@ use raft_interface::ServerId;
 
 use super::{Outcome, Rpc, Rpcs, reply_words};
 use crate::events::What::{Deliver, Duplicate, Loss, NoReply, Send};
-use crate::events::descriptions::{message, millis, seconds, source_line};
+use crate::events::descriptions::{located, message, millis, seconds};
 use crate::events::{Event, Explanation, LossCause, Trace};
 
 /// The shortest delay in starting a handler's thread that is reported.
@@ -218,8 +218,4 @@ fn explained(explanation: Option<Explanation<'_>>, clause: &str) -> String {
 
 fn because(explanation: Explanation<'_>) -> String {
     format!(", because {}{}", explanation.reason, located(explanation.place))
-}
-
-fn located(place: Option<&str>) -> String {
-    place.map(|place| format!(" ({})", source_line(place))).unwrap_or_default()
 }

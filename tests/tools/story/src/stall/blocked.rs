@@ -10,7 +10,7 @@ use super::threads::{Thread, times};
 use super::{Clue, Rank, Stall};
 use crate::events::Action::{Lock, Put, Request, Take};
 use crate::events::What::{self, Deliver, Flow, Kill, Loss, ThreadEnd, Waits};
-use crate::events::descriptions::{seconds, source_line};
+use crate::events::descriptions::{located, seconds};
 use crate::events::{Event, Wait};
 use crate::{Origin, grouped};
 
@@ -44,17 +44,15 @@ impl<'a> Stall<'a> {
         let mut waiters = waits.to_vec();
         waiters.sort_by_key(|it| (it.place() == Some(&held.place), Reverse(self.end_of(it).saturating_sub(it.at))));
         let mut places = BTreeSet::new();
-        let waiters = waiters.into_iter().filter(|wait| places.insert(wait.place())).map(|wait| {
-            let place = self.run.own_place(wait).map_or(String::new(), |place| format!(" ({})", source_line(place)));
-            format!("`{}`{place}", self.trace.thread_name(wait))
-        });
+        waiters.retain(|wait| places.insert(wait.place()));
+        let name = |wait| format!("`{}`{}", self.trace.thread_name(wait), located(self.run.own_place(wait)));
         let total = format!("; threads wait for it during {} s of the stall", seconds(self.time_covered(waits)));
         let text = format!(
             "{} {}{} while it holds a lock that blocks {}{}",
             self.who(first),
             first.wait().map_or("makes an RPC".to_owned(), |wait| format!("waits {}", wait.words())),
             times(alike.iter().filter(|other| self.trace.thread_name(other) == self.trace.thread_name(first)).count()),
-            Vec::from_iter(waiters.take(WAITERS_SHOWN)).join(" and "),
+            Vec::from_iter(waiters.into_iter().take(WAITERS_SHOWN).map(name)).join(" and "),
             if self.long.is_zero() { "" } else { &total },
         );
         let mut clue = self.clue(Rank::HeldLock, first, text, "this waits while holding a lock");
@@ -72,7 +70,14 @@ impl<'a> Stall<'a> {
 
     /// Returns how much of the stall is covered by at least one of `waits`, which are in order.
     fn time_covered(&self, waits: &[Event<'_>]) -> Duration {
-        self.time_within(waits.iter().map(|wait| wait.at..self.end_of(wait)))
+        let mut total = Duration::ZERO;
+        let mut reached = self.since;
+        for wait in waits {
+            let end = self.end_of(wait);
+            total += end.saturating_sub(wait.at.max(reached));
+            reached = reached.max(end);
+        }
+        total
     }
 
     /// Describes the blocked threads that have pending work, owe a reply or a result, or are named by the finding.

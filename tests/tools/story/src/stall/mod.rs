@@ -23,7 +23,6 @@ mod silent;
 mod threads;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::time::Duration;
 
 use grading::check::{Class, Code, Kind, WrongFact};
@@ -186,17 +185,6 @@ impl<'a> Stall<'a> {
     /// Returns true if `event` happened long before the end of the stall.
     fn is_old(&self, event: Event<'_>) -> bool {
         event.at + self.long <= self.run.end.at
-    }
-
-    /// Returns how much of the stall is covered by at least one of `periods`, which must be sorted by start time.
-    fn time_within(&self, periods: impl Iterator<Item = Range<Duration>>) -> Duration {
-        let mut total = Duration::ZERO;
-        let mut reached = self.since;
-        for period in periods {
-            total += period.end.saturating_sub(period.start.max(reached));
-            reached = reached.max(period.end);
-        }
-        total
     }
 
     fn events_of(&self, node: Option<ServerId>) -> impl DoubleEndedIterator<Item = Event<'a>> + Clone {

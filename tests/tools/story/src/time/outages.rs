@@ -9,7 +9,6 @@ use raft_interface::ServerId;
 use crate::events::{Event, What};
 
 /// The periods in which one of two machines is down or paused, or a link between them is cut or held. They are in order.
-#[derive(Default)]
 pub(super) struct Outages(Vec<Range<Duration>>);
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]

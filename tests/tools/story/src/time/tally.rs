@@ -1,7 +1,7 @@
 //! Adds up the time of many stages, by stage and by what it was spent on.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use super::life::{LifeStep, Milestone};
 use super::outages::Outages;
 use super::progress::{Advance, Progress};
 use crate::events::What::Send;
-use crate::events::descriptions::source_line;
+use crate::events::descriptions::located;
 use crate::events::{Event, Wait};
 
 /// How often a thread may wake without sending before its wait is no longer to blame.
@@ -33,10 +33,8 @@ pub(super) struct Tally<'t, 'a> {
 pub(super) struct Share<'a> {
     pub(super) cause: Cause<'a>,
     pub(super) time: Duration,
-    /// The numbers of the events that begin the waits.
-    waits: BTreeSet<u64>,
-    is_on_one_node: bool,
-    has_one_name: bool,
+    /// The events that begin the waits, by their numbers.
+    waits: BTreeMap<u64, Event<'a>>,
     /// The silences that contain this wait so often that a shorter one would not end them sooner.
     pub(super) silences: Vec<Silence<'a>>,
 }
@@ -151,21 +149,10 @@ impl<'t, 'a> Tally<'t, 'a> {
         if time.is_zero() {
             return;
         }
-        let new = || Share {
-            cause,
-            time: Duration::ZERO,
-            waits: BTreeSet::new(),
-            is_on_one_node: true,
-            has_one_name: true,
-            silences: Vec::new(),
-        };
+        let new = || Share { cause, time: Duration::ZERO, waits: BTreeMap::new(), silences: Vec::new() };
         let share = self.shares.entry((cause.kind(), cause.place())).or_insert_with(new);
         share.time += time;
-        if let Some((first, event)) = share.cause.event().zip(cause.event()) {
-            share.waits.insert(event.number);
-            share.is_on_one_node &= first.node == event.node;
-            share.has_one_name &= self.timeline.trace.thread_name(first) == self.timeline.trace.thread_name(event);
-        }
+        share.waits.extend(cause.event().map(|event| (event.number, event)));
     }
 
     /// Describes what the time of `share` was spent on, with the source line if it has one.
@@ -183,11 +170,12 @@ impl<'t, 'a> Tally<'t, 'a> {
             Cause::Other => return "threads run, or wait where the record does not show it".to_owned(),
         };
         let trace = self.timeline.trace;
-        let who = trace.full_name(trace.thread_name(event), event.node.filter(|_| share.is_on_one_node));
-        let who = if share.has_one_name { who } else { format!("a thread like {who}") };
+        let is_on_one_node = share.waits.values().all(|wait| wait.node == event.node);
+        let has_one_name = share.waits.values().all(|wait| trace.thread_name(wait) == trace.thread_name(event));
+        let who = trace.full_name(trace.thread_name(event), event.node.filter(|_| is_on_one_node));
+        let who = if has_one_name { who } else { format!("a thread like {who}") };
         let times = if share.waits.len() > 1 { format!(", {} times", share.waits.len()) } else { String::new() };
-        let place = share.cause.place().map(|place| format!(" ({})", source_line(place))).unwrap_or_default();
-        format!("{who} {deed}{times}{place}")
+        format!("{who} {deed}{times}{}", located(share.cause.place()))
     }
 }
 

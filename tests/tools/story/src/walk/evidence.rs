@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use raft_interface::{EntryId, Index, PeerProgress, ServerId};
 
-use super::Weight::{Context, Evidence};
+use super::Weight::{Cited, Context, Evidence};
 use super::{Subject, Walk};
 use crate::events::What::{
     self, Append, Applied, Apply, Boot, Call, Commit, Crash, Deliver, Installed, Members, Progress, Restart, Role,
@@ -191,7 +191,8 @@ impl<'a> Walk<'a> {
         if let [second, first] = votes[..] {
             let mut between = self.trace.on_node_after(first).take_while(|event| event.number < second.number);
             self.show(Evidence, between.find(is!(Crash)));
-            self.story.facts = [first, second].into_iter().filter_map(|vote| self.fact(vote, Field::Vote)).collect();
+            let fact = |vote| Some(Fact::about(server, vote, Field::Vote, run.trace.sentence(vote)?));
+            self.story.facts = [first, second].into_iter().filter_map(fact).collect();
         }
     }
 
@@ -220,7 +221,8 @@ impl<'a> Walk<'a> {
             let members = run.cluster.configuration(server).members().count();
             text += &format!(", with {} of {members} votes", election.votes.len() + 1);
         }
-        self.conclude(won, text);
+        self.tell(Cited, won, text);
+        self.is_concluded = true;
         Some(())
     }
 
@@ -445,10 +447,6 @@ impl<'a> Walk<'a> {
             _ => true,
         };
         self.show_latest(Vec::from_iter(causes.filter(is_notable)).into_iter().rev());
-    }
-
-    fn fact(&self, event: Event<'a>, field: Field) -> Option<Fact> {
-        Some(Fact::about(event.node?, event, field, self.trace.sentence(event)?))
     }
 }
 

@@ -50,12 +50,6 @@ impl<'a> Walk<'a> {
         self.tell(Weight::Path, event, self.trace.actor(event) + words.as_ref());
     }
 
-    /// Adds the line that states the finding.
-    pub(super) fn conclude(&mut self, event: Event<'a>, text: String) {
-        self.tell(Weight::Cited, event, text);
-        self.conclusion = Some(event.number);
-    }
-
     /// Returns true if the lines trace the incorrect value through at least one event.
     pub(crate) fn has_path(&self) -> bool {
         self.lines.iter().any(|line| line.weight == Weight::Path)
@@ -80,7 +74,7 @@ impl<'a> Walk<'a> {
             self.show_causes();
         }
         let has_cited = self.lines.iter().any(|line| line.weight == Weight::Cited);
-        if self.conclusion.is_none() && (!has_cited || self.run.finding.waited_since.is_some()) {
+        if !self.is_concluded && (!has_cited || self.run.finding.waited_since.is_some()) {
             self.lines.push(Line { weight: Weight::Cited, step: self.run.finding_step() });
         }
         self.added_to(Story::default())

@@ -102,13 +102,13 @@ pub(crate) struct Walk<'a> {
     lines: Vec<Line>,
     /// The parts of the story other than its lines.
     story: Story,
-    /// The event whose line states the finding, if `conclude` has added one to replace the default final line.
-    conclusion: Option<u64>,
+    /// True if one of the lines states the finding, and so replaces the default final line.
+    is_concluded: bool,
 }
 
 impl<'a> Walk<'a> {
     pub(crate) fn new(run: &'a Run<'a>) -> Self {
-        Self { run, trace: run.trace, lines: Vec::new(), story: Story::default(), conclusion: None }
+        Self { run, trace: run.trace, lines: Vec::new(), story: Story::default(), is_concluded: false }
     }
 
     /// Follows the finding to its origin. Returns `None` if its own location is the best place to start.

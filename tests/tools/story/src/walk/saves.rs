@@ -67,13 +67,10 @@ impl<'a> Walk<'a> {
         {
             self.guess("the term and the vote are saved separately, and the crash came between the two saves");
         }
+        let stop = self.suspect("the code that saves the state, or in how `Raft::new` restores it");
         // If the finding already points to one of the server's saves, keep that location.
         let mut saves = self.trace.on_node_before(restart).filter(is!(Write { .. } | Sync { .. }));
-        if saves.any(|save| save.place() == finding.place.as_deref()) {
-            self.guess("the bug is in the code that saves the state, or in how `Raft::new` restores it");
-            return Some(Hop::AsReported);
-        }
-        self.suspect("the code that saves the state, or in how `Raft::new` restores it")
+        if saves.any(|save| save.place() == finding.place.as_deref()) { Some(Hop::AsReported) } else { stop }
     }
 
     /// Returns the last write of the save that should have removed the finding's entry from the disk before `restart`.
