@@ -26,8 +26,8 @@ pub(crate) struct Trace<'a> {
 impl<'a> Trace<'a> {
     pub(crate) fn new(record: &'a Record) -> Self {
         let mut events = Vec::from_iter(record.events.iter().map(TypedEvent::decode));
-        links::elections::mark(&mut events);
-        links::disk_owners::mark(&mut events);
+        links::mark_elections(&mut events);
+        links::mark_disk_owners(&mut events);
         let positions = || events.iter().zip(0..);
         let of_calls = positions().filter(|(event, _)| !matches!(event.what, What::Diversion { .. }));
         let calls = grouped(of_calls.filter_map(|(event, position)| Some((event.call()?, position))));

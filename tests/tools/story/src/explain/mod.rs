@@ -7,14 +7,12 @@
 //! |---|---|
 //! | `threads.rs` | Deadlocks, and threads that wait or run when they should not |
 //! | `timers.rs` | Election timers that expire too early or too late |
-//! | `calls.rs` | Client calls that did not return |
 //! | `last_act.rs` | The code that last acted for a server that has missed an expectation |
-//! | `timeouts.rs` | The fault that preceded a timeout |
+//! | `timeouts.rs` | Client calls that did not return, and the fault that preceded a timeout |
 //! | `traffic.rs` | Messages that were sent too often, too late or never |
 //! | `waste.rs` | Logs that outgrow a limit, and other wasted resources |
 //! | `panics.rs`, `mistyped_calls.rs` | Panics, and calls that cannot succeed |
 
-mod calls;
 mod last_act;
 pub(crate) mod mistyped_calls;
 mod panics;
@@ -63,8 +61,8 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
         ApplyLate => &[|run| Some(about(run, &[Subject::Indexes]))],
         ThreadLeftAfterKill => &[|run| Some(run.story([run.described_last(run.server()?, is!(What::Kill))]))],
         NoLeader | MajorityWithoutLeader | RemovedServerDisrupts => &[timeouts::story],
-        NoProgress | ClerkGivesUp | ClerkStuck => &[calls::cited, traffic::exchange, timeouts::story],
-        TimeLimit => &[calls::unfinished],
+        NoProgress | ClerkGivesUp | ClerkStuck => &[timeouts::cited_calls, traffic::exchange, timeouts::story],
+        TimeLimit => &[timeouts::unfinished],
         Panic | PanicBelowSnapshot => &[mistyped_calls::story, panics::impossible],
         TestFails | TestFindsViolation | ExpectationMissed => &[panics::impossible, traffic::too_much],
         _ => &[],

@@ -1,10 +1,39 @@
-//! Explains a failure in which the test timed out while waiting for a leader or for progress.
+//! Explains a failure in which the test timed out while waiting for a leader, for progress or for a client's call.
 
+use std::collections::BTreeMap;
+
+use super::threads;
 use crate::events::Event;
-use crate::events::What::{Crash, Link};
+use crate::events::What::{self, Crash, Link};
 use crate::events::descriptions::joined;
 use crate::facts::Run;
+use crate::walk::Walk;
 use crate::{Field, Relation, Step, Story, step};
+
+/// Builds a story about how the servers handled the calls that the finding cites.
+pub(super) fn cited_calls<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let mut walk = Walk::new(run);
+    walk.show_cited();
+    (!run.cited_calls().is_empty()).then(|| walk.with_subjects(&[]))
+}
+
+/// Shows what was unfinished at the test's time limit: its latest open call, or else the wait of its own thread.
+pub(super) fn unfinished<'a>(run: &'a Run<'a>) -> Option<Story> {
+    let mut open = BTreeMap::new();
+    for event in run.before {
+        match event.what {
+            What::Call { server, .. } => open.insert(event.number, format!("`start` on {}", run.trace.name(server))),
+            What::Invoke { client, what } => open.insert(event.number, format!("C{client}'s {what}")),
+            What::Return { call, .. } | What::Result { invoke: call, .. } => open.remove(&call),
+            _ => None,
+        };
+    }
+    let wait = match open.pop_last() {
+        Some((event, call)) => step(run.trace.event(event)?, format!("{call} is called and has not returned")),
+        None => threads::wait_of_test(run)?,
+    };
+    Some(run.story([Some(wait)]))
+}
 
 /// Builds a story that shows the fault which was in effect when the test began to wait.
 pub(super) fn story<'a>(run: &'a Run<'a>) -> Option<Story> {

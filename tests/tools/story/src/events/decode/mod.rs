@@ -42,7 +42,7 @@ pub(crate) struct TypedEvent<'a> {
     pub(crate) node: Option<ServerId>,
     pub(crate) what: What<'a>,
     /// The role and term that the server is first seen to have here, if it starts an election or first acts as a
-    /// leader. `links/elections.rs` sets this field.
+    /// leader. `links::mark_elections` sets this field.
     pub(super) reveals: Option<(RoleName, Term)>,
     /// The links that the run's model has inferred for this event.
     pub(crate) links: OnceCell<Vec<(Key, u64)>>,
