@@ -236,7 +236,7 @@ pub use dispatch::{elapsed, is_simulated, seed};
 pub use run::{run_real, simulate};
 pub use sim::exit;
 #[doc(hidden)]
-pub use sim::moments;
+pub use sim::{line_probes, moments};
 pub use watch::fail;
 
 /// Makes cargo rebuild labsim when `RAFTLAB_WORKSPACE` changes. Workspaces that each have a copy of labsim, and share a

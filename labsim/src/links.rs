@@ -170,6 +170,7 @@ pub fn travel(duration: Duration) {
                 return;
             }
             core.no_lock_held("waits for a message in transit", place);
+            core.end_turn();
             core.sleep_in_world(duration, place);
         }),
         Mode::Real => real::sleep(duration),
@@ -204,6 +205,7 @@ pub fn travel_unless_killed(duration: Duration) -> bool {
             return false;
         }
         core.no_lock_held("waits for a message in transit", place);
+        core.end_turn();
         core.sleep_unless_killed(duration, place)
     })
 }

@@ -69,7 +69,7 @@ pub use self::os::exit::exit;
 pub(crate) use self::preemption::Point;
 pub(crate) use self::recording::event_causes::Causes;
 pub use self::recording::printed_lines::PRINTED;
-pub use self::recording::{moments, section_probe, value_flow};
+pub use self::recording::{line_probes, moments, section_probe, value_flow};
 pub(crate) use self::slot::{ThreadKey, WaitKind, Waiter};
 pub(crate) use self::spawn::NewThread;
 pub use self::stalls::{Stall, Unlock};

@@ -31,6 +31,7 @@ pub(super) fn run_inside(place: CallSite, run: impl FnOnce(Vec<u32>) -> Outcome<
             core.stop_here(place);
         }
         core.record_printed();
+        core.signal_nesting();
         if core.world.prints_notes.load(Ordering::Relaxed) {
             static NOTED: Once = Once::new();
             NOTED.call_once(|| println!("{NESTED_OUTPUT}"));

@@ -63,6 +63,11 @@ impl WaitKind {
         }
     }
 
+    /// Returns true if a wait of this kind ends a [`Turn`](super::line_probes::Turn). A message's travel does too.
+    pub(super) fn ends_turn(self) -> bool {
+        !matches!(self, Self::Lock(_) | Self::BehindWriter(_) | Self::World | Self::Failed)
+    }
+
     /// Returns true if a wait of this kind, or a loop around it, could last forever when it depends on a crashed node.
     /// Waits for locks and threads cannot, because a crash releases the node's locks and terminates its threads.
     pub(super) fn may_outlast_a_crash(self) -> bool {
@@ -197,6 +202,8 @@ pub(super) struct Slot {
     pub(super) latest_event: u64,
     /// The `latest_event` of the thread that has just ended this thread's wait, or 0.
     pub(super) woken_by: u64,
+    /// The number of waits that have ended a turn of this slot's threads. See `line_probes.rs`.
+    pub(super) waits: u32,
 }
 
 impl Slot {
@@ -277,6 +284,7 @@ impl Slot {
             wait_event: 0,
             latest_event: 0,
             woken_by: 0,
+            waits: 0,
         }
     }
 }

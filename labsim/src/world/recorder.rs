@@ -74,6 +74,11 @@ impl Recorder {
         self.emitted
     }
 
+    /// Returns the number of the latest event.
+    pub(crate) fn emitted(&self) -> u64 {
+        self.emitted
+    }
+
     pub(crate) fn amend(&mut self, number: u64, fields: Vec<Field>) {
         let Some((_, event)) = self.find(number) else { return };
         for (name, value) in fields {

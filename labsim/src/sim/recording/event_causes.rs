@@ -108,7 +108,14 @@ impl Core {
     /// Records that the running thread begins to wait. Returns the event's number, or 0 if none is recorded.
     #[inline]
     pub(in crate::sim) fn record_wait(&self, why: WaitKind, place: CallSite) -> u64 {
-        if self.config.record { self.emit_wait(why, place) } else { 0 }
+        if !self.config.record {
+            return 0;
+        }
+        let event = self.emit_wait(why, place);
+        if why.ends_turn() {
+            self.end_turn();
+        }
+        event
     }
 
     #[cold]

@@ -15,6 +15,7 @@ use crate::base::outcome::{Trace, TraceStep};
 
 pub(super) mod event_causes;
 mod failure_event;
+pub mod line_probes;
 pub mod moments;
 pub(super) mod printed_lines;
 pub mod section_probe;

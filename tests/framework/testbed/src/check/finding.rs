@@ -70,6 +70,10 @@ pub struct Finding {
     /// True if the evidence includes a view that a server has published, which may itself be wrong.
     #[serde(default)]
     pub rests_on_view: bool,
+    /// True if the evidence comes from a server that the test has started from a copy of a disk.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rests_on_copy: bool,
     /// The text that fills the `{subject}` placeholder in the message template of the code.
     pub subject: String,
     /// Extra text that is appended to the first line of the finding's message.
@@ -149,6 +153,10 @@ impl Finding {
             waited_since: None,
             is_omission: false,
             rests_on_view: code.demand_on_view().is_some(),
+            rests_on_copy: matches!(
+                code,
+                Code::DiskInconsistent | Code::RestartFails | Code::RestartVotesAgain | Code::RestartVotesForShorterLog
+            ),
             subject: String::new(),
             detail: String::new(),
             notes: Vec::new(),

@@ -157,8 +157,9 @@ impl Watcher for RecoveryCheck {
                 }
                 // Without a view, the restored vote is unknown.
                 let lacks = if knows.is_shown { lacks } else { format!("term {}", knows.disk.term) };
-                let finding =
+                let mut finding =
                     would_know(event, promise, &lacks, "checked by starting a server from a copy of its disk");
+                finding.rests_on_copy = true;
                 return Err(self.with_origin(finding, model, server, promise));
             }
         }
