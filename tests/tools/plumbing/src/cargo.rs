@@ -28,6 +28,10 @@ impl Program {
     pub const GUIDE: Self = Self { folder: "tests/tools/guide", package: "guide", binary: "lab-guide" };
     /// The program that implements `lab submit`.
     pub const SUBMIT: Self = Self { folder: "tests/tools/submit", package: "submit", binary: "lab-submit" };
+    /// The program that implements `lab why --lines` and `lab why --line`.
+    pub const LINES: Self = Self { folder: "tests/tools/lines", package: "lines", binary: "lab-lines" };
+    /// The program that [`LINES`](Self::LINES) builds from a copy of the student's code with probes.
+    pub const PROBED: Self = Self { folder: "tests/tools/probed", package: "probed", binary: "lab-probed" };
     /// The program that implements `lab grade`.
     pub const GRADER: Self = Self { folder: "tests/tools/grader", package: "grader", binary: "lab-grader" };
     /// The program that implements the maintainers' commands, such as `lab bugs`.

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use clap::{Args, FromArgMatches};
+use clap::Args;
 use grading::suites::Registry;
 
 use super::run_selector::{RunSelector, SelectedRun};
@@ -11,7 +11,7 @@ use crate::debug::launch::{self, Debugger};
 use crate::debug::stops::{At, Stops, Timeline};
 use crate::debug::{check_system, latest_failure, moments};
 use crate::report::{self, Style};
-use crate::run::{Report, own_test, strictness};
+use crate::run::{Report, own_test};
 
 /// Open a run in gdb or lldb, at the line that its report marks.
 ///
@@ -51,7 +51,7 @@ impl Debug {
         let debugger = (!self.prepare).then(|| Debugger::find(self.debugger)).transpose()?;
         if self.run.what.is_empty() {
             let arguments = latest_failure::arguments()?;
-            self.run = parse_selector(&arguments).ok_or(latest_failure::NO_FAILURE)?;
+            self.run = shlex::split(&arguments).and_then(RunSelector::parse).ok_or(latest_failure::NO_FAILURE)?;
             eprintln!("note: the most recent failure is {arguments}");
         }
 
@@ -70,20 +70,11 @@ impl Debug {
             }
             None => Stops::default(),
         };
-        let folder = launch::prepare(&root, &self.arguments(&run), &stops)?;
+        let arguments = [own_test::prefix(), vec!["debug".to_owned()], self.run.arguments(&run)].concat();
+        let folder = launch::prepare(&root, &arguments, &stops)?;
         let Some(debugger) = debugger else { return Ok(ExitCode::SUCCESS) };
         let started = plumbing::cargo::hand_over(debugger.command(&folder).args(&self.debugger_arguments));
         started.map_err(|error| format!("cannot start the debugger: {error}"))
-    }
-
-    /// Returns the arguments that select the same run in the debugged program.
-    fn arguments(&self, run: &SelectedRun) -> Vec<String> {
-        let mut arguments = own_test::prefix();
-        arguments.extend(["debug".to_owned(), self.run.what.clone()]);
-        arguments.extend(self.run.seed.map(|seed| format!("--seed={seed}")));
-        arguments.extend(self.run.only.map(|only| format!("--only={only}")));
-        arguments.extend(strictness::flag(run.job.strictness).split_whitespace().map(str::to_owned));
-        arguments
     }
 }
 
@@ -100,10 +91,4 @@ fn misfit(report: &Report) -> Option<String> {
     let has_changed = file.hash != report.run.stats.hash && file.removed == 0;
     file.first_mismatch(&report.run.decisions.story)
         .or_else(|| has_changed.then(|| "the replay diverges from the saved run".to_owned()))
-}
-
-fn parse_selector(arguments: &str) -> Option<RunSelector> {
-    let arguments = shlex::split(arguments)?;
-    let command = RunSelector::augment_args(clap::Command::new("debug").no_binary_name(true));
-    RunSelector::from_arg_matches(&command.try_get_matches_from(arguments).ok()?).ok()
 }

@@ -18,6 +18,7 @@ mod event_log;
 mod explain;
 mod harm;
 mod history;
+mod lines;
 mod list;
 mod merge_results;
 mod mit_name_hints;
@@ -50,6 +51,8 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 pub use self::course_commands::COURSE_VERBS;
+#[doc(hidden)]
+pub use self::lines::repeat_with_probes;
 use crate::report::{self, Style};
 use crate::run::own_test::{self, OwnTest};
 use crate::run::{VERB, logger_detection, sources, submission};

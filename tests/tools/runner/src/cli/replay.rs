@@ -14,6 +14,7 @@ use labsim::record::Record;
 use plumbing::output_file::OutputFile;
 
 use super::event_log::{Log, LogOptions};
+use super::lines::{self, Question};
 use super::outputs::{EVENTS, is_stdout_taken, page, show};
 use super::run_selector::RunSelector;
 use super::{exit_code, print};
@@ -44,11 +45,20 @@ pub(super) struct Replay {
     verbose: bool,
 }
 
-/// Replay a run and explain one RPC, one log entry, or each change to a field of a server's state, such as its term.
+/// Replay a run and list the lines of your code that ran, or explain an RPC, a log entry or a field of a server's state.
 #[derive(Args)]
 pub(super) struct Why {
     #[command(flatten)]
     run: RunSelector,
+    /// List the lines of your code behind the failure, with their values. With --call, list the lines of that RPC
+    #[arg(long, conflicts_with_all = ["entry", "server", "field"])]
+    lines: bool,
+    /// List the executions of this line of your code, with their values
+    #[arg(long, value_name = "FILE:LINE", conflicts_with_all = ["lines", "call", "entry", "field"])]
+    line: Option<String>,
+    /// With --lines or --line, also list what would be folded
+    #[arg(short, long)]
+    verbose: bool,
     /// The number of the RPC to explain, as `replay --log calls` lists it
     #[arg(long, value_name = "NUMBER", conflicts_with_all = ["server", "field", "entry"], allow_negative_numbers = true)]
     call: Option<u64>,
@@ -125,8 +135,15 @@ impl Replay {
 
 impl Why {
     pub(super) fn execute(self, registry: &Registry) -> Result<ExitCode, String> {
+        if let Some(place) = self.line {
+            return lines::list(registry, &self.run, Question::Line { place, server: self.server }, self.verbose);
+        }
+        if self.lines {
+            return lines::list(registry, &self.run, self.call.map_or(Question::Failure, Question::Call), self.verbose);
+        }
         if self.call.is_none() && self.entry.is_none() && self.field.is_none() {
-            return Err("pass --call NUMBER to explain an RPC, --entry INDEX to follow a log entry, or --server and \
+            return Err("pass --lines to list the code behind the failure, --line FILE:LINE to list a line's values, \
+                        --call NUMBER to explain an RPC, --entry INDEX to follow a log entry, or --server and \
                         --field to trace a field"
                 .to_owned());
         }

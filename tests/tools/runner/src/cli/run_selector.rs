@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{BufReader, Read};
 use std::path::Path;
 
-use clap::Args;
+use clap::{Args, FromArgMatches};
 use labsim::record::Record;
 use labsim::shrink::{RunFile, Trial};
 
@@ -16,7 +16,7 @@ use crate::run::paths::page_name_of_run;
 use crate::run::printed_lines::with_printed_lines;
 use crate::run::record_budget::fewest_events;
 use crate::run::sources::digest;
-use crate::run::{Job, Pool, Report, Run, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
+use crate::run::{Job, Pool, Report, Saved, ScenarioFile, Setting, TestCase, once, parse_seed, strictness};
 use crate::worker;
 use grading::suites::Registry;
 use story::events::read_ndjson_header;
@@ -54,6 +54,21 @@ impl RunSelector {
         let path = Path::new(&self.what);
         let is_other = RunFile::is_at(path) || ScenarioFile::is_named(&self.what);
         self.seed.is_none() && self.only.is_none() && path.is_file() && !is_other
+    }
+
+    /// Returns the arguments that select `run`, which this selector has chosen, in another process.
+    pub(super) fn arguments(&self, run: &SelectedRun) -> Vec<String> {
+        let mut arguments = vec![self.what.clone()];
+        arguments.extend(self.seed.map(|seed| format!("--seed={seed}")));
+        arguments.extend(self.only.map(|only| format!("--only={only}")));
+        arguments.extend(strictness::flag(run.job.strictness).split_whitespace().map(str::to_owned));
+        arguments
+    }
+
+    /// Parses the arguments that name a run.
+    pub(super) fn parse(arguments: Vec<String>) -> Option<Self> {
+        let command = Self::augment_args(clap::Command::new("lab").no_binary_name(true));
+        Self::from_arg_matches(&command.try_get_matches_from(arguments).ok()?).ok()
     }
 
     pub(super) fn choose(&self, registry: &Registry) -> Result<SelectedRun, String> {
@@ -126,29 +141,39 @@ impl SelectedRun {
         }
     }
 
+    /// Returns the decisions that the saved run keeps, if the run is one.
+    pub(super) fn trial(&self) -> Option<Trial> {
+        self.saved.as_ref().map(|saved| Trial::whole(saved.file.kept.clone()))
+    }
+
     /// Like [`recorded`](Self::recorded), but records the run only once, and builds neither a story nor a page.
     pub(super) fn recorded_once(&self) -> (Report, Option<Record>) {
-        let trial = self.saved.as_ref().map(|saved| Trial::whole(saved.file.kept.clone()));
-        let report_of = |run: Run| Report { saved: self.saved.clone(), ..run.into() };
-        let pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)));
-        let mut prints = false;
-        if let Some(tried) = pool.and_then(|mut pool| pool.try_out(self.job, trial.clone())).map(report_of) {
-            latest_failure::record(&tried);
-            if !tried.run.can_be_recorded() {
-                return (tried, None);
+        let prints = match self.try_out() {
+            Some(tried) if !tried.run.can_be_recorded() => return (tried, None),
+            Some(tried) => {
+                let events = fewest_events(&tried.run.stats);
+                if events > QUICK_EVENTS_MAX {
+                    eprintln!(
+                        "note: recording at least {events} events will take a while; to ask about several calls or \
+                         entries, save the run once with `replay --ndjson FILE`, and pass that file"
+                    );
+                }
+                !tried.run.output.is_empty()
             }
-            prints = !tried.run.output.is_empty();
-            let events = fewest_events(&tried.run.stats);
-            if events > QUICK_EVENTS_MAX {
-                eprintln!(
-                    "note: recording at least {events} events will take a while; to ask about several calls or \
-                     entries, save the run once with `replay --ndjson FILE`, and pass that file"
-                );
-            }
-        }
+            None => false,
+        };
+        let trial = self.trial();
         let record = || once::record_only(self.job, trial.as_ref());
         let (run, record) = if prints { with_printed_lines(record) } else { record() };
-        (report_of(run), Some(record))
+        (Report { saved: self.saved.clone(), ..run.into() }, Some(record))
+    }
+
+    /// Executes the run in a worker process without recording it, to learn whether it is safe to run in this one.
+    pub(super) fn try_out(&self) -> Option<Report> {
+        let mut pool = (!crate::run::submission::is_graded()).then(|| Pool::new(&Setting::of(1)))?;
+        let tried = Report { saved: self.saved.clone(), ..pool.try_out(self.job, self.trial())?.into() };
+        latest_failure::record(&tried);
+        Some(tried)
     }
 }
 

@@ -3,15 +3,17 @@
 
 use std::hint::black_box;
 
+use labsim::line_probes::{self, Turn};
 use labsim::moments::Moment;
 use labsim::node::{Node, NodeId};
 use parking_lot::Mutex;
 
 /// A moment, with the thread that reached it and that thread's node.
 pub(crate) struct Visit {
-    pub(super) moment: Moment,
+    pub(crate) moment: Moment,
     pub(super) thread: u32,
     pub(super) node: Option<NodeId>,
+    pub(crate) turn: Option<Turn>,
 }
 
 struct Visits {
@@ -48,7 +50,7 @@ fn visit(moment: Moment, thread: u32) {
     if visits.stop == Some(visits.all.len()) {
         lab_debug_stop();
     }
-    visits.all.push(Visit { moment, thread, node: Node::current().map(|node| node.id()) });
+    visits.all.push(Visit { moment, thread, node: Node::current().map(|node| node.id()), turn: line_probes::turn() });
 }
 
 /// Marks the requested moment. The debugger sets a breakpoint on this function.

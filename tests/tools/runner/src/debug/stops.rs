@@ -213,8 +213,12 @@ mod tests {
         };
         let events =
             Vec::from_iter((1..).zip(["send", "send", "result", "fail"]).map(|(number, kind)| event(number, kind)));
-        let visits =
-            Vec::from_iter(events.iter().map(|it| Visit { moment: Moment::Event(it.number), thread: 0, node: None }));
+        let visits = Vec::from_iter(events.iter().map(|it| Visit {
+            moment: Moment::Event(it.number),
+            thread: 0,
+            node: None,
+            turn: None,
+        }));
         let mut steps = Vec::from_iter(events[..3].iter().map(|event| story::stepped(event, event.kind)));
         steps[..2].iter_mut().for_each(|step| step.place = Some("kvraft/src/clerk.rs:7".to_owned()));
 

@@ -15,9 +15,6 @@ const FIELDS: [&[&str]; 8] = [
     &["log", "entr", "suffix", "conflict", "gap", "append"],
 ];
 const MUTATIONS: [&str; 9] = [" = ", "+=", "-=", ".push", ".extend", ".truncate", ".drain", ".clear", ".insert"];
-/// The prefixes of common methods that do not change a server's state.
-const LIBRARY_METHODS: [&str; 11] =
-    ["lock", "unwrap", "expect", "clone", "notify", "len", "is_", "min", "max", "iter", "into"];
 
 /// Returns the number of lines in the statement that starts at `lines[0]`. If the statement binds a lock guard, the
 /// count extends to the `drop` of the guard or to the end of the enclosing block.
@@ -73,7 +70,7 @@ fn guarded_length(lines: &[&str]) -> Option<usize> {
 }
 
 /// Ranks a source line by its relevance to the finding code `finding`, where 0 is the most relevant. Changes to the
-/// affected field rank first, then other uses of it. Calls to the student's methods are preferred: they may change it.
+/// affected field rank first, then other uses of it.
 fn rank(line: &str, finding: &str) -> usize {
     let code = code_of(line);
     // The name of a type, such as `AppendEntriesReply`, does not refer to a field.
@@ -82,23 +79,12 @@ fn rank(line: &str, finding: &str) -> usize {
     let has_any = |text: &str, words: &[&str]| words.iter().any(|word| text.contains(word));
     let is_mentioned = FIELDS.iter().any(|words| has_any(finding, words) && has_any(&names, words));
     let is_mutation = has_any(&code, &MUTATIONS) && !code.starts_with("let ");
-    match (is_mentioned, calls_own_method(&code)) {
-        (true, _) if is_mutation => 0,
-        (true, true) => 1,
-        (true, false) => 2,
-        (false, true) => 3,
-        _ if code.contains(char::is_alphabetic) => 4,
-        _ => 5,
+    match is_mentioned {
+        true if is_mutation => 0,
+        true => 1,
+        false if code.contains(char::is_alphabetic) => 2,
+        false => 3,
     }
-}
-
-/// Returns true if `code` passes a `&mut` argument, or calls a method that is not in `LIBRARY_METHODS`.
-fn calls_own_method(code: &str) -> bool {
-    let code = code.replace("..", " ");
-    let methods = code.split('.').skip(1).filter_map(|rest| Some(rest.split_once('(')?.0));
-    let mut methods = methods.filter(|name| name.chars().all(|letter| letter.is_alphanumeric() || letter == '_'));
-    code.contains("(&mut ")
-        || methods.any(|name| !name.is_empty() && !LIBRARY_METHODS.iter().any(|known| name.starts_with(known)))
 }
 
 /// Returns the variable to which a statement binds a guard, from a lock or from a helper such as `self.state()`.
@@ -124,16 +110,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_helper_is_more_relevant_than_a_type_name_or_a_library_call() {
-        let lines =
-            ["s.log.truncate(1);", "match s.take_entries(a) {", "a.entries.len()", "s.follow();", "AppendReply::new()"];
-        assert_eq!(lines.map(|line| rank(line, "entries-removed")), [0, 1, 2, 3, 4]);
+    fn a_change_is_more_relevant_than_a_use_or_a_type_name() {
+        let lines = ["s.log.truncate(1);", "a.entries.len()", "AppendReply::new()", "}"];
+        assert_eq!(lines.map(|line| rank(line, "entries-removed")), [0, 1, 2, 3]);
     }
 
     #[test]
     fn every_line_of_a_condition_is_as_relevant_as_its_block() {
         let lines = ["} else if a", "&& b", "{", "s.term = 1;", "}", "if c { d(); }", "s.term = 2;"];
-        assert_eq!(ranks(&lines, "term-falls"), [0, 0, 5, 0, 5, 4, 0].map(|rank| (rank, rank > 0)));
+        assert_eq!(ranks(&lines, "term-falls"), [0, 0, 3, 0, 3, 2, 0].map(|rank| (rank, rank > 0)));
     }
 
     #[test]

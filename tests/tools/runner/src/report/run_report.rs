@@ -4,6 +4,7 @@
 //! of which is the command that reproduces the run. `--verbose` and the HTML page add the notes from `extra_notes.rs`.
 
 use grading::check::{Class, Code, Finding, Kind, RuleId};
+use grading::suites;
 use story::Story;
 
 use super::diagnostic::{Diagnostic, MOMENT_WIDTH, Note, SourceLines, Style, suits_as_title};
@@ -209,12 +210,14 @@ fn servers(finding: &Finding, story: &Story, has_mark: bool, style: Style) -> No
     Note::verbatim("servers", table.iter().filter(|_| is_needed)).cut()
 }
 
-/// Returns the notes that suggest what to do next. A short report has at most three, of one line each.
+/// Returns the notes that suggest what to do next. A short report has at most four, of one line each.
 fn next_steps(report: &Report, is_warning: bool, style: Style) -> Vec<Note> {
     let mut notes = Vec::from_iter(report.run.job.case.test.handout_step().map(handout_step::hints));
+    let has_hints = !notes.is_empty();
+    notes.push(Note::verbatim("lines", lines_command(report)));
     if style.is_verbose {
         notes.extend(extra_notes::commands(report, style));
-    } else if notes.is_empty() {
+    } else if !has_hints {
         let option = if style.is_cargo_test { "set LAB_VERBOSE=1" } else { "add --verbose" };
         notes.push(Note::verbatim("more", [format!("{option} for faults, server states and more commands")]));
     }
@@ -222,6 +225,14 @@ fn next_steps(report: &Report, is_warning: bool, style: Style) -> Vec<Note> {
     // A warning's run is reported without shrinking, so the command must not shrink it either.
     notes.push(Note::verbatim("again", [run_facts::command(report, is_warning, style)]));
     notes
+}
+
+/// Returns the command that lists the code behind the failure. It needs a recorded run of one of the labs' own tests.
+fn lines_command(report: &Report) -> Option<String> {
+    let Job { case, .. } = report.run.job;
+    let is_of_labs = case.file.is_some() || suites::find(case.test.name).is_some_and(|it| std::ptr::eq(it, case.test));
+    let can_list = is_of_labs && report.story.is_some() && report.run.can_be_recorded();
+    can_list.then(|| format!("cargo lab why {} --lines", report.command_arguments()))
 }
 
 /// Returns the command that shows the life of a typical entry in a run that was too slow.

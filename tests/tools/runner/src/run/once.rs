@@ -132,6 +132,11 @@ pub(crate) fn record_only(job: Job, trial: Option<&Trial>) -> (Run, Record) {
     (run, record)
 }
 
+/// Repeats a recorded run in a program that has line probes, and discards the record.
+pub(crate) fn repeat_with_probes(job: Job, trial: Option<&Trial>) -> Run {
+    attempt(job, RunOptions { size: RecordSize::Abridged, has_line_probes: true, ..RunOptions::recording(trial) }).0
+}
+
 /// Returns the strategy by which the job's seed chooses the next thread.
 pub(crate) fn scheduler_of(job: Job) -> Scheduler {
     config(job, RunOptions::default()).chosen_scheduler()
@@ -167,6 +172,7 @@ struct RunOptions<'a> {
     focus: Option<Duration>,
     watching: Watching,
     probe: Option<&'a Probe>,
+    has_line_probes: bool,
 }
 
 impl<'a> RunOptions<'a> {
@@ -260,8 +266,9 @@ fn config(job: Job, options: RunOptions<'_>) -> Config {
     let RunLimits { cpu: cpu_limit, busy_steps, time, .. } =
         job.case.test.limits(job.case.setup().under(job.seed).service);
     let cpu_limit = limit_from("LAB_CPU_LIMIT_MS").unwrap_or(cpu_limit);
-    // Allow for the overhead of recording, which must not make the run exceed its limit.
+    // Allow for the overhead of recording and of probes, which must not make the run exceed its limit.
     let cpu_limit = if options.record { cpu_limit * 4 } else { cpu_limit };
+    let cpu_limit = if options.has_line_probes { cpu_limit * 4 } else { cpu_limit };
     let limits = Config { cpu_limit, thread_limit: THREAD_LIMIT, ..Config::seed(job.seed) };
     Config {
         rules: labsim::Rules::STRICT,

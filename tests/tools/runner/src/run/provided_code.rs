@@ -63,6 +63,23 @@ fn collect_places<'a>(name: &str, value: &'a Value, places: &mut BTreeSet<&'a st
     }
 }
 
+/// Returns the Rust files that a student who works on `part` has written, and that the run of `record` may execute. Files
+/// that come with a skeleton and need no changes are left out.
+pub(crate) fn own_files(part: &str, record: &Record) -> BTreeSet<&'static str> {
+    let places = BTreeSet::from_iter(record.events.iter().filter_map(|event| event.text_of("place")));
+    let mut unused = BTreeSet::from_iter(suites::course().parts.iter().map(|part| format!("{}/src/", part.package)));
+    unused.retain(|folder| !places.iter().any(|place| place.starts_with(folder)));
+    unused.remove(&format!("{}/src/", crate_of(part).unwrap_or_default()));
+
+    let mut given = BTreeSet::new();
+    for copy in suites::course().labs.iter().flat_map(|lab| &lab.copies) {
+        let Some(folder) = copy.to.strip_suffix("/skeleton") else { continue };
+        given.extend(copy.files.iter().map(|file| format!("{folder}/{file}")));
+    }
+    let files = sources::listed_files().filter(|file| file.ends_with(".rs") && !given.contains(*file));
+    files.filter(|file| !unused.iter().any(|folder| file.starts_with(folder)) && !is_provided(file, part)).collect()
+}
+
 /// Returns true if a student who works on `part` has not written `file`.
 fn is_provided(file: &str, part: &str) -> bool {
     if layout::is_given(file) {
@@ -79,6 +96,6 @@ fn is_provided(file: &str, part: &str) -> bool {
     !solved.is_empty() && (is_starter() || solved.iter().all(|solved| crate_of(solved) != crate_of(part)))
 }
 
-fn crate_of(part: &str) -> Option<&'static str> {
+pub(crate) fn crate_of(part: &str) -> Option<&'static str> {
     suites::course().parts.iter().find(|known| known.name == part).map(|known| &*known.package)
 }

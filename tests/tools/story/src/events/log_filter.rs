@@ -79,7 +79,11 @@ impl LogFilter {
 }
 
 /// Returns the number of the node with a name such as `S0`, `C1` or `g1/S0`. The `S` is optional.
-fn find_node(record: &Record, name: &str) -> Result<u64, String> {
+///
+/// # Errors
+///
+/// If the run has no such node. The message lists the valid names.
+pub fn find_node(record: &Record, name: &str) -> Result<u64, String> {
     let with_letter = name.rsplit_once('/').map_or(format!("S{name}"), |(group, server)| format!("{group}/S{server}"));
     let is_meant = |node: &String| node.eq_ignore_ascii_case(name) || node.eq_ignore_ascii_case(&with_letter);
     let unknown =

@@ -60,6 +60,8 @@ pub(crate) use self::decode::{
 pub use self::descriptions::words;
 pub(crate) use self::links::completion::{LinkChange, add_faults, link_changes};
 pub use self::log_filter::LogFilter;
+#[doc(hidden)]
+pub use self::log_filter::find_node;
 pub use self::ndjson::{Header, VERSION, write_events, write_ndjson};
 pub(crate) use self::read::finding_of;
 pub use self::read::{Recorded, read_ndjson, read_ndjson_header};

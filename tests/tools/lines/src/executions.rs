@@ -1,0 +1,189 @@
+//! Implements `--line`, which lists the executions of one line.
+
+use std::path::Path;
+
+use crate::listing::{node_name, seconds};
+use crate::notes::{Length, Notes};
+use crate::probe::{Index, Kind, Probe};
+use crate::protocol::{LinePlan, Recording, Trace};
+use crate::source::{Source, Sources, number_of};
+
+/// How many of the first executions are listed, and as many of the last.
+const SHOWN: usize = 5;
+const VERBOSE_SHOWN: usize = 500;
+
+pub(crate) struct Line {
+    /// The position of the line's file among the sources.
+    file: usize,
+    /// The line that the user has named.
+    named: usize,
+    /// The line that is listed. It differs if the named line only continues a statement.
+    listed: usize,
+}
+
+impl Line {
+    /// Finds the line at a `place` such as `raft/src/peer.rs:12`. The path may be any unambiguous end of the file's path,
+    /// and a column is ignored.
+    pub(crate) fn find(sources: &Sources, root: &Path, place: &str) -> Result<Self, String> {
+        let (name, named) = split(place)
+            .ok_or_else(|| format!("`{place}` is not a line; write it as FILE:LINE, such as raft/src/peer.rs:120"))?;
+        let file = find_file(sources, root, name)?;
+        let source = &sources.0[file];
+        source.line(named).ok_or_else(|| format!("{} has no line {named}", source.path))?;
+
+        let continues = |probe: &&Probe| matches!(&probe.kind, Kind::Step { lines, .. } if lines.contains(&named));
+        let own =
+            source.probes.iter().find(|probe| probe.line == named).or_else(|| source.probes.iter().find(continues));
+        let listed = own.map(|probe| probe.line).ok_or_else(|| {
+            let nearest = source.probes.iter().map(|probe| probe.line).min_by_key(|line| line.abs_diff(named));
+            let advice = nearest.map(|line| format!("; the nearest is line {line}")).unwrap_or_default();
+            format!("{}:{named} has no statement that can be traced{advice}", source.path)
+        })?;
+        Ok(Self { file, named, listed })
+    }
+
+    pub(crate) fn plan(&self, sources: &Sources, node: Option<u32>, is_verbose: bool) -> LinePlan {
+        let source = &sources.0[self.file];
+        let own = Vec::from_iter(self.probes(source));
+        let is_inside = |(index, probe): &(Index, &Probe)| {
+            let is_around = |outer: &Probe| outer.code.start <= probe.code.start && probe.code.start < outer.code.end;
+            // The body of an arm is outside the code of the arm's probe.
+            let follows = |earlier: &Probe| earlier.code.end <= probe.code.start && earlier.nesting >= probe.nesting;
+            own.iter().any(|(other, outer)| other < index && (is_around(outer) || follows(outer)))
+        };
+        let begins = |it: &&(Index, &Probe)| !it.1.kind.has_values() && !is_inside(it);
+        let repeats = |it: &&(Index, &Probe)| it.1.callable == own[0].1.callable;
+        let number = |(index, _): &(Index, &Probe)| number_of(self.file, *index);
+        LinePlan {
+            probes: own.iter().map(number).collect(),
+            starting: own.iter().filter(begins).map(number).collect(),
+            repeating: own.iter().filter(repeats).map(number).collect(),
+            node,
+            kept: if is_verbose { VERBOSE_SHOWN } else { SHOWN },
+        }
+    }
+
+    fn probes<'s>(&self, source: &'s Source) -> impl Iterator<Item = (Index, &'s Probe)> {
+        source.probes.iter().enumerate().filter(move |(_, probe)| probe.line == self.listed)
+    }
+
+    pub(crate) fn text(
+        &self,
+        sources: &Sources,
+        plan: &LinePlan,
+        recording: &Recording,
+        nodes: &[String],
+        is_verbose: bool,
+    ) -> Result<String, String> {
+        let source = &sources.0[self.file];
+        let Self { named, listed, .. } = *self;
+        if self.probes(source).next().is_some_and(|(first, _)| source.dropped.contains(&first)) {
+            return Err(format!("the probe for {}:{listed} had to be left out; try a neighboring line", source.path));
+        }
+        let mut text = format!("{}:{listed}  {}\n", source.path, source.line(listed).unwrap_or_default());
+        if named != listed {
+            text += &format!("Line {named} continues this statement.\n");
+        }
+
+        let length = if is_verbose { Length::Whole } else { Length::WithInputs };
+        let name_of = |trace: &Trace| node_name(nodes, trace.turn.node).to_owned();
+        let node_width = recording.traces.iter().map(|trace| name_of(trace).chars().count()).max().unwrap_or(0);
+        let thread_width = recording.traces.iter().map(|trace| trace.thread.chars().count()).max().unwrap_or(0);
+        let omitted = recording.executions - recording.traces.len() as u64;
+        for (position, trace) in recording.traces.iter().enumerate() {
+            if position == plan.kept && omitted > 0 {
+                text += &format!("{:>8}  {omitted} more\n", "..");
+            }
+            let time = seconds(trace.first.first().map(|hit| hit.at).unwrap_or_default());
+            let notes = notes_of(sources, trace, length);
+            let line = format!("{time:>8}  {:node_width$}  {:thread_width$}  {notes}", name_of(trace), trace.thread);
+            text += &format!("{}\n", line.replace(char::is_control, " ").trim_end());
+        }
+
+        let scope = plan.node.map(|node| format!(" on {}", node_name(nodes, Some(node)))).unwrap_or_default();
+        let advice =
+            if omitted > 0 && !is_verbose { " Add --verbose to see more, or --server to narrow it." } else { "" };
+        Ok(match recording.executions {
+            0 => format!("{text}This line never ran{scope} in this run, except perhaps to build a view.\n"),
+            1 => format!("{text}It ran once{scope}.\n"),
+            count => format!("{text}It ran {count} times{scope}.{advice}\n"),
+        })
+    }
+}
+
+fn notes_of(sources: &Sources, trace: &Trace, length: Length) -> String {
+    let mut notes = Notes::default();
+    for (position, hit) in trace.first.iter().enumerate() {
+        let kind = &sources.probe(hit.probe).kind;
+        // A step's remark is needed only if the step shares its line.
+        if position > 0 || !matches!(kind, Kind::Step { .. }) {
+            notes.add(kind, hit, length);
+        }
+    }
+    notes.text(length) + if trace.omitted > 0 { "; .." } else { "" }
+}
+
+/// Splits `FILE:LINE` or `FILE:LINE:COLUMN` into the file and the line.
+fn split(place: &str) -> Option<(&str, usize)> {
+    fn last_number(text: &str) -> Option<(&str, usize)> {
+        let (rest, number) = text.rsplit_once(':')?;
+        Some((rest, number.parse().ok()?))
+    }
+    let (rest, number) = last_number(place.trim())?;
+    Some(last_number(rest).unwrap_or((rest, number))).filter(|(file, _)| !file.is_empty())
+}
+
+fn find_file(sources: &Sources, root: &Path, name: &str) -> Result<usize, String> {
+    let slashed = name.replace('\\', "/");
+    let exact = std::fs::canonicalize(&slashed).ok();
+    let is_exact = |source: &Source| exact.is_some() && std::fs::canonicalize(root.join(&source.path)).ok() == exact;
+    if let Some(file) = sources.0.iter().position(is_exact) {
+        return Ok(file);
+    }
+    let matching = sources.0.iter().enumerate().filter(|(_, source)| Path::new(&source.path).ends_with(&slashed));
+    match &Vec::from_iter(matching)[..] {
+        [(file, _)] => Ok(*file),
+        [] => Err(format!(
+            "`{name}` is not one of your source files for this test; name one such as {}. Provided code has no probes",
+            sources.0.first().map_or("raft/src/peer.rs", |source| &source.path)
+        )),
+        several => {
+            let paths = Vec::from_iter(several.iter().map(|(_, source)| &*source.path));
+            Err(format!("`{name}` is ambiguous; choose one of {}", paths.join(", ")))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_place_keeps_its_file_and_line(file in r"(C:\\)?[a-zé/ ]{0,9}\.rs", line: usize, column in "(:[0-9]{1,3})?") {
+            let place = format!("{file}:{line}{column}");
+            prop_assert_eq!(split(&place), Some((file.trim_start(), line)));
+        }
+
+        #[test]
+        fn any_other_text_is_rejected_or_has_a_file(text in "[:0-9a é-]{0,9}") {
+            prop_assert!(split(&text).is_none_or(|(file, _)| !file.is_empty() && text.contains(file)));
+        }
+    }
+
+    #[test]
+    fn a_file_is_named_by_an_unambiguous_end_of_its_path() {
+        let source = |path| Source::new(0, path, "fn f() {\n    g(\n        1);\n}").unwrap();
+        let sources = Sources(vec![source("raft/src/lib.rs"), source("kvraft/src/lib.rs"), source("raft/src/log.rs")]);
+        let find = |place| Line::find(&sources, Path::new("none"), place).map(|line| (line.file, line.listed));
+        assert_eq!(find("log.rs:2"), Ok((2, 2)));
+        assert_eq!(find(r"kvraft\src\lib.rs:3:9"), Ok((1, 2)));
+        assert!(find("lib.rs:2").unwrap_err().contains("ambiguous"));
+        assert!(find("og.rs:2").unwrap_err().contains("not one of your source files"));
+    }
+}

@@ -1,0 +1,124 @@
+//! Groups the hits of a turn into calls and iterations.
+
+use std::iter::Peekable;
+use std::ops::RangeInclusive;
+
+use crate::probe::{Kind, Role};
+use crate::protocol::{Hit, Trace};
+use crate::source::Sources;
+
+pub(super) enum Node<'a> {
+    Hit(&'a Hit),
+    Call(Group<'a>),
+    Iteration(Group<'a>),
+    /// The turn returns from the function in which it began.
+    Return,
+    /// The turn has too many hits, and those before this one were not kept.
+    Gap(&'a Hit),
+}
+
+/// A call or an iteration.
+pub(super) struct Group<'a> {
+    pub(super) first: &'a Hit,
+    pub(super) nodes: Vec<Node<'a>>,
+    /// The thread's latest event at the end of the group, or `None` if the turn ends inside it.
+    pub(super) last_event: Option<u64>,
+    /// True if something inside assigns to a field or an element.
+    pub(super) assigns: bool,
+    /// True if something inside may change state: it assigns, `mutates`, or records an event, as a lock does.
+    pub(super) has_effect: bool,
+    /// True if something inside is more than an accessor.
+    pub(super) computes: bool,
+    /// True if the caller is in another crate.
+    pub(super) leaves_crate: bool,
+}
+
+impl<'a> Group<'a> {
+    pub(super) fn calls(&self) -> impl Iterator<Item = &Group<'a>> {
+        self.nodes.iter().filter_map(|node| if let Node::Call(call) = node { Some(call) } else { None })
+    }
+}
+
+pub(super) fn of<'a>(sources: &Sources, trace: &'a Trace) -> Vec<Node<'a>> {
+    if trace.omitted == 0 {
+        return Parser { sources, hits: trace.first.iter().chain(&trace.last).peekable() }.all();
+    }
+    let mut nodes = Parser { sources, hits: trace.first.iter().peekable() }.all();
+    nodes.extend(trace.last.front().map(Node::Gap));
+    nodes.extend(Parser { sources, hits: trace.last.iter().peekable() }.all());
+    nodes
+}
+
+struct Parser<'s, I: Iterator> {
+    sources: &'s Sources,
+    hits: Peekable<I>,
+}
+
+impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
+    fn all(mut self) -> Vec<Node<'a>> {
+        let mut nodes = self.sequence(None);
+        while self.hits.next().is_some() {
+            nodes.push(Node::Return);
+            nodes.extend(self.sequence(None));
+        }
+        nodes
+    }
+
+    /// Reads hits until the current call returns, or until one is outside the probes of `iteration`.
+    fn sequence(&mut self, iteration: Option<RangeInclusive<u64>>) -> Vec<Node<'a>> {
+        let sources = self.sources;
+        let is_call = |hit: &Hit| matches!(sources.probe(hit.probe).kind, Kind::Function { .. } | Kind::Closure { .. });
+        let is_inside = |hit: &Hit| is_call(hit) || iteration.as_ref().is_none_or(|probes| probes.contains(&hit.probe));
+        let crate_of = |hit: &Hit| sources.file_of(hit.probe).crate_folder();
+        let mut nodes = Vec::new();
+        let mut own_crate = None;
+        while let Some(hit) = self.hits.next_if(|hit| !hit.is_return && is_inside(hit)) {
+            nodes.push(match sources.probe(hit.probe).kind {
+                Kind::Iteration { last } => {
+                    let last = hit.probe >> 32 << 32 | last as u64;
+                    let nodes = self.sequence(Some(hit.probe + 1..=last));
+                    let end = self.hits.peek().copied();
+                    Node::Iteration(self.group(hit, nodes, end))
+                }
+                _ if is_call(hit) => {
+                    let nodes = self.sequence(None);
+                    let end = self.hits.next();
+                    let leaves_crate = own_crate.is_some() && own_crate != crate_of(hit);
+                    Node::Call(Group { leaves_crate, ..self.group(hit, nodes, end) })
+                }
+                _ => {
+                    own_crate = crate_of(hit);
+                    Node::Hit(hit)
+                }
+            });
+        }
+        nodes
+    }
+
+    /// `end` is the first hit after the `nodes`.
+    fn group(&self, first: &'a Hit, nodes: Vec<Node<'a>>, end: Option<&Hit>) -> Group<'a> {
+        let (mutates, computes) = match self.sources.probe(first.probe).kind {
+            Kind::Function { mutates, computes, .. } => (mutates, computes),
+            _ => (false, true),
+        };
+        let last_event = end.map(|end| end.event);
+        let has_effect = mutates || last_event != Some(first.event);
+        let mut group =
+            Group { first, nodes: Vec::new(), last_event, assigns: false, has_effect, computes, leaves_crate: false };
+        for node in &nodes {
+            match node {
+                Node::Hit(hit) => {
+                    group.assigns |=
+                        matches!(self.sources.probe(hit.probe).kind, Kind::Values { role: Role::State, .. });
+                }
+                Node::Call(inner) | Node::Iteration(inner) => {
+                    group.assigns |= inner.assigns;
+                    group.has_effect |= inner.has_effect;
+                    group.computes |= inner.computes;
+                }
+                Node::Return | Node::Gap(_) => {}
+            }
+        }
+        Group { nodes, has_effect: group.has_effect || group.assigns, ..group }
+    }
+}

@@ -1,0 +1,124 @@
+//! Holds the student's source files with their probes, and writes the text that contains those probes.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::path::Path;
+
+use crate::insertion::{self, Edit};
+use crate::probe::{Index, Probe};
+
+/// The student's files. A probe's number consists of its file's position here, and of its [`Index`].
+pub(crate) struct Sources(pub(crate) Vec<Source>);
+
+pub(crate) struct Source {
+    /// The path from the root of the workspace.
+    pub(crate) path: String,
+    text: String,
+    pub(crate) probes: Vec<Probe>,
+    edits: Vec<Edit>,
+    /// Each line without its indentation and its trailing comment.
+    lines: Vec<String>,
+    /// The probes that are left out of the copy.
+    pub(crate) dropped: BTreeSet<Index>,
+}
+
+/// A file's text with probes.
+pub(crate) struct Probed {
+    pub(crate) text: String,
+    /// The bytes that each edit has inserted, with its probe, in order.
+    insertions: Vec<(Range<usize>, Index)>,
+}
+
+pub(crate) fn number_of(file: usize, index: Index) -> u64 {
+    (file as u64) << 32 | index as u64
+}
+
+impl Sources {
+    /// Reads the `files` below `root`. It skips those that are not Rust modules, such as the fragments for `include!`.
+    pub(crate) fn read(root: &Path, files: &[String]) -> Result<Self, String> {
+        let mut sources = Vec::new();
+        for path in files {
+            let bytes = std::fs::read(root.join(path)).map_err(|error| format!("cannot read {path}: {error}"))?;
+            sources.extend(String::from_utf8(bytes).ok().and_then(|text| Source::new(sources.len(), path, &text)));
+        }
+        Ok(Self(sources))
+    }
+
+    pub(crate) fn file_of(&self, probe: u64) -> &Source {
+        &self.0[(probe >> 32) as usize]
+    }
+
+    pub(crate) fn probe(&self, probe: u64) -> &Probe {
+        &self.file_of(probe).probes[probe as u32 as Index]
+    }
+
+    /// Returns the shortest end of the path of `source` that identifies it.
+    pub(crate) fn short_name<'s>(&self, source: &'s Source) -> &'s str {
+        let ends = source.path.rmatch_indices('/').map(|(slash, _)| &source.path[slash + 1..]);
+        let is_unique = |end: &&str| self.0.iter().filter(|other| Path::new(&other.path).ends_with(end)).count() == 1;
+        ends.into_iter().find(is_unique).unwrap_or(&source.path)
+    }
+}
+
+impl Source {
+    /// Parses the `text` of the file with this position, and places its probes. Returns `None` if it cannot be parsed.
+    pub(crate) fn new(position: usize, path: &str, text: &str) -> Option<Self> {
+        let text = text.trim_start_matches('\u{feff}');
+        let insertion::Placed { probes, edits, lines } = insertion::place(position, text)?;
+        Some(Self { path: path.to_owned(), text: text.to_owned(), probes, edits, lines, dropped: BTreeSet::new() })
+    }
+
+    /// Returns the folder of the file's crate.
+    pub(crate) fn crate_folder(&self) -> Option<&str> {
+        Some(self.path.split_once("/src/")?.0)
+    }
+
+    pub(crate) fn line(&self, number: usize) -> Option<&str> {
+        self.lines.get(number.checked_sub(1)?).map(String::as_str)
+    }
+
+    /// Returns the text with all probes that are not dropped. Every line keeps its number.
+    pub(crate) fn probed(&self) -> Probed {
+        let mut probed = Probed { text: String::new(), insertions: Vec::new() };
+        let mut copied = 0;
+        for edit in self.edits.iter().filter(|edit| !self.dropped.contains(&edit.probe)) {
+            probed.text += &self.text[copied..edit.replaced.start];
+            probed.insertions.push((probed.text.len()..probed.text.len() + edit.text.len(), edit.probe));
+            probed.text += &edit.text;
+            copied = edit.replaced.end;
+        }
+        probed.text += &self.text[copied..];
+        probed
+    }
+
+    /// Returns the probes to drop for an error about these `spans` of `probed`. The first span is the primary one.
+    ///
+    /// Most errors point into a probe. Otherwise, the suspects widen until some are left: the probe around a span, the
+    /// probes with values in that function, the function's other probes, and the whole file.
+    pub(crate) fn suspects(&self, probed: &Probed, spans: &[usize]) -> Vec<Index> {
+        let has_values = |index: &Index| self.probes[*index].kind.has_values();
+        let inside = |span: &usize| probed.insertions.iter().find(|(bytes, _)| bytes.contains(span)).map(|it| it.1);
+        let originals = Vec::from_iter(spans.iter().map(|span| self.original_position(probed, *span)));
+        let left = || (0..self.probes.len()).filter(|index| !self.dropped.contains(index));
+        let around = |position: &usize| left().filter(|index| self.probes[*index].code.contains(position)).collect();
+        let around: Vec<Vec<Index>> = originals.iter().map(around).collect();
+        let function = around.first().and_then(|around| around.last()).map(|index| self.probes[*index].function);
+        let in_function = || left().filter(|index| Some(self.probes[*index].function) == function);
+
+        let levels: [Vec<Index>; 5] = [
+            spans.iter().filter_map(inside).filter(has_values).take(1).collect(),
+            around.iter().filter_map(|around| around.iter().copied().rfind(has_values)).collect(),
+            in_function().filter(has_values).collect(),
+            in_function().collect(),
+            left().collect(),
+        ];
+        levels.into_iter().find(|level| !level.is_empty()).unwrap_or_default()
+    }
+
+    /// Converts a position in `probed` to the nearest one in the original text.
+    fn original_position(&self, probed: &Probed, position: usize) -> usize {
+        let edits = self.edits.iter().filter(|edit| !self.dropped.contains(&edit.probe));
+        let earlier = edits.zip(&probed.insertions).take_while(|(_, (bytes, _))| bytes.start <= position);
+        earlier.last().map_or(position, |(edit, (bytes, _))| edit.replaced.end + position.saturating_sub(bytes.end))
+    }
+}

@@ -1,0 +1,301 @@
+//! Chooses the turns whose code `lab why --lines` lists, and says why each of them runs.
+//!
+//! A *turn* is what one thread runs until it sleeps, or waits for a Condvar, a channel or an RPC. The record does not
+//! show every wait, so the caller says which events are in the same turn.
+
+use std::collections::BTreeSet;
+
+use grading::check::{Finding, Kind};
+use labsim::record::Record;
+
+use crate::events::Action::{Encode, Load, Lock, Put, Take};
+use crate::events::What::{
+    self, Apply, Boot, Call, Compact, Deliver, End, Flow, Installed, Invoke, Kill, NoReply, Probe, Restart, Return,
+    ThreadBegin, Timer,
+};
+use crate::events::descriptions::millis;
+use crate::events::sentences::{gist, quote};
+use crate::events::{Event, Key, Trace, topology};
+use crate::facts::{Model, Run};
+use crate::{Origin, Story};
+
+/// The most turns that are added only because they are the latest of their kind.
+const LATEST_TURNS_MAX: usize = 8;
+
+/// Returns an ID for the turn of the event with this number.
+type TurnOf<'t> = &'t dyn Fn(u64) -> Option<u64>;
+
+/// Why a turn is listed, in ascending order of importance.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Relevance {
+    /// It sends, handles or receives a call that a more important turn is involved in, or it is the latest of its kind.
+    Related,
+    /// The story cites it, or it executes the log entry of a cited call.
+    Cited,
+    /// The report marks it.
+    Marked,
+}
+
+/// A turn to list. The same turn may be chosen for several of its events.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ChosenTurn {
+    /// The number of the event for which the turn is chosen.
+    pub event: u64,
+    /// Why the turn is listed.
+    pub relevance: Relevance,
+    /// Why the turn runs, as a phrase whose subject is the thread.
+    pub cause: String,
+}
+
+/// The code to list for a failure or a call.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ChosenTurns {
+    /// The turns of the run itself.
+    pub turns: Vec<ChosenTurn>,
+    /// The number of the event that reports on a server which was started from a copy of a disk, and that server's
+    /// node number.
+    pub copy: Option<(u64, u32)>,
+}
+
+struct Chooser<'a> {
+    trace: &'a Trace<'a>,
+    turn_of: TurnOf<'a>,
+    chosen: ChosenTurns,
+}
+
+impl ChosenTurns {
+    /// Chooses the turns behind `finding`, whose report has this `story` and marks this `origin`.
+    pub fn of_failure(
+        (record, servers): (&Record, usize),
+        finding: &Finding,
+        story: &Story,
+        origin: Option<&Origin>,
+        turn_of: TurnOf<'_>,
+    ) -> Self {
+        let trace = &Trace::new(record);
+        let model = Model::new(trace, topology(record, servers));
+        let Some(run) = Run::new(&model, finding) else { return Self::default() };
+        let mut chooser = Chooser { trace, turn_of, chosen: Self::default() };
+
+        let marked = marked_event(&run, origin);
+        if let Some(marked) = marked {
+            chooser.add_with_calls(&run, marked, Relevance::Marked);
+        }
+        // Any thread may happen to notice that something is missing, or that a history is not linearizable.
+        let is_end_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable;
+        let steps = Vec::from_iter(story.steps.iter().filter_map(|step| trace.event(step.event)));
+        for step in steps.iter().filter(|step| !is_end_by_chance || !matches!(step.what, End)) {
+            chooser.add_with_calls(&run, step, Relevance::Cited);
+        }
+        if marked.is_none() || finding.is_omission {
+            chooser.add_latest(&run);
+        }
+
+        let is_cited = |probe: &Event<'_>| steps.iter().any(|step| probe.is_caused_by(step));
+        let failed_probe = run.before.iter().filter(is!(Probe { lacks: Some(_) })).find(is_cited);
+        let copy = failed_probe.map(|probe| (probe, probe.node));
+        let copy = copy.or(finding.rests_on_copy.then(|| (run.end, run.server())));
+        chooser.chosen.copy = copy.and_then(|(event, server)| {
+            let server = server?;
+            Some((event.number, server.0 - run.group_with(server)?.first))
+        });
+        chooser.chosen
+    }
+
+    /// Chooses the turns that send, handle and receive the RPC with this number.
+    pub fn of_call(record: &Record, call: u64, turn_of: TurnOf<'_>) -> Self {
+        let mut chooser = Chooser { trace: &Trace::new(record), turn_of, chosen: Self::default() };
+        chooser.add_call(call, Relevance::Cited);
+        chooser.chosen
+    }
+}
+
+/// Returns an event of the turn that the report marks.
+fn marked_event<'a>(run: &Run<'a>, origin: Option<&Origin>) -> Option<Event<'a>> {
+    let place = origin.map_or(&run.finding.place, |origin| &origin.place).as_deref()?;
+    let is_there =
+        |event: &Event<'_>| event.place() == Some(place) && run.server().is_none_or(|it| event.node == Some(it));
+    match origin.and_then(|origin| origin.event) {
+        Some(event) => run.trace.event(event),
+        None if origin.is_none() && run.finding.thread.is_some() => Some(run.end),
+        None => run.before.iter().rfind(is_there),
+    }
+}
+
+impl<'a> Chooser<'a> {
+    /// Adds the turn of `event`, the turns of the calls that it is involved in, and the execution of their entries.
+    fn add_with_calls(&mut self, run: &Run<'a>, event: Event<'a>, relevance: Relevance) {
+        if matches!(event.what, Boot(_) | Restart)
+            && let Some(load) = self.load_at_start(event)
+        {
+            return self.add(load, relevance);
+        }
+        self.add(event, relevance);
+        let invoke = if let What::Result { invoke, .. } = event.what { self.trace.event(invoke) } else { Some(event) };
+        let of_client = invoke.and_then(|invoke| run.call(invoke)?.last_request()).map(|request| request.send);
+        let sent =
+            self.rest_of_turn(event).find(|later| later.sent_request().is_some() && relevance == Relevance::Marked);
+        for involved in [Some(event), self.input_of(event), of_client, sent].into_iter().flatten() {
+            if involved.does(Take) && involved.is_snapshot_message() {
+                self.add_making(run, involved);
+            }
+            let Some(call) = involved.call() else { continue };
+            self.add_call(call, Relevance::Related);
+            for arrival in self.trace.arrivals_of(call) {
+                self.add_execution(run, arrival);
+            }
+        }
+    }
+
+    /// Returns the event in which a server that starts at `start` first reads its disk, unless it is its first start.
+    fn load_at_start(&self, start: Event<'a>) -> Option<Event<'a>> {
+        let restart = [start].into_iter().chain(self.trace.on_node_before(start)).find(is!(Restart))?;
+        self.trace.on_node_after(restart).find(is!(Flow(Load)))
+    }
+
+    /// Adds the turn in which a service handles the entry of the request that `arrival` delivers. The server of the
+    /// request is preferred.
+    fn add_execution(&mut self, run: &Run<'a>, arrival: Event<'a>) -> Option<()> {
+        let first = run.first_receipt(arrival)?;
+        let own = self.trace.on_node_after(arrival).find(|event| event.received_index() == first.received_index());
+        let receipt = own.unwrap_or(first);
+        self.add(self.trace.linked(receipt, Key::HANDLED_IN).unwrap_or(receipt), Relevance::Cited);
+        Some(())
+    }
+
+    /// Adds the turns that made the snapshot which a service receives in `restore`. If those are unknown, adds the turn
+    /// in which the snapshot's sender, or else this server, received its last entry.
+    fn add_making(&mut self, run: &Run<'a>, restore: Event<'a>) -> Option<()> {
+        if let Some((section, encoding)) = run.making_of(restore) {
+            [section, encoding].into_iter().for_each(|event| self.add(event, Relevance::Cited));
+            return Some(());
+        }
+        let index = restore.received_index()?;
+        let arrival = run.lineage(restore, index).for_index.and_then(|arrival| arrival.arrived());
+        let maker = arrival.map_or(restore.node, |request| Some(request.from));
+        let mut earlier = self.trace.on_node_until(maker, restore.number);
+        let receipt = earlier.rfind(|event| event.received_index() == Some(index) && !event.is_snapshot_message())?;
+        self.add(receipt, Relevance::Cited);
+        Some(())
+    }
+
+    /// Adds what the finding's server did last: its latest change of state, and the latest turn of each kind of thread.
+    fn add_latest(&mut self, run: &Run<'a>) -> Option<()> {
+        let leader = || run.wins().next_back()?.node;
+        let server = run.server().or_else(leader).or_else(|| run.before.iter().find_map(|event| event.node))?;
+        if let Some(change) = run.last(server, |event| event.names_server() || event.does(Encode) && event.is_locked())
+        {
+            self.add(change, Relevance::Related);
+        }
+        let mut jobs = BTreeSet::new();
+        let mut threads = BTreeSet::new();
+        for event in run.events_of(server).rev().filter(is!(Flow(_) | Deliver(_) | Timer { .. } | ThreadBegin)) {
+            if !event.names_server() && threads.insert(event.thread) && jobs.insert(self.trace.job(event)) {
+                self.add(event, Relevance::Related);
+            }
+            if jobs.len() == LATEST_TURNS_MAX {
+                break;
+            }
+        }
+        Some(())
+    }
+
+    /// Adds the turns that build, send, handle and receive an RPC. In some designs, a turn only passes a message on.
+    /// The turn of the thread that does the work is then added too.
+    fn add_call(&mut self, call: u64, relevance: Relevance) {
+        for event in self.trace.of_call(call).filter(is!(What::Send(_) | Deliver(_) | NoReply { .. })) {
+            self.add(event, relevance);
+            let worker = if event.sent().is_some() { self.producer_of(event) } else { self.consumer_of(event) };
+            if let Some(worker) = worker {
+                self.add(worker, relevance);
+            }
+        }
+    }
+
+    /// If the turn of `send` has neither an input nor a lock, returns the event that spawned or woke its thread.
+    fn producer_of(&self, send: Event<'a>) -> Option<Event<'a>> {
+        if self.start_of_turn(send).any(is!(Flow(Lock) | Deliver(_) | NoReply { .. } | Timer { .. } | Invoke { .. })) {
+            return None;
+        }
+        self.waker_of(send).or_else(|| self.trace.spawn_of(send.thread))
+    }
+
+    /// If the turn of `arrival` takes no lock but sends on a channel, returns the event that receives that message.
+    fn consumer_of(&self, arrival: Event<'a>) -> Option<Event<'a>> {
+        let put = self.rest_of_turn(arrival).find(is!(Flow(Lock | Put))).filter(is!(Flow(Put)))?;
+        let on_channel = |event: &Event<'_>| event.channel() == put.channel();
+        let earlier = self.trace.on_node_before(put).filter(on_channel);
+        let queued =
+            earlier.clone().filter(is!(Flow(Put))).count().checked_sub(earlier.filter(is!(Flow(Take))).count())?;
+        self.trace.on_node_after(put).filter(on_channel).filter(is!(Flow(Take))).nth(queued)
+    }
+
+    /// Returns the event of another thread that has ended the wait before the turn of `event`.
+    fn waker_of(&self, event: Event<'a>) -> Option<Event<'a>> {
+        let wait = self.trace.in_thread_before(event).find(|earlier| !self.is_same_turn(earlier, event))?;
+        self.trace.linked(wait, Key::WOKEN_BY)
+    }
+
+    fn add(&mut self, event: Event<'a>, relevance: Relevance) {
+        // The test's own events surround the code that it calls.
+        let inner = match event.what {
+            Call { .. } | Compact { .. } | Kill => self.rest_of_turn(event).find(is!(Flow(_))),
+            Return { .. } => self.start_of_turn(event).find(is!(Flow(_))),
+            Apply { .. } | Installed { .. } => {
+                self.trace.on_node_before(event).find(|it| it.does(Put) && it.is_apply_message())
+            }
+            _ => None,
+        };
+        let event = inner.unwrap_or(event);
+        self.chosen.turns.push(ChosenTurn { event: event.number, relevance, cause: self.cause_of(event) });
+    }
+
+    /// Returns the latest input up to `event` in its turn, or else the first one after it.
+    fn input_of(&self, event: Event<'a>) -> Option<Event<'a>> {
+        let mut in_turn = [event].into_iter().chain(self.start_of_turn(event)).chain(self.rest_of_turn(event));
+        in_turn.find(|event| {
+            let is_of_test = matches!(event.what, Call { .. } | Compact { .. } | Kill | Invoke { .. });
+            is_of_test || matches!(event.what, Deliver(_) | NoReply { .. }) || event.received_index().is_some()
+        })
+    }
+
+    fn cause_of(&self, event: Event<'a>) -> String {
+        let name = |node| self.trace.name(node);
+        let begin = self.start_of_turn(event).last().unwrap_or(event);
+        let input = self.input_of(event).unwrap_or(begin);
+        match input.what {
+            Deliver(it) if it.is_request => format!("handles call {} from {}: {}", it.call, name(it.from), gist(input)),
+            Deliver(it) => format!("receives {}'s reply to call {}: {}", name(it.from), it.call, gist(input)),
+            NoReply { call, .. } => format!("gets no reply to call {call}"),
+            Call { command, .. } => format!("calls `start` with `{}`", quote(command, None)),
+            Compact { index } => format!("calls `snapshot` with index {index}"),
+            Kill => "calls `kill`".to_owned(),
+            Invoke { what, .. } => format!("calls {}", quote(what, None)),
+            Timer { waited } => format!("wakes after {}", millis(waited)),
+            ThreadBegin => "starts".to_owned(),
+            _ => match (input.received_index(), self.waker_of(event)) {
+                (Some(index), _) if input.is_snapshot_message() => format!("receives a snapshot up to entry {index}"),
+                (Some(index), _) => format!("receives entry {index}"),
+                (None, Some(waker)) => format!("is woken by `{}`", self.trace.thread_name(waker)),
+                (None, None) => "runs".to_owned(),
+            },
+        }
+    }
+
+    /// Returns the events before `event` in its turn, the latest first.
+    fn start_of_turn(&self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> {
+        let earlier = self.trace.of_thread(event.thread, 0..event.number).rev();
+        earlier.take_while(move |earlier| self.is_same_turn(earlier, event))
+    }
+
+    fn rest_of_turn(&self, event: Event<'a>) -> impl Iterator<Item = Event<'a>> {
+        self.trace.in_thread_after(event).take_while(move |later| self.is_same_turn(later, event))
+    }
+
+    fn is_same_turn(&self, one: Event<'_>, other: Event<'_>) -> bool {
+        (self.turn_of)(one.number) == (self.turn_of)(other.number)
+    }
+}
