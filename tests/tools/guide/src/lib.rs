@@ -20,6 +20,7 @@
 
 mod child;
 mod compat;
+mod listing;
 mod markdown;
 pub mod memory;
 pub mod message;

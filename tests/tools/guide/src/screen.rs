@@ -6,6 +6,7 @@
 use console::Style;
 use course_config::handout::FirstTask;
 
+use crate::listing;
 use crate::message::{Obstacle, Standing};
 use crate::round::Trouble;
 use crate::text::{self, joined, prose, styled};
@@ -25,6 +26,8 @@ pub(crate) struct Screen {
     standing: Option<Standing>,
     /// Why the latest round could not run the tests.
     trouble: Option<Trouble>,
+    /// The lines behind the failure, which replace the task and the report while the student looks at them.
+    listing: Option<Vec<String>>,
     /// What the round is doing, or `None` between rounds.
     pub(crate) activity: Option<String>,
     /// The response to the last key press, which replaces the activity in the status line.
@@ -71,7 +74,25 @@ impl Screen {
         self.is_help_first = false;
     }
 
+    pub(crate) fn show_listing(&mut self, listing: Option<Vec<String>>) {
+        if listing.is_some() {
+            self.answer = None;
+        }
+        self.listing = listing;
+        self.scrolled = 0;
+    }
+
+    pub(crate) fn has_listing(&self) -> bool {
+        self.listing.is_some()
+    }
+
+    /// Returns false if the last report is about an earlier version of the code.
+    pub(crate) fn has_current_report(&self) -> bool {
+        self.trouble.is_none()
+    }
+
     pub(crate) fn give_hint(&mut self) {
+        self.listing = None;
         self.scrolled = 0;
         self.is_help_first = true;
         match self.obstacle().map_or(0, |obstacle| obstacle.hints.len()) {
@@ -82,6 +103,7 @@ impl Screen {
     }
 
     pub(crate) fn toggle_task(&mut self) {
+        self.listing = None;
         (self.wants_whole_task, self.scrolled) = (Some(!self.is_task_whole()), 0);
         self.is_help_first = self.trouble.is_none() || !self.is_help_first;
     }
@@ -122,6 +144,9 @@ impl Screen {
     }
 
     fn body(&self, width: usize) -> Vec<String> {
+        if let Some(lines) = &self.listing {
+            return listing::fitted(lines, width);
+        }
         let prose_width = width.min(PROSE_WIDTH_MAX);
         let trouble = self.trouble.as_ref().map(|trouble| match trouble {
             Trouble::Build(errors) => text::report(errors, width),
@@ -174,9 +199,13 @@ impl Screen {
         let hint = self.obstacle().filter(|obstacle| self.hints_shown < obstacle.hints.len()).map(|_| "h hint");
         let task = self.obstacle().filter(|obstacle| !obstacle.task.is_empty()).map(|_| "t task");
         let page = self.obstacle().and_then(|obstacle| obstacle.page.as_ref()).map(|_| "o open page");
+        let lines = self
+            .obstacle()
+            .and_then(listing::arguments)
+            .map(|_| if self.has_listing() { "l report" } else { "l lines" });
         let pass = self.obstacle().and_then(|obstacle| obstacle.passable.as_ref()).map(|_| "p skip");
         let always = ["r rerun", "arrows/space scroll", "q quit"];
-        let keys = [hint, task, page, pass].into_iter().flatten().chain(always);
+        let keys = [hint, task, lines, page, pass].into_iter().flatten().chain(always);
         Vec::from_iter(keys).join("   ")
     }
 }

@@ -9,6 +9,7 @@ use console::Key;
 use course_config::handout::FirstTask;
 use plumbing::signals::{STOP_OR_HANG_UP, Signals};
 
+use crate::listing::{self, Listing};
 use crate::round::{Event, Options, Request, Round};
 use crate::running_program;
 use crate::saves::Saves;
@@ -18,6 +19,8 @@ use crate::text::NOT_SKIPPABLE;
 
 /// How long the main loop waits for a key before it polls the round, the source files and the terminal size again.
 const TICK: Duration = Duration::from_millis(25);
+
+const LISTING: &str = "Building a copy of your code with probes";
 
 /// The exit code after Ctrl-C, as a shell reports it.
 const INTERRUPTED: u8 = 130;
@@ -48,7 +51,8 @@ impl Watch {
         let (signals, saves) = (Signals::noting(STOP_OR_HANG_UP)?, Saves::new(&request.root));
         let failed = |error| format!("could not use the terminal ({error}); run `cargo lab next` after each save");
         let mut terminal = Terminal::enter().map_err(failed)?;
-        let mut session = Session { request, saves, screen: Screen::new(first_task), round: None, is_due: true };
+        let mut session =
+            Session { request, saves, screen: Screen::new(first_task), round: None, listing: None, is_due: true };
         let (mut size, mut has_changed) = ((0, 0), true);
         loop {
             has_changed |= session.advance();
@@ -74,6 +78,7 @@ struct Session {
     saves: Saves,
     screen: Screen,
     round: Option<Round>,
+    listing: Option<Listing>,
     /// True if a new round should start as soon as possible.
     is_due: bool,
 }
@@ -98,12 +103,19 @@ impl Session {
                 }
             }
         }
+        if let Some(lines) = self.listing.as_mut().and_then(Listing::poll) {
+            self.listing = None;
+            self.screen.show_listing(Some(lines));
+            has_changed = true;
+        }
         // Tests of outdated code are stopped immediately. A build is allowed to finish, because the next build reuses
         // its work.
         if self.is_due && !self.round.as_ref().is_some_and(Round::is_building) {
             (self.round, self.is_due, has_changed) = (None, false, true);
             self.round = Round::begin(&self.request).map_err(|trouble| self.screen.show_trouble(trouble)).ok();
             self.request.run_to_skip = None;
+            self.listing = None;
+            self.screen.show_listing(None);
             (self.screen.activity, self.screen.answer) = (self.round.as_ref().map(|_| "Building".to_owned()), None);
             self.screen.scroll(isize::MIN);
         }
@@ -115,6 +127,7 @@ impl Session {
         match key {
             Key::Char('h' | 'H' | '?') => self.screen.give_hint(),
             Key::Char('t' | 'T') => self.screen.toggle_task(),
+            Key::Char('l' | 'L') => self.toggle_listing(),
             Key::Char('o' | 'O') => self.screen.answer = Some(self.open_page()),
             Key::Char('p' | 'P') => self.skip_violation(),
             Key::Char('r' | 'R') => self.is_due = true,
@@ -126,6 +139,26 @@ impl Session {
             Key::End | Key::Char('G') => self.screen.scroll(isize::MAX),
             _ => {}
         }
+    }
+
+    /// Starts to list the lines behind the displayed failure, or returns from that listing to the report.
+    fn toggle_listing(&mut self) {
+        if self.screen.has_listing() {
+            return self.screen.show_listing(None);
+        }
+        let answer = match self.screen.obstacle().and_then(listing::arguments) {
+            Some(_) if self.listing.is_some() => LISTING.to_owned(),
+            Some(arguments) if self.round.is_none() && self.screen.has_current_report() => {
+                let listing = Listing::begin(&self.request.root, &arguments);
+                let answer = listing
+                    .as_ref()
+                    .map_or_else(|error| format!("Could not start cargo: {error}"), |_| LISTING.to_owned());
+                self.listing = listing.ok();
+                answer
+            }
+            _ => "There is no failed run to list yet.".to_owned(),
+        };
+        self.screen.answer = Some(answer);
     }
 
     /// Asks the next round to run a harm search for the displayed failure, and to skip the failure if no harm is found.
