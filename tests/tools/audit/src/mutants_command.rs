@@ -11,7 +11,7 @@ use runner::cli::{print, processors, with_own_code, workspace};
 
 use course::catalog::{MeasuredReport, ScratchCopy};
 use course::habits::Program;
-use course::mutants::{Grader, Mutant, MutantList, Verdict};
+use course::mutants::{Drawn, Grader, Listing, Mutant, MutantList, Verdict};
 
 /// The solution that mutant numbers refer to if `--solution` is omitted.
 const DEFAULT_SOLUTION: &str = "raft";
@@ -37,6 +37,12 @@ pub(crate) struct Mutants {
     /// Save the results in the mutant lists
     #[arg(long)]
     record: bool,
+    /// Instead of grading, check whether `lab why --lines` shows the changed line of this many failing mutants
+    #[arg(long, value_name = "COUNT", conflicts_with_all = ["numbers", "survivors", "no_reports", "record"])]
+    lines: Option<usize>,
+    /// The seed that draws the mutants for --lines
+    #[arg(long, value_name = "SEED", default_value_t = 0, requires = "lines")]
+    draw: u64,
     /// How many test runs to execute in parallel [default: one per CPU]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -57,6 +63,9 @@ impl Mutants {
         with_own_code()?;
         let workers = self.jobs.map_or_else(processors, usize::from);
         let grader = Grader::new(ScratchCopy::open(&root)?, self.seeds, workers).with_reports(!self.no_reports);
+        if let Some(count) = self.lines {
+            return measure_listings(&grader.with_reports(false), &root, &Drawn::sample(&lists, count, self.draw));
+        }
 
         let mut tally = Tally::default();
         for list in &lists {
@@ -129,4 +138,33 @@ impl Mutants {
             None
         }
     }
+}
+
+/// Prints how well each mutant's failure is listed, and saves the listings in `target/bank/listings`.
+fn measure_listings(grader: &Grader, root: &Path, sample: &[Drawn<'_>]) -> Result<ExitCode, String> {
+    let folder = root.join("target/bank/listings");
+    std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
+    let mut lengths = Vec::new();
+    let mut found = 0;
+    for drawn in sample {
+        let view = if drawn.lacks_view { "-no-view" } else { "" };
+        let name = format!("{}-{}{view}", drawn.list.solution.name, drawn.mutant.number);
+        let result = match grader.list_lines(root, *drawn)? {
+            None => "does not fail".to_owned(),
+            Some(Listing { run, text: None, .. }) => format!("{run} has no listing"),
+            Some(Listing { run, text: Some(text), has_changed_line, .. }) => {
+                let file = folder.join(format!("{name}.txt"));
+                std::fs::write(&file, &text).map_err(|error| format!("{}: {error}", file.display()))?;
+                lengths.push(text.lines().count());
+                found += usize::from(has_changed_line);
+                let verb = if has_changed_line { "contain" } else { "lack" };
+                format!("{run}: {} lines {verb} the change", text.lines().count())
+            }
+        };
+        print(&format!("{name}  {}\n     {result}\n", drawn.mutant.title));
+    }
+    lengths.sort_unstable();
+    let median = lengths.get(lengths.len() / 2).copied().unwrap_or_default();
+    print(&format!("{found} of {} listings contain the change; the median listing has {median} lines\n", sample.len()));
+    Ok(ExitCode::SUCCESS)
 }

@@ -126,6 +126,12 @@ impl MutantList {
         list_file(&self.solution)
     }
 
+    /// Returns the recorded result of the mutant `number`, such as `fails: panic in basic_agree_2b --seed 0`.
+    pub(super) fn result(&self, number: usize) -> Result<String, String> {
+        let text = fs::read_to_string(&self.path).map_err(|error| format!("{}: {error}", self.file()))?;
+        Ok(text.lines().filter_map(|line| line.strip_prefix(RESULT)).nth(number - 1).unwrap_or_default().to_owned())
+    }
+
     /// Replaces the result of the mutant `number` in the file.
     pub fn record(&self, number: usize, result: &str) -> Result<(), String> {
         let file = self.file();

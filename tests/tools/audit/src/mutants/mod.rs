@@ -8,7 +8,9 @@
 //! one mutant, and does not need cargo-mutants to be installed.
 
 mod list;
+mod listing;
 mod trial;
 
 pub use self::list::{Mutant, MutantList, Verdict};
+pub use self::listing::{Drawn, Listing};
 pub use self::trial::{Grader, stand_in};

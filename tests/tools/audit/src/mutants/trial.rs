@@ -10,6 +10,7 @@ use runner::run::{FailFast, Jobs, Limits, Outcome, Pool, Report, SeedRange, Sett
 use starter::Files;
 
 use super::list::{Mutant, Verdict};
+use super::listing::{Drawn, Listing};
 use crate::catalog::{Edit, MeasuredReport, ScratchCopy, make_edits, substitute};
 use crate::habits::Program;
 
@@ -70,6 +71,21 @@ impl Grader {
                 Ok((Verdict::DoesNotCompile, Verdict::DoesNotCompile.words().to_owned(), None))
             }
             Err(error) => Err(error),
+        }
+    }
+
+    /// Lists the lines behind the failure of a mutant of `workspace`. Returns `None` if it no longer fails.
+    pub fn list_lines(&self, workspace: &Path, drawn: Drawn<'_>) -> Result<Option<Listing>, String> {
+        let solution = &drawn.list.solution;
+        let lab = self.copy.build_changed(|files| stand_in(solution, &drawn.edits(), files))?;
+        let list = |result: &str| match result.split_once(" in ") {
+            Some((_, run)) => drawn.list(&lab, run, &self.copy.root(), workspace),
+            None => Ok(None),
+        };
+        // Without a view, the recorded run may pass.
+        match list(&drawn.list.result(drawn.mutant.number)?)? {
+            None => list(&self.run(&lab, solution, drawn.mutant)?.1),
+            listing => Ok(listing),
         }
     }
 

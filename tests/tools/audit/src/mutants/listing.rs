@@ -1,0 +1,116 @@
+//! Measures whether `lab why --lines` shows the line that a mutant changes.
+
+use std::ops::RangeInclusive;
+use std::path::Path;
+use std::process::Command;
+
+use rand::SeedableRng;
+use rand::seq::SliceRandom;
+
+use super::list::{Mutant, MutantList, Verdict};
+use crate::catalog::Edit;
+
+/// The solution whose view can be turned off.
+const WITH_VIEW: &str = "raft";
+
+/// A failing mutant that is drawn for the measurement.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Drawn<'l> {
+    /// The list that has the mutant.
+    pub list: &'l MutantList,
+    /// The mutant.
+    pub mutant: &'l Mutant,
+    /// True if the mutant is built so that it publishes no view.
+    pub lacks_view: bool,
+}
+
+/// What `lab why --lines` prints for a mutant.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Listing {
+    /// The arguments that select the failing run.
+    pub run: String,
+    /// The listing, or `None` if the command reports an error.
+    pub text: Option<String>,
+    /// True if the listing has a changed line. If the mutant only removes code, a line next to the gap counts.
+    pub has_changed_line: bool,
+}
+
+impl<'l> Drawn<'l> {
+    /// Draws `count` of the failing mutants in `lists` at random. A third of them lack a view, if enough are of Raft.
+    pub fn sample(lists: &'l [MutantList], count: usize, seed: u64) -> Vec<Self> {
+        let all = lists
+            .iter()
+            .flat_map(|list| list.mutants.iter().map(move |mutant| Self { list, mutant, lacks_view: false }));
+        let mut drawn = Vec::from_iter(all.filter(|drawn| drawn.mutant.verdict == Verdict::Fails));
+        drawn.shuffle(&mut rand_chacha::ChaCha8Rng::seed_from_u64(seed));
+        drawn.truncate(count);
+        let of_raft = drawn.iter_mut().filter(|drawn| drawn.list.solution.name == WITH_VIEW);
+        of_raft.take(count / 3).for_each(|drawn| drawn.lacks_view = true);
+        // Changing the solution rebuilds more than changing the mutant does.
+        drawn.sort_by_key(|drawn| (drawn.list.solution.name, drawn.lacks_view, drawn.mutant.number));
+        drawn
+    }
+
+    /// Returns the mutant's edits, followed by the one that turns off its view if it lacks one.
+    pub(super) fn edits(&self) -> Vec<Edit> {
+        let without_view = Edit {
+            file: format!("{}/view.rs", self.list.solution.folder),
+            replace: "watch: &Watch) {".to_owned(),
+            with: "watch: &Watch) { if true { return; }".to_owned(),
+        };
+        self.mutant.edits.iter().cloned().chain(self.lacks_view.then_some(without_view)).collect()
+    }
+
+    /// Lists `run` with the program `lab`, which is built from the mutant in `tree`. Returns `None` if that run passes.
+    pub(super) fn list(&self, lab: &Path, run: &str, tree: &Path, workspace: &Path) -> Result<Option<Listing>, String> {
+        let mut command = Command::new(lab);
+        command.current_dir(tree).arg("why").args(run.split(' ')).arg("--lines");
+        command.env_remove("CARGO_MANIFEST_DIR").env("CARGO_TARGET_DIR", workspace.join("target/bank/target"));
+        let output = command.output().map_err(|error| format!("cannot start {}: {error}", lab.display()))?;
+        if String::from_utf8_lossy(&output.stderr).contains("this run passes") {
+            return Ok(None);
+        }
+        let text = String::from_utf8(output.stdout).ok().filter(|text| !text.is_empty());
+
+        let mut has_changed_line = false;
+        for edit in &self.mutant.edits {
+            let before = std::fs::read_to_string(workspace.join(&edit.file)).map_err(|error| error.to_string())?;
+            let changed = changed_lines(&before, &edit.apply(&before)?);
+            let file = edit.file.replacen(self.list.solution.folder, self.list.solution.replaces, 1);
+            let mut places = text.iter().flat_map(|text| text.lines()).filter_map(place_of);
+            has_changed_line |= places.any(|(name, line)| Path::new(&file).ends_with(name) && changed.contains(&line));
+        }
+        Ok(Some(Listing { run: run.to_owned(), text, has_changed_line }))
+    }
+}
+
+/// Returns the file and the line of a row in a listing.
+fn place_of(row: &str) -> Option<(&str, usize)> {
+    let (name, line) = row.strip_prefix([' ', '>'])?.split_whitespace().next()?.split_once(':')?;
+    Some((name, line.parse().ok()?))
+}
+
+/// Returns the numbers of the lines of `after` that differ from `before`, or of the two lines around a removal.
+fn changed_lines(before: &str, after: &str) -> RangeInclusive<usize> {
+    let [before, after] = [before, after].map(|text| Vec::from_iter(text.lines()));
+    let same_start = before.iter().zip(&after).take_while(|(old, new)| old == new).count();
+    let ends = before[same_start..].iter().rev().zip(after[same_start..].iter().rev());
+    let last = after.len() - ends.take_while(|(old, new)| old == new).count();
+    let is_removal = after[same_start..last].iter().all(|line| line.trim().is_empty());
+    if is_removal { same_start..=last + 1 } else { same_start + 1..=last }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_changed_line_counts_alone_and_a_removal_counts_its_neighbors() {
+        assert_eq!(changed_lines("a\nb\nc\n", "a\nB\nc\n"), 2..=2);
+        assert_eq!(changed_lines("a\nb\nc\n", "a\nc\n"), 1..=2);
+        assert_eq!(place_of("> peer.rs:12  | let x = 1;"), Some(("peer.rs", 12)));
+        assert_eq!(place_of("0.470 S0, thread `a` handles call 9: AppendEntries"), None);
+    }
+}
