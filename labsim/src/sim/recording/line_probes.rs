@@ -13,9 +13,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use crate::base::execution_mode::{Mode, set_mode};
+use crate::base::execution_mode::{Mode, mode, set_mode};
 use crate::base::ids::NodeId;
-use crate::dispatch::in_simulation;
+use crate::sim;
 use crate::sim::core::Core;
 
 /// What one thread of a recorded run executes on one node, until it sleeps or waits for anything but a lock or a disk.
@@ -70,7 +70,7 @@ pub fn listen(listener: fn(&Position, Signal<'_>)) {
 
 /// Returns the running thread's turn, or `None` outside a simulation.
 pub fn turn() -> Option<Turn> {
-    in_simulation(Core::probe_position)?.map(|position| position.turn)
+    (mode() == Mode::Simulated).then(|| sim::with(Core::probe_position))?.map(|position| position.turn)
 }
 
 /// Reads a probe's values, and returns false if that panics. The values' `Debug` code runs as if it were outside the
@@ -181,7 +181,8 @@ impl Unprintable {
 }
 
 fn send(signal: Signal<'_>) {
-    let position = in_simulation(|core| core.may_observe().then(|| core.probe_position())?);
+    let observed = |core: &Core| core.may_observe().then(|| core.probe_position())?;
+    let position = (mode() == Mode::Simulated).then(|| sim::with(observed));
     if let Some((listener, position)) = LISTENER.get().zip(position.flatten()) {
         listener(&position, signal);
     }

@@ -1,6 +1,7 @@
 //! Implements `lab mutants`, which grades mutants of correct solutions and compares the results with the recorded
 //! verdicts.
 
+use std::collections::VecDeque;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -64,7 +65,7 @@ impl Mutants {
         let workers = self.jobs.map_or_else(processors, usize::from);
         let grader = Grader::new(ScratchCopy::open(&root)?, self.seeds, workers).with_reports(!self.no_reports);
         if let Some(count) = self.lines {
-            return measure_listings(&grader.with_reports(false), &root, &Drawn::sample(&lists, count, self.draw));
+            return measure_listings(&grader.with_reports(false), &root, Drawn::sample(&lists, count, self.draw));
         }
 
         let mut tally = Tally::default();
@@ -141,16 +142,24 @@ impl Mutants {
 }
 
 /// Prints how well each mutant's failure is listed, and saves the listings in `target/bank/listings`.
-fn measure_listings(grader: &Grader, root: &Path, sample: &[Drawn<'_>]) -> Result<ExitCode, String> {
+fn measure_listings<'l>(
+    grader: &Grader,
+    root: &Path,
+    (sample, mut spares): (Vec<Drawn<'l>>, Vec<Drawn<'l>>),
+) -> Result<ExitCode, String> {
     let folder = root.join("target/bank/listings");
     std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let mut lengths = Vec::new();
     let mut found = 0;
-    for drawn in sample {
+    let mut queue = VecDeque::from(sample.clone());
+    while let Some(drawn) = queue.pop_front() {
         let view = if drawn.lacks_view { "-no-view" } else { "" };
         let name = format!("{}-{}{view}", drawn.list.solution.name, drawn.mutant.number);
-        let result = match grader.list_lines(root, *drawn)? {
-            None => "does not fail".to_owned(),
+        let result = match grader.list_lines(root, drawn)? {
+            None => {
+                spares.pop().into_iter().for_each(|spare| queue.push_front(spare));
+                "does not fail, and is replaced".to_owned()
+            }
             Some(Listing { run, text: None, .. }) => format!("{run} has no listing"),
             Some(Listing { run, text: Some(text), has_changed_line, .. }) => {
                 let file = folder.join(format!("{name}.txt"));

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use crate::probe::Index;
 use crate::request::Request;
@@ -26,7 +26,7 @@ pub(crate) fn crates(sources: &Sources) -> BTreeSet<&str> {
     sources.0.iter().filter_map(Source::crate_folder).collect()
 }
 
-/// Brings the copy up to date. Besides `src`, it has the files at the top of each crate, which that crate may include.
+/// Brings the copy up to date. Besides `src`, it has the other files that a crate may include.
 pub(crate) fn write(request: &Request, sources: &Sources) -> Result<(), String> {
     let copy = folder(request);
     let probed = BTreeMap::from_iter(sources.0.iter().map(|source| (Path::new(&source.path), source)));
@@ -35,7 +35,9 @@ pub(crate) fn write(request: &Request, sources: &Sources) -> Result<(), String> 
         for stale in files_of(&copy, folder).difference(&wanted) {
             fs::remove_file(copy.join(stale))?;
         }
-        wanted.iter().try_for_each(|path| match probed.get(&**path) {
+        let named = sources.0.iter().filter(|source| source.crate_folder() == Some(folder));
+        let named = Vec::from_iter(named.flat_map(|source| files_named_in(&request.root, source)));
+        wanted.iter().chain(&named).try_for_each(|path| match probed.get(&**path) {
             Some(source) => write_if_changed(&copy.join(path), source.probed().text.as_bytes()),
             // A file that cannot be read is not part of the ordinary build either.
             None => {
@@ -63,6 +65,23 @@ fn files_of(root: &Path, folder: &str) -> BTreeSet<PathBuf> {
         }
     }
     files
+}
+
+/// Lists the files of the workspace whose relative paths are string literals in `source`, as in `include_str!`.
+fn files_named_in(root: &Path, source: &Source) -> Vec<PathBuf> {
+    let resolve = |literal: &str| {
+        let mut path = Path::new(&source.path).parent()?.to_owned();
+        for part in Path::new(literal).components() {
+            match part {
+                Component::Normal(name) => path.push(name),
+                Component::ParentDir if path.pop() => {}
+                Component::CurDir => {}
+                _ => return None,
+            }
+        }
+        root.join(&path).is_file().then_some(path)
+    };
+    source.text.split('"').filter(|text| text.starts_with('.') && !text.contains('\n')).filter_map(resolve).collect()
 }
 
 fn write_if_changed(path: &Path, bytes: &[u8]) -> io::Result<()> {

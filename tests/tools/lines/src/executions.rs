@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::listing::{node_name, seconds};
 use crate::notes::{Length, Notes};
 use crate::probe::{Index, Kind, Probe};
-use crate::protocol::{LinePlan, Recording, Trace};
+use crate::protocol::{CUT, LinePlan, Recording, Trace};
 use crate::source::{Source, Sources, number_of};
 
 /// How many of the first executions are listed, and as many of the last.
@@ -31,9 +31,9 @@ impl Line {
         let source = &sources.0[file];
         source.line(named).ok_or_else(|| format!("{} has no line {named}", source.path))?;
 
-        let continues = |probe: &&Probe| matches!(&probe.kind, Kind::Step { lines, .. } if lines.contains(&named));
-        let own =
-            source.probes.iter().find(|probe| probe.line == named).or_else(|| source.probes.iter().find(continues));
+        // A line in the middle of a statement runs with that statement, even if its own probes, as for `?`, are not reached.
+        let continues = |probe: &&Probe| matches!(&probe.kind, Kind::Step { lines, .. } if lines[1..].contains(&named));
+        let own = source.probes.iter().find(continues).or_else(|| source.probes.iter().find(|it| it.line == named));
         let listed = own.map(|probe| probe.line).ok_or_else(|| {
             let nearest = source.probes.iter().map(|probe| probe.line).min_by_key(|line| line.abs_diff(named));
             let advice = nearest.map(|line| format!("; the nearest is line {line}")).unwrap_or_default();
@@ -49,7 +49,8 @@ impl Line {
             let is_around = |outer: &Probe| outer.code.start <= probe.code.start && probe.code.start < outer.code.end;
             // The body of an arm is outside the code of the arm's probe.
             let follows = |earlier: &Probe| earlier.code.end <= probe.code.start && earlier.nesting >= probe.nesting;
-            own.iter().any(|(other, outer)| other < index && (is_around(outer) || follows(outer)))
+            let is_guard = |earlier: &Probe| earlier.kind.has_values() && probe.code.contains(&earlier.code.start);
+            own.iter().any(|(other, it)| other < index && (is_around(it) || follows(it) || is_guard(it)))
         };
         let begins = |it: &&(Index, &Probe)| !it.1.kind.has_values() && !is_inside(it);
         let repeats = |it: &&(Index, &Probe)| it.1.callable == own[0].1.callable;
@@ -58,13 +59,15 @@ impl Line {
             probes: own.iter().map(number).collect(),
             starting: own.iter().filter(begins).map(number).collect(),
             repeating: own.iter().filter(repeats).map(number).collect(),
+            closures: own.iter().filter(|(_, it)| matches!(it.kind, Kind::Closure { .. })).map(number).collect(),
+            callable: number_of(self.file, own[0].1.callable),
             node,
             kept: if is_verbose { VERBOSE_SHOWN } else { SHOWN },
         }
     }
 
     fn probes<'s>(&self, source: &'s Source) -> impl Iterator<Item = (Index, &'s Probe)> {
-        source.probes.iter().enumerate().filter(move |(_, probe)| probe.line == self.listed)
+        source.probes.iter().enumerate().filter(move |(_, probe)| [self.listed, self.named].contains(&probe.line))
     }
 
     pub(crate) fn text(
@@ -103,24 +106,40 @@ impl Line {
         let scope = plan.node.map(|node| format!(" on {}", node_name(nodes, Some(node)))).unwrap_or_default();
         let advice =
             if omitted > 0 && !is_verbose { " Add --verbose to see more, or --server to narrow it." } else { "" };
-        Ok(match recording.executions {
-            0 => format!("{text}This line never ran{scope} in this run, except perhaps to build a view.\n"),
-            1 => format!("{text}It ran once{scope}.\n"),
-            count => format!("{text}It ran {count} times{scope}.{advice}\n"),
-        })
+        text += &match recording.executions {
+            0 if recording.ran_in_copy => format!("This line never ran{scope} in the run itself.\n"),
+            0 => format!("This line never ran{scope}, except perhaps to build a view or during a panic.\n"),
+            1 => format!("It ran once{scope}.\n"),
+            count => format!("It ran {count} times{scope}.{advice}\n"),
+        };
+        if recording.executions > 1 && !plan.closures.is_empty() {
+            text += "A call of its closure counts too, if it is in another turn.\n";
+        }
+        if recording.ran_in_copy {
+            text += "It ran in a server that the test started from a copy of a disk. That is not listed.\n";
+        }
+        Ok(text)
     }
 }
 
 fn notes_of(sources: &Sources, trace: &Trace, length: Length) -> String {
     let mut notes = Notes::default();
-    for (position, hit) in trace.first.iter().enumerate() {
+    let mut time = trace.first.first().map(|hit| seconds(hit.at));
+    for (position, hit) in trace.first.iter().chain(&trace.last).enumerate() {
         let kind = &sources.probe(hit.probe).kind;
+        if position == trace.first.len() && trace.omitted > 0 {
+            notes.add_remark(CUT.to_owned());
+        }
+        // The line may wait before it has its values.
+        if kind.has_values() && time.replace(seconds(hit.at)) != time {
+            notes.add_remark(format!("at {}", seconds(hit.at)));
+        }
         // A step's remark is needed only if the step shares its line.
-        if position > 0 || !matches!(kind, Kind::Step { .. }) {
+        if position > 0 || !matches!(kind, Kind::Step { .. } | Kind::Closure { .. }) {
             notes.add(kind, hit, length);
         }
     }
-    notes.text(length) + if trace.omitted > 0 { "; .." } else { "" }
+    notes.text(length)
 }
 
 /// Splits `FILE:LINE` or `FILE:LINE:COLUMN` into the file and the line.
@@ -144,7 +163,7 @@ fn find_file(sources: &Sources, root: &Path, name: &str) -> Result<usize, String
     match &Vec::from_iter(matching)[..] {
         [(file, _)] => Ok(*file),
         [] => Err(format!(
-            "`{name}` is not one of your source files for this test; name one such as {}. Provided code has no probes",
+            "`{name}` does not exist, is provided code, or is not used by this test; name a file such as {}",
             sources.0.first().map_or("raft/src/peer.rs", |source| &source.path)
         )),
         several => {
@@ -184,6 +203,6 @@ mod tests {
         assert_eq!(find("log.rs:2"), Ok((2, 2)));
         assert_eq!(find(r"kvraft\src\lib.rs:3:9"), Ok((1, 2)));
         assert!(find("lib.rs:2").unwrap_err().contains("ambiguous"));
-        assert!(find("og.rs:2").unwrap_err().contains("not one of your source files"));
+        assert!(find("og.rs:2").unwrap_err().contains("does not exist"));
     }
 }

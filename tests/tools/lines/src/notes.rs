@@ -4,7 +4,7 @@ use crate::probe::{Kind, Role};
 use crate::protocol::{CUT, Hit};
 
 /// The most characters of a value, of an operand of a comparison, of an input, and of a quoted condition.
-const VALUE_CHARS_MAX: usize = 72;
+const VALUE_CHARS_MAX: usize = 110;
 const OPERAND_CHARS_MAX: usize = 44;
 const INPUT_CHARS_MAX: usize = 32;
 const LABEL_CHARS_MAX: usize = 36;
@@ -28,6 +28,10 @@ pub(crate) struct Notes {
     inputs: Vec<String>,
     results: Vec<String>,
     has_values: bool,
+    /// True if some of the line has run, so that further inputs would not be from before it.
+    has_begun: bool,
+    /// The position of the first result that is known only later.
+    deferred: Option<usize>,
 }
 
 impl Notes {
@@ -37,7 +41,9 @@ impl Notes {
         let cut = |text: &str, chars| if length == Length::Whole { text.to_owned() } else { shortened(text, chars) };
         let answer = if hit.holds == Some(true) { "yes" } else { "no" };
         match kind {
-            Kind::Function { .. } | Kind::Closure { .. } | Kind::Iteration { .. } => {}
+            Kind::Function { .. } | Kind::Iteration { .. } => {}
+            Kind::Closure { .. } => self.has_begun = true,
+            Kind::Values { role: Role::Inputs, .. } if self.has_begun || !self.results.is_empty() => {}
             Kind::Step { remark, .. } => self.results.extend(remark.clone()),
             Kind::Outcome { remark } => self.results.push((*remark).to_owned()),
             Kind::Condition { label: None } => self.results.push(answer.to_owned()),
@@ -55,8 +61,18 @@ impl Notes {
                     let is_long = text.chars().count() > INPUT_CHARS_MAX;
                     self.add_value(*role, &cut(label, LABEL_CHARS_MAX), cut(text, VALUE_CHARS_MAX), is_long, length);
                 }
+                self.has_begun |= *role == Role::Inputs;
             }
         }
+    }
+
+    pub(crate) fn add_remark(&mut self, remark: String) {
+        self.results.push(remark);
+    }
+
+    /// Says that the next values are known only after the lines below this one have run.
+    pub(crate) fn defer(&mut self) {
+        self.deferred = Some(self.results.len());
     }
 
     fn add_value(&mut self, role: Role, label: &str, text: String, is_long: bool, length: Length) {
@@ -79,14 +95,23 @@ impl Notes {
     pub(crate) fn text(&self, length: Length) -> String {
         let most = if length == Length::Whole { VERBOSE_NOTES_MAX } else { NOTES_MAX };
         let mut results = self.results.clone();
+        if let Some(result) = self.deferred.and_then(|position| results.get_mut(position)) {
+            result.insert_str(0, "in the end, ");
+        }
         if results.len() > most {
             // The last note is the line's result.
-            let omitted = results.drain(most - 2..results.len() - 1).count();
-            results.insert(most - 2, format!("({omitted} more)"));
+            results.splice(most - 2..results.len() - 1, [CUT.to_owned()]);
         }
         let shows_inputs = length != Length::Brief || !self.has_values;
-        let inputs = self.inputs[..self.inputs.len().min(most)].join(", ");
-        let parts = [if shows_inputs { inputs } else { String::new() }, results.join("; ")];
+        // A condition that is only a flag already shows its value.
+        let is_tested = |input: &&String| {
+            input.split_once(" = ").is_some_and(|(label, _)| {
+                results.iter().any(|result| result.strip_prefix(label).is_some_and(|rest| rest.starts_with(": ")))
+            })
+        };
+        let inputs = self.inputs.iter().filter(|input| shows_inputs && !is_tested(input)).take(most).cloned();
+        let inputs = Vec::from_iter(inputs).join(", ");
+        let parts = [if inputs.is_empty() { inputs } else { format!("given {inputs}") }, results.join("; ")];
         Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join(" -> ")
     }
 }

@@ -22,11 +22,11 @@ pub(crate) struct Probe {
 
 #[derive(Debug)]
 pub(crate) enum Kind {
-    /// A function is entered. It `mutates` if it takes a `&mut` or has no result, and `computes` if it is more than an
-    /// accessor.
+    /// A function is entered. It `matters` if it takes a `&mut`, has no result, or builds a struct such as a request. It
+    /// `computes` if it is more than an accessor.
     Function {
         name: String,
-        mutates: bool,
+        matters: bool,
         computes: bool,
     },
     /// A closure is entered. `caller` is the callable that defines it.

@@ -58,6 +58,10 @@ pub(crate) struct LinePlan {
     pub(crate) starting: Vec<u64>,
     /// The probes that begin an execution if the current one already has them, as in the header of a loop.
     pub(crate) repeating: Vec<u64>,
+    /// The probes that enter the line's closures. They begin an execution unless one has begun in the same turn.
+    pub(crate) closures: Vec<u64>,
+    /// The probe that enters the function or closure around the line. A recursive call has its own executions.
+    pub(crate) callable: u64,
     pub(crate) node: Option<u32>,
     /// How many of the first executions are kept, and as many of the last.
     pub(crate) kept: usize,
@@ -70,6 +74,8 @@ pub(crate) struct Recording {
     pub(crate) traces: Vec<Trace>,
     /// How often the wanted line was executed.
     pub(crate) executions: u64,
+    /// True if the wanted line was also reached in a nested simulation.
+    pub(crate) ran_in_copy: bool,
 }
 
 /// The hits in one turn, or in one execution of a line.

@@ -41,9 +41,13 @@ pub(crate) fn record(request: &Request, sources: &mut Sources, wanted: Wanted) -
 
 fn note_dropped(sources: &Sources) {
     let all: usize = sources.0.iter().map(|source| source.probes.len()).sum();
-    let dropped: usize = sources.0.iter().map(|source| source.dropped.len()).sum();
-    if dropped > 0 {
-        note(&format!("note: the compiler rejects {dropped} of {all} probes, so a few lines may lack their values"));
+    let dropped =
+        Vec::from_iter(sources.0.iter().flat_map(|source| source.dropped.iter().map(move |index| (source, index))));
+    if let Some((source, index)) = dropped.first() {
+        let (count, place) = (dropped.len(), format!("{}:{}", source.path, source.probes[**index].line));
+        note(&format!(
+            "note: the compiler rejects {count} of {all} probes, so a few lines such as {place} lack their values"
+        ));
     }
 }
 

@@ -67,6 +67,7 @@ pub(crate) struct ChosenTurn {
 /// See `story::Relevance`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 pub(crate) enum Relevance {
+    Idle,
     Related,
     Cited,
     Marked,

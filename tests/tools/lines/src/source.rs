@@ -13,7 +13,7 @@ pub(crate) struct Sources(pub(crate) Vec<Source>);
 pub(crate) struct Source {
     /// The path from the root of the workspace.
     pub(crate) path: String,
-    text: String,
+    pub(crate) text: String,
     pub(crate) probes: Vec<Probe>,
     edits: Vec<Edit>,
     /// Each line without its indentation and its trailing comment.

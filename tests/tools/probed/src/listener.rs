@@ -5,13 +5,12 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use labsim::line_probes::{self, Position, Signal};
 
-use crate::protocol::{Detail, DiskCopy, Hit, LinePlan, Recording, Trace, Turn, Wanted};
+use crate::executions::Executions;
+use crate::protocol::{Detail, DiskCopy, Hit, Recording, Trace, Turn, Wanted};
 use crate::value_text::texts;
 
 /// How many hits are kept from the start of a turn, and as many from its end.
 const HITS_KEPT: usize = 20_000;
-/// The most hits in one execution of a line. A closure on that line may be called many times.
-const HITS_IN_LINE_MAX: usize = 32;
 /// The most threads that are followed in a server which is started from a copy of a disk.
 const COPY_THREADS_MAX: usize = 64;
 
@@ -22,10 +21,7 @@ struct Kept {
     traces: VecDeque<Trace>,
     /// The number of hits that were wanted so far.
     hits: u64,
-    /// The number of the wanted line's executions.
-    executions: u64,
-    /// For the threads that have recently executed the wanted line, the probes of their latest execution.
-    open: VecDeque<(Turn, u64, Vec<u64>)>,
+    executions: Executions,
     nested: Nested,
 }
 
@@ -46,7 +42,8 @@ pub(crate) fn install(wanted: Wanted, detail: Detail) {
 pub(crate) fn finish(identity: String) -> Recording {
     // A thread that the simulator has abandoned may hold the lock. Such a run differs from the ordinary one anyway.
     let kept = KEPT.try_lock().map_or(Kept::new(), |mut kept| std::mem::replace(&mut *kept, Kept::new()));
-    Recording { identity, traces: kept.traces.into(), executions: kept.executions }
+    let Executions { traces, count: executions, ran_in_copy, .. } = kept.executions;
+    Recording { identity, traces: kept.traces.into_iter().chain(traces).collect(), executions, ran_in_copy }
 }
 
 fn kept() -> MutexGuard<'static, Kept> {
@@ -64,19 +61,27 @@ fn hear(position: &Position, signal: Signal<'_>) {
             let is_earlier = copy.is_some_and(|copy| event < copy.event);
             kept().nested = if is_earlier { Nested::Replace } else { Nested::Ignore };
         }
-        (Wanted::Turns { copy: Some(DiskCopy { server, .. }), .. }, _) if position.is_nested => {
-            if turn.node == Some(*server) && kept().nested != Nested::Ignore {
-                hit().into_iter().for_each(|hit| kept().add_to_copy(turn, hit));
-            }
+        (Wanted::Turns { copy: Some(DiskCopy { server, .. }), .. }, _)
+            if position.is_nested && turn.node == Some(*server) && kept().nested != Nested::Ignore =>
+        {
+            hit().into_iter().for_each(|hit| kept().add_to_copy(turn, hit));
+        }
+        (Wanted::Line(line), Signal::Reached(probe, ..)) if position.is_nested && line.probes.contains(&probe) => {
+            kept().executions.ran_in_copy |= line.node.is_none();
         }
         _ if position.is_nested => {}
         (Wanted::Turns { turns, .. }, _) if turns.contains(&turn) => {
             hit().into_iter().for_each(|hit| kept().add_to_turn(turn, false, hit));
         }
-        (Wanted::Line(line), Signal::Reached(probe, ..))
-            if line.probes.contains(&probe) && line.node.is_none_or(|node| turn.node == Some(node)) =>
-        {
-            hit().into_iter().for_each(|hit| kept().add_to_line(line, turn, hit));
+        (Wanted::Line(line), _) if line.node.is_some_and(|node| turn.node != Some(node)) => {}
+        (Wanted::Line(line), Signal::Returned(probe)) if probe == line.callable => kept().executions.leave(thread),
+        (Wanted::Line(line), Signal::Reached(probe, ..)) => {
+            if probe == line.callable {
+                kept().executions.enter(thread);
+            }
+            if line.probes.contains(&probe) {
+                hit().into_iter().for_each(|hit| kept().executions.add(line, turn, hit));
+            }
         }
         _ => {}
     }
@@ -93,14 +98,14 @@ fn hit_of(position: &Position, signal: Signal<'_>, detail: Detail) -> Option<Hit
     }
 }
 
-fn new_trace(turn: Turn, is_of_copy: bool) -> Trace {
+pub(crate) fn new_trace(turn: Turn, is_of_copy: bool) -> Trace {
     let thread = labsim::thread::current().name().to_owned();
     Trace { turn, is_of_copy, thread, first: Vec::new(), omitted: 0, last: VecDeque::new() }
 }
 
 impl Kept {
     const fn new() -> Self {
-        Self { traces: VecDeque::new(), hits: 0, executions: 0, open: VecDeque::new(), nested: Nested::Ignore }
+        Self { traces: VecDeque::new(), hits: 0, executions: Executions::new(), nested: Nested::Ignore }
     }
 
     fn add_to_copy(&mut self, turn: Turn, hit: Hit) {
@@ -121,56 +126,20 @@ impl Kept {
             self.traces.push_back(new_trace(turn, is_of_copy));
             self.traces.len() - 1
         });
-        let trace = &mut self.traces[position];
-        if trace.first.len() < HITS_KEPT {
-            return trace.first.push(hit);
-        }
-        trace.last.push_back(hit);
-        if trace.last.len() > HITS_KEPT {
-            trace.last.pop_front();
-            trace.omitted += 1;
-        }
+        self.traces[position].push(hit, HITS_KEPT);
     }
+}
 
-    /// Adds `hit` to its thread's latest execution of the line, or begins a new one. Each execution is a trace.
-    fn add_to_line(&mut self, line: &LinePlan, turn: Turn, hit: Hit) {
-        /// The most threads that can be in the middle of the line, as when it waits for a reply.
-        const OPEN_MAX: usize = 4096;
-        let position = self.open.iter().rposition(|(other, ..)| other.thread == turn.thread);
-        let is_repeated =
-            |(_, _, probes): &(_, _, Vec<u64>)| line.repeating.contains(&hit.probe) && probes.contains(&hit.probe);
-        let open = position.and_then(|position| self.open.remove(position));
-        let (_, execution, mut probes) = match open {
-            Some(open) if !line.starting.contains(&hit.probe) && !is_repeated(&open) => open,
-            None if !line.starting.contains(&hit.probe) && self.open.len() == OPEN_MAX => return,
-            _ => {
-                self.executions += 1;
-                self.traces.push_back(new_trace(turn, false));
-                if self.traces.len() > 2 * line.kept {
-                    self.traces.remove(line.kept);
-                }
-                (turn, self.executions, Vec::new())
-            }
-        };
-        if !probes.contains(&hit.probe) {
-            probes.push(hit.probe);
+impl Trace {
+    /// Adds `hit`, and keeps only the `kept` first hits and as many of the last.
+    pub(crate) fn push(&mut self, hit: Hit, kept: usize) {
+        if self.first.len() < kept {
+            return self.first.push(hit);
         }
-        self.open.push_back((turn, execution, probes));
-        if self.open.len() > OPEN_MAX {
-            self.open.pop_front();
-        }
-
-        // The traces are the first executions, followed by the latest ones.
-        let dropped = self.executions - self.traces.len() as u64;
-        let is_early = execution <= line.kept as u64;
-        let position = if is_early { Some(execution - 1) } else { (execution - 1).checked_sub(dropped) };
-        let position = position.filter(|position| is_early || *position >= line.kept as u64);
-        if let Some(trace) = position.map(|position| &mut self.traces[position as usize]) {
-            if trace.first.len() < HITS_IN_LINE_MAX {
-                trace.first.push(hit);
-            } else {
-                trace.omitted += 1;
-            }
+        self.last.push_back(hit);
+        if self.last.len() > kept {
+            self.last.pop_front();
+            self.omitted += 1;
         }
     }
 }

@@ -3,6 +3,7 @@
 //!
 //! This is a program of its own, so that building it does not replace `lab`.
 
+mod executions;
 mod listener;
 #[path = "../../lines/src/protocol.rs"]
 mod protocol;

@@ -9,19 +9,10 @@ use crate::protocol::{CUT, Detail};
 
 /// The most characters of a value. Formatting stops there, so a long log costs no more than a short one.
 const CHARS_MAX: usize = 200;
-/// Parts of the names of types whose text says nothing about the line that uses them.
-const HANDLES: [&str; 10] = [
-    "Guard<",
-    "::Arc<",
-    "::Mutex<",
-    "::Condvar",
-    "::Sender<",
-    "::Receiver<",
-    "::ClientEnd",
-    "::Responder<",
-    "::Disk",
-    "::iter::",
-];
+/// The ends of the names of types whose text says nothing about the line that uses them, and the crates that define them.
+const HANDLES: [&str; 9] =
+    ["Guard", "Mutex", "RwLock", "Condvar", "Sender", "Receiver", "ClientEnd", "Responder", "Disk"];
+const LIBRARIES: [&str; 6] = ["std", "core", "labsim", "labrpc", "lock_api", "crossbeam_channel"];
 const PLAIN_TYPES: [&str; 13] =
     ["bool", "u8", "u16", "u32", "u64", "u128", "usize", "i8", "i16", "i32", "i64", "i128", "isize"];
 
@@ -30,7 +21,7 @@ pub(crate) fn texts(reader: Reader<'_>, detail: Detail) -> Vec<Option<String>> {
     let texts = RefCell::new(Vec::new());
     let print = |type_name: &'static str, value: Option<&dyn Debug>| {
         let is_wanted = match detail {
-            Detail::AllValues => HANDLES.iter().all(|handle| !type_name.contains(handle)),
+            Detail::AllValues => !has_handle(type_name),
             Detail::PlainValues => PLAIN_TYPES.contains(&type_name.trim_start_matches('&')),
             Detail::NoValues => false,
         };
@@ -41,6 +32,12 @@ pub(crate) fn texts(reader: Reader<'_>, detail: Detail) -> Vec<Option<String>> {
         read(reader, &print);
     }
     texts.into_inner()
+}
+
+fn has_handle(type_name: &str) -> bool {
+    let paths = type_name.split(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter));
+    let mut of_library = paths.filter(|path| LIBRARIES.contains(&path.split("::").next().unwrap_or(path)));
+    of_library.any(|path| path.contains("::iter::") || HANDLES.iter().any(|handle| path.ends_with(handle)))
 }
 
 /// Returns `None` if the value's `Debug` code fails or panics.

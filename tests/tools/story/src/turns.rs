@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 use grading::check::{Finding, Kind};
 use labsim::record::Record;
 
-use crate::events::Action::{Encode, Load, Lock, Put, Take};
+use crate::events::Action::{Encode, Load, Lock, Put, Spawn, Take};
 use crate::events::What::{
     self, Apply, Boot, Call, Compact, Deliver, End, Flow, Installed, Invoke, Kill, NoReply, Probe, Restart, Return,
-    ThreadBegin, Timer,
+    ThreadBegin, Timer, Write,
 };
 use crate::events::descriptions::millis;
 use crate::events::sentences::{gist, quote};
-use crate::events::{Event, Key, Trace, topology};
+use crate::events::{Body, Event, Key, Trace, topology};
 use crate::facts::{Model, Run};
 use crate::{Origin, Story};
 
@@ -29,7 +29,9 @@ type TurnOf<'t> = &'t dyn Fn(u64) -> Option<u64>;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[non_exhaustive]
 pub enum Relevance {
-    /// It sends, handles or receives a call that a more important turn is involved in, or it is the latest of its kind.
+    /// It is the latest turn of its kind.
+    Idle,
+    /// It wakes a more important turn or shares a call with one, or it is the latest of its kind to have an effect.
     Related,
     /// The story cites it, or it executes the log entry of a cited call.
     Cited,
@@ -80,13 +82,18 @@ impl ChosenTurns {
         let Some(run) = Run::new(&model, finding) else { return Self::default() };
         let mut chooser = Chooser { trace, turn_of, chosen: Self::default() };
 
-        let marked = marked_event(&run, origin);
+        let steps = Vec::from_iter(story.steps.iter().filter_map(|step| trace.event(step.event)));
+        let marked = chooser.marked_event(&run, origin, &steps);
         if let Some(marked) = marked {
             chooser.add_with_calls(&run, marked, Relevance::Marked);
         }
+        if let Some(first) =
+            chooser.chosen.turns.first_mut().filter(|it| it.event == run.end.number && finding.kind == Kind::Panic)
+        {
+            first.cause += ", and panics";
+        }
         // Any thread may happen to notice that something is missing, or that a history is not linearizable.
         let is_end_by_chance = finding.is_omission || finding.kind == Kind::NotLinearizable;
-        let steps = Vec::from_iter(story.steps.iter().filter_map(|step| trace.event(step.event)));
         for step in steps.iter().filter(|step| !is_end_by_chance || !matches!(step.what, End)) {
             chooser.add_with_calls(&run, step, Relevance::Cited);
         }
@@ -113,19 +120,20 @@ impl ChosenTurns {
     }
 }
 
-/// Returns an event of the turn that the report marks.
-fn marked_event<'a>(run: &Run<'a>, origin: Option<&Origin>) -> Option<Event<'a>> {
-    let place = origin.map_or(&run.finding.place, |origin| &origin.place).as_deref()?;
-    let is_there =
-        |event: &Event<'_>| event.place() == Some(place) && run.server().is_none_or(|it| event.node == Some(it));
-    match origin.and_then(|origin| origin.event) {
-        Some(event) => run.trace.event(event),
-        None if origin.is_none() && run.finding.thread.is_some() => Some(run.end),
-        None => run.before.iter().rfind(is_there),
-    }
-}
-
 impl<'a> Chooser<'a> {
+    /// Returns an event of the turn that the report marks. If only the place is known, the story's `steps` are preferred.
+    fn marked_event(&self, run: &Run<'a>, origin: Option<&Origin>, steps: &[Event<'a>]) -> Option<Event<'a>> {
+        let place = origin.map_or(&run.finding.place, |origin| &origin.place).as_deref()?;
+        let is_there =
+            |event: &Event<'_>| event.place() == Some(place) && run.server().is_none_or(|it| event.node == Some(it));
+        let cited = || steps.iter().rev().flat_map(|step| [*step].into_iter().chain(self.start_of_turn(step)));
+        match origin.and_then(|origin| origin.event) {
+            Some(event) => run.trace.event(event),
+            None if origin.is_none() && run.finding.thread.is_some() => Some(run.end),
+            None => cited().find(is_there).or_else(|| run.before.iter().rfind(is_there)),
+        }
+    }
+
     /// Adds the turn of `event`, the turns of the calls that it is involved in, and the execution of their entries.
     fn add_with_calls(&mut self, run: &Run<'a>, event: Event<'a>, relevance: Relevance) {
         if matches!(event.what, Boot(_) | Restart)
@@ -134,10 +142,19 @@ impl<'a> Chooser<'a> {
             return self.add(load, relevance);
         }
         self.add(event, relevance);
+        if let Some(waker) =
+            self.waker_of(event).filter(|_| relevance == Relevance::Marked && self.input_of(event).is_none())
+        {
+            self.add(waker, Relevance::Related);
+        }
         let invoke = if let What::Result { invoke, .. } = event.what { self.trace.event(invoke) } else { Some(event) };
         let of_client = invoke.and_then(|invoke| run.call(invoke)?.last_request()).map(|request| request.send);
-        let sent =
-            self.rest_of_turn(event).find(|later| later.sent_request().is_some() && relevance == Relevance::Marked);
+        let is_output =
+            |event: &Event<'_>| event.sent().is_some_and(|it| !it.is_request || relevance == Relevance::Marked);
+        let sent = self
+            .rest_of_turn(event)
+            .find(is_output)
+            .or_else(|| self.start_of_turn(event).find(is!(What::Send(it) if !it.is_request)));
         for involved in [Some(event), self.input_of(event), of_client, sent].into_iter().flatten() {
             if involved.does(Take) && involved.is_snapshot_message() {
                 self.add_making(run, involved);
@@ -157,9 +174,14 @@ impl<'a> Chooser<'a> {
     }
 
     /// Adds the turn in which a service handles the entry of the request that `arrival` delivers. The server of the
-    /// request is preferred.
+    /// request is preferred. If the entry is unknown, adds the turn that woke the handler before it replied.
     fn add_execution(&mut self, run: &Run<'a>, arrival: Event<'a>) -> Option<()> {
-        let first = run.first_receipt(arrival)?;
+        let Some(first) = run.first_receipt(arrival) else {
+            let reply = self.trace.reply_to(arrival).filter(|reply| !self.is_same_turn(reply, arrival))?;
+            let is_of_service = matches!(arrival.arrived()?.body, Body::Other(_));
+            self.add(self.waker_of(reply)?, if is_of_service { Relevance::Cited } else { Relevance::Related });
+            return Some(());
+        };
         let own = self.trace.on_node_after(arrival).find(|event| event.received_index() == first.received_index());
         let receipt = own.unwrap_or(first);
         self.add(self.trace.linked(receipt, Key::HANDLED_IN).unwrap_or(receipt), Relevance::Cited);
@@ -178,29 +200,27 @@ impl<'a> Chooser<'a> {
         let maker = arrival.map_or(restore.node, |request| Some(request.from));
         let mut earlier = self.trace.on_node_until(maker, restore.number);
         let receipt = earlier.rfind(|event| event.received_index() == Some(index) && !event.is_snapshot_message())?;
-        self.add(receipt, Relevance::Cited);
+        self.add(self.trace.linked(receipt, Key::HANDLED_IN).unwrap_or(receipt), Relevance::Cited);
         Some(())
     }
 
-    /// Adds what the finding's server did last: its latest change of state, and the latest turn of each kind of thread.
+    /// Adds what the finding's server did last. Each kind of thread has a latest turn with an effect, and a latest turn.
     fn add_latest(&mut self, run: &Run<'a>) -> Option<()> {
         let leader = || run.wins().next_back()?.node;
         let server = run.server().or_else(leader).or_else(|| run.before.iter().find_map(|event| event.node))?;
-        if let Some(change) = run.last(server, |event| event.names_server() || event.does(Encode) && event.is_locked())
-        {
-            self.add(change, Relevance::Related);
-        }
-        let mut jobs = BTreeSet::new();
-        let mut threads = BTreeSet::new();
-        for event in run.events_of(server).rev().filter(is!(Flow(_) | Deliver(_) | Timer { .. } | ThreadBegin)) {
-            if !event.names_server() && threads.insert(event.thread) && jobs.insert(self.trace.job(event)) {
-                self.add(event, Relevance::Related);
-            }
-            if jobs.len() == LATEST_TURNS_MAX {
-                break;
-            }
-        }
+        let events = run.events_of(server);
+        let effects =
+            events.clone().filter(is!(What::Send(_) | Write { .. } | Compact { .. } | Flow(Spawn | Put | Encode)));
+        self.add_latest_of_jobs(effects, Relevance::Related);
+        self.add_latest_of_jobs(events.filter(is!(Flow(_) | Deliver(_) | Timer { .. } | ThreadBegin)), Relevance::Idle);
         Some(())
+    }
+
+    fn add_latest_of_jobs(&mut self, events: impl DoubleEndedIterator<Item = Event<'a>>, relevance: Relevance) {
+        let (mut threads, mut jobs) = (BTreeSet::new(), BTreeSet::new());
+        let trace = self.trace;
+        let latest = events.rev().filter(|event| threads.insert(event.thread) && jobs.insert(trace.job(event)));
+        latest.take(LATEST_TURNS_MAX).for_each(|event| self.add(event, relevance));
     }
 
     /// Adds the turns that build, send, handle and receive an RPC. In some designs, a turn only passes a message on.
@@ -268,6 +288,9 @@ impl<'a> Chooser<'a> {
         let input = self.input_of(event).unwrap_or(begin);
         match input.what {
             Deliver(it) if it.is_request => format!("handles call {} from {}: {}", it.call, name(it.from), gist(input)),
+            Deliver(it) if matches!(it.body, Body::SnapshotReply) => {
+                format!("receives {}'s reply to call {}", name(it.from), it.call)
+            }
             Deliver(it) => format!("receives {}'s reply to call {}: {}", name(it.from), it.call, gist(input)),
             NoReply { call, .. } => format!("gets no reply to call {call}"),
             Call { command, .. } => format!("calls `start` with `{}`", quote(command, None)),

@@ -39,18 +39,21 @@ pub struct Listing {
 
 impl<'l> Drawn<'l> {
     /// Draws `count` of the failing mutants in `lists` at random. A third of them lack a view, if enough are of Raft.
-    pub fn sample(lists: &'l [MutantList], count: usize, seed: u64) -> Vec<Self> {
+    ///
+    /// Also returns further mutants of Raft without a view, to replace those that fail only with one.
+    pub fn sample(lists: &'l [MutantList], count: usize, seed: u64) -> (Vec<Self>, Vec<Self>) {
         let all = lists
             .iter()
             .flat_map(|list| list.mutants.iter().map(move |mutant| Self { list, mutant, lacks_view: false }));
         let mut drawn = Vec::from_iter(all.filter(|drawn| drawn.mutant.verdict == Verdict::Fails));
         drawn.shuffle(&mut rand_chacha::ChaCha8Rng::seed_from_u64(seed));
-        drawn.truncate(count);
+        let rest = drawn.split_off(count.min(drawn.len())).into_iter().filter(|it| it.list.solution.name == WITH_VIEW);
+        let spares = rest.rev().map(|drawn| Self { lacks_view: true, ..drawn }).collect();
         let of_raft = drawn.iter_mut().filter(|drawn| drawn.list.solution.name == WITH_VIEW);
         of_raft.take(count / 3).for_each(|drawn| drawn.lacks_view = true);
         // Changing the solution rebuilds more than changing the mutant does.
         drawn.sort_by_key(|drawn| (drawn.list.solution.name, drawn.lacks_view, drawn.mutant.number));
-        drawn
+        (drawn, spares)
     }
 
     /// Returns the mutant's edits, followed by the one that turns off its view if it lacks one.

@@ -27,7 +27,7 @@ fn every_crate_wants_what_all_of_them_want() {
     let whole = packages(&["--workspace"]);
     // Testing these crates rebuilds a few small packages. That is cheap, because none of our crates depends on those.
     let exempt = ["linear", "history-reader", "course-config", "scenario-file", "plumbing", "std-uses", "starter"];
-    let programs = ["course", "cluster", "grader", "submit"];
+    let programs = ["course", "cluster", "grader", "submit", "probed"];
     let crates = programs.iter().flat_map(|name| PACKAGES[*name].linked_members()).chain(programs);
     let crates = crates.filter(|name| !PACKAGES[*name].dependencies.is_empty());
     let is_checked = |name: &&str| !exempt.contains(name) && !PACKAGES[*name].folder().starts_with("labs");

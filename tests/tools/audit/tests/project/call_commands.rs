@@ -45,7 +45,7 @@ fn the_list_has_one_line_for_each_call_and_leads_to_its_explanation() {
     ]);
     lab.write("edited.ndjson", lab.read("run.ndjson").replace("drops 10%", "drops 11%"));
     lab.run(&format!("why edited.ndjson --call {}", call_with(&list, "request lost (rules)"))).prints(&["drops 11%"]);
-    lab.run(&format!("why {LOSSY}")).rejects("pass --call NUMBER");
+    lab.run(&format!("why {LOSSY}")).rejects("--call NUMBER to explain an RPC");
     lab.run(&format!("why {LOSSY} --call 99999")).rejects("its calls are 1 to ");
     lab.run(&format!("why {LOSSY} --call 1 --field term")).rejects("cannot be used with");
 }

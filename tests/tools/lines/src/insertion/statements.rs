@@ -68,8 +68,9 @@ impl Inserter<'_> {
         let whole = Code { bytes: header.bytes.start..Code::of(body).bytes.end, ..header };
         let name = signature.ident.to_string();
         let is_trivial = name == "fmt" || variables::is_accessor(body);
-        let mutates = name != "fmt" && (!has_result || variables::takes_mutable(signature));
-        self.enter(start, Kind::Function { name, mutates, computes: !is_trivial }, &whole);
+        let matters =
+            name != "fmt" && (!has_result || variables::takes_mutable(signature) || variables::builds_struct(body));
+        self.enter(start, Kind::Function { name, matters, computes: !is_trivial }, &whole);
 
         let parameters = signature.inputs.iter().filter_map(|input| match input {
             FnArg::Typed(typed) if typed.attrs.is_empty() => Some(&*typed.pat),

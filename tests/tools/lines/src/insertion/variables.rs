@@ -133,6 +133,11 @@ pub(super) fn is_accessor(body: &Block) -> bool {
     matches!(&body.stmts[..], [syn::Stmt::Expr(result, None)] if fetches(result))
 }
 
+/// Returns true if a function's result is a struct with more than two fields.
+pub(super) fn builds_struct(body: &Block) -> bool {
+    matches!(body.stmts.last(), Some(syn::Stmt::Expr(Expr::Struct(result), None)) if result.fields.len() > 2)
+}
+
 /// Returns true if a function has a parameter of the form `&mut`.
 pub(super) fn takes_mutable(signature: &Signature) -> bool {
     signature.inputs.iter().any(|input| match input {

@@ -1,8 +1,9 @@
 //! Implements `--lines`, which lists the code of some turns in the order in which it ran.
 //!
-//! `tree.rs` groups each turn's hits, `rows.rs` chooses its rows, and `sections.rs` decides which turns have room. This
-//! file merges and formats them.
+//! `tree.rs` groups each turn's hits, `rows.rs` and `paths.rs` choose its rows, and `sections.rs` decides which turns
+//! have room. This file merges and formats them.
 
+mod paths;
 mod rows;
 mod sections;
 #[cfg(test)]
@@ -64,7 +65,7 @@ fn merged(sources: &Sources, sections: &[Section<'_>], mark: Option<&str>, nodes
             let cause = if std::mem::replace(&mut has_begun[turn], true) { "continues" } else { section.cause };
             text += &heading(section.trace, row.at, cause, nodes);
             if let [Row { content: Content::Lines(count), .. }] = section.rows[..] {
-                text += &format!(" ({} folded)\n", counted(count, "line"));
+                text += &format!(" ({count} lines folded)\n");
                 previous = None;
                 continue;
             }
@@ -107,6 +108,7 @@ fn code(row: &Row<'_>, length: Length) -> String {
             }
         }
         Content::Repetitions(count) => format!("{indentation}.. {} of these lines", counted(*count, "more repetition")),
+        Content::OtherIterations(count) => format!("{indentation}.. {} folded", counted(*count, "other iteration")),
         Content::Lines(count) => format!("{indentation}.. {} folded", counted(*count, "line")),
         Content::Remark(remark) => format!("{indentation}.. {remark}"),
     }

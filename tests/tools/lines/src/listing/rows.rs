@@ -1,20 +1,16 @@
 //! Turns the calls and iterations of a turn into rows, and folds what would only repeat or distract.
-//!
-//! One idea decides most of that. The *path* of a call or an iteration is the set of its lines, with the results of
-//! their conditions. It is shown if its path has something that has not been shown yet.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::paths::Path;
 use super::tree::{Group, Node};
 use crate::notes::{Length, Notes};
 use crate::probe::{Kind, Probe, Role};
 use crate::protocol::Hit;
 use crate::request::Relevance;
 use crate::source::{Source, Sources};
-
-/// Lines, each with its file and with the result of a condition on it.
-pub(super) type Path = BTreeSet<(u64, usize, Option<bool>)>;
 
 pub(super) struct Row<'s> {
     /// The position of the row's first hit among those of all turns.
@@ -35,6 +31,8 @@ pub(super) enum Content<'s> {
     },
     /// This many iterations of a loop, or calls of a closure, are folded.
     Repetitions(usize),
+    /// This many iterations are folded, because the turn is listed for another one.
+    OtherIterations(usize),
     /// This many rows are folded.
     Lines(usize),
     Remark(String),
@@ -50,7 +48,7 @@ impl<'s> Row<'s> {
 /// What has been shown or folded in the turns so far.
 #[derive(Clone, Default)]
 pub(super) struct Shown<'s> {
-    path: Path,
+    pub(super) path: Path,
     pub(super) folded_functions: BTreeSet<&'s str>,
 }
 
@@ -74,6 +72,8 @@ struct Scope {
     outer_blocks: usize,
     /// The probe of the function or closure, unless the turn begins inside it.
     callable: Option<u64>,
+    /// The line of the latest statement or arm.
+    latest_step: usize,
     /// The position of the latest row for each line.
     rows: BTreeMap<usize, usize>,
     /// The paths of the shown iterations and closures, by their first probe.
@@ -88,39 +88,52 @@ impl Scope {
 
 impl<'s> Folder<'_, 's> {
     pub(super) fn fold(mut self, nodes: &[Node<'_>]) -> Vec<Row<'s>> {
-        // Without waiting, a test may call a server many times. Only the chosen calls matter then.
-        let is_chosen = |node: &Node<'_>| matches!(node, Node::Call(call) if self.has_event(call));
-        let has_chosen_call = !self.shows_all() && nodes.iter().any(is_chosen);
-        let mut scope = Scope::default();
-        for node in nodes {
-            match node {
-                Node::Call(call) if has_chosen_call && scope.callable.is_none() && self.is_other_request(call) => {
-                    self.fold_call(call);
-                }
-                _ => self.add_all(std::slice::from_ref(node), &mut scope),
-            }
-        }
+        self.add_all(nodes, &mut Scope::default());
         self.rows
     }
 
-    /// Returns true if `call` has events of its own, but none for which the turn is listed.
-    fn is_other_request(&self, call: &Group<'_>) -> bool {
-        call.last_event != Some(call.first.event) && !self.has_event(call)
+    /// Returns true if `group` is finished and has events of its own, but none for which the turn is listed.
+    fn is_other_work(&self, group: &Group<'_>) -> bool {
+        group.last_event.is_some_and(|last| last != group.first.event) && !self.has_event(group)
     }
 
     fn fold_call(&mut self, call: &Group<'_>) {
-        if let Kind::Function { name, .. } = &self.sources.probe(call.first.probe).kind {
+        if let Kind::Function { name, .. } = &self.sources.probe(call.first.probe).kind
+            && name != "fmt"
+        {
             self.shown.folded_functions.insert(name);
         }
     }
 
-    fn shows_all(&self) -> bool {
+    fn fold_iteration(&mut self, iteration: &Group<'_>, scope: &mut Scope) {
+        scope.repeated.entry(iteration.first.probe).or_default();
+        if let Some(Row { content: Content::OtherIterations(count), .. }) = self.rows.last_mut() {
+            return *count += 1;
+        }
+        let nesting = self.sources.probe(iteration.first.probe).nesting.saturating_sub(scope.outer_blocks);
+        self.push(iteration.first, scope.depth, nesting, Content::OtherIterations(1));
+    }
+
+    pub(super) fn shows_all(&self) -> bool {
         self.length == Length::Whole
     }
 
     fn add_all(&mut self, nodes: &[Node<'_>], scope: &mut Scope) {
+        // Without waiting, a test may call a server many times, and a loop may take many messages.
+        let is_chosen = |node: &Node<'_>| matches!(node, Node::Call(it) | Node::Iteration(it) if self.has_event(it));
+        let chosen = nodes.iter().find(|node| !self.shows_all() && is_chosen(node));
         for node in nodes {
             match node {
+                Node::Call(call) if chosen.is_some() && scope.callable.is_none() && self.is_other_work(call) => {
+                    self.fold_call(call);
+                }
+                Node::Iteration(other)
+                    if matches!(chosen, Some(Node::Iteration(it)) if it.first.probe == other.first.probe)
+                        && self.relevance != Relevance::Marked
+                        && self.is_other_work(other) =>
+                {
+                    self.fold_iteration(other, scope);
+                }
                 Node::Hit(hit) => self.add_hit(hit, scope),
                 Node::Call(call) => self.add_call(call, scope),
                 Node::Iteration(iteration) => self.add_iteration(iteration, scope),
@@ -138,6 +151,9 @@ impl<'s> Folder<'_, 's> {
         self.shown.path.extend(self.mark_of(hit));
         self.in_turn.extend(self.mark_of(hit));
         scope.callable.get_or_insert(hit.probe >> 32 << 32 | probe.callable as u64);
+        if matches!(probe.kind, Kind::Step { .. }) {
+            scope.latest_step = probe.line;
+        }
         match &probe.kind {
             Kind::Values { role: Role::Parameters, .. } if !self.shows_all() => {}
             Kind::Step { lines, .. } if !scope.rows.contains_key(&probe.line) => {
@@ -150,6 +166,11 @@ impl<'s> Folder<'_, 's> {
                     self.add_line(hit, probe.line, probe.nesting, scope);
                 }
                 if let Content::Code { notes, .. } = &mut self.rows[scope.rows[&probe.line]].content {
+                    if matches!(kind, Kind::Values { role: Role::Locals | Role::State, .. })
+                        && scope.latest_step > probe.line
+                    {
+                        notes.defer();
+                    }
                     notes.add(kind, hit, self.length);
                 }
                 // A step may begin on the line of an earlier one, and still continue on others.
@@ -160,8 +181,8 @@ impl<'s> Folder<'_, 's> {
     }
 
     fn add_line(&mut self, hit: &Hit, line: usize, nesting: usize, scope: &mut Scope) {
-        if !scope.rows.contains_key(&line) {
-            scope.rows.insert(line, self.rows.len());
+        if let Entry::Vacant(row) = scope.rows.entry(line) {
+            row.insert(self.rows.len());
             let content = Content::Code { source: self.sources.file_of(hit.probe), line, notes: Notes::default() };
             self.push(hit, scope.depth, nesting.saturating_sub(scope.outer_blocks), content);
         }
@@ -173,7 +194,7 @@ impl<'s> Folder<'_, 's> {
 
     fn add_iteration(&mut self, iteration: &Group<'_>, scope: &mut Scope) {
         let Probe { line, nesting, .. } = *self.sources.probe(iteration.first.probe);
-        let is_first = !scope.repeated.contains_key(&iteration.first.probe);
+        let is_first = scope.latest_step == line && !scope.repeated.contains_key(&iteration.first.probe);
         if self.only_returns_to_wait(iteration, scope) {
             let remark = Content::Remark("the loop continues until the thread waits".to_owned());
             let Row { order, at, .. } = self.rows[self.rows.len() - 1];
@@ -190,7 +211,7 @@ impl<'s> Folder<'_, 's> {
 
     /// Returns true if the turn has done its work in a loop's previous iteration, and this one changes nothing.
     fn only_returns_to_wait(&self, iteration: &Group<'_>, scope: &Scope) -> bool {
-        let loop_begins_here = scope.rows.contains_key(&self.sources.probe(iteration.first.probe).line);
+        let loop_begins_here = scope.latest_step == self.sources.probe(iteration.first.probe).line;
         let is_important = self.shows_all() || self.relevance == Relevance::Marked || self.has_event(iteration);
         iteration.last_event.is_none()
             && !iteration.assigns
@@ -265,53 +286,4 @@ impl<'s> Folder<'_, 's> {
         let kind = &self.sources.probe(hit.probe).kind;
         matches!(kind, Kind::Step { remark: None, .. } | Kind::Values { role: Role::Inputs, .. })
     }
-
-    fn is_worth_showing(&self, call: &Group<'_>) -> bool {
-        if self.shows_all() || call.last_event.is_none() {
-            return true;
-        }
-        let mut path = Path::new();
-        if self.is_eligible(call) {
-            self.collect_path(&call.nodes, &mut path);
-        }
-        // The values of a change matter in each important turn, even if another turn has shown the same lines.
-        let is_own_change = self.relevance == Relevance::Marked || self.relevance == Relevance::Cited && call.assigns;
-        let known = if is_own_change { &self.in_turn } else { &self.shown.path };
-        has_line_outside(&path, known)
-    }
-
-    /// Returns false for a helper that only computes a value, and for a call into a lower layer, as from a service into
-    /// Raft. The marked turn shows even those, except for accessors.
-    fn is_eligible(&self, call: &Group<'_>) -> bool {
-        let is_closure = matches!(self.sources.probe(call.first.probe).kind, Kind::Closure { .. });
-        let has_effect = is_closure || call.has_effect;
-        if self.relevance == Relevance::Marked { has_effect || call.computes } else { has_effect && !call.leaves_crate }
-    }
-
-    /// Returns what `hit` adds to a path. A value alone adds nothing, and a line counts once however many steps it has.
-    fn mark_of(&self, hit: &Hit) -> Option<(u64, usize, Option<bool>)> {
-        let probe = self.sources.probe(hit.probe);
-        let is_one_line = matches!(
-            self.sources.file_of(hit.probe).probes[probe.callable].kind,
-            Kind::Closure { is_one_line: true, .. }
-        );
-        let counts = !is_one_line && !matches!(probe.kind, Kind::Values { .. });
-        counts.then_some((hit.probe >> 32, probe.line, hit.holds))
-    }
-
-    fn collect_path(&self, nodes: &[Node<'_>], path: &mut Path) {
-        for node in nodes {
-            match node {
-                Node::Hit(hit) => path.extend(self.mark_of(hit)),
-                Node::Call(call) if self.is_eligible(call) => self.collect_path(&call.nodes, path),
-                Node::Iteration(iteration) => self.collect_path(&iteration.nodes, path),
-                Node::Call(_) | Node::Return | Node::Gap(_) => {}
-            }
-        }
-    }
-}
-
-/// Returns true if `path` has a line that is not in `known`, whatever the results of its conditions.
-fn has_line_outside(path: &Path, known: &Path) -> bool {
-    path.iter().any(|(file, line, _)| known.range((*file, *line, None)..=(*file, *line, Some(true))).next().is_none())
 }

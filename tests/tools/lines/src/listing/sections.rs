@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use super::rows::{Content, Folder, Path, Row, Shown};
+use super::paths::Path;
+use super::rows::{Content, Folder, Row, Shown};
 use super::tree;
 use crate::notes::Length;
 use crate::protocol::Trace;
@@ -24,6 +25,8 @@ pub(super) struct Listing<'s> {
     pub(super) shown: Shown<'s>,
     /// The number of related turns that are left out.
     pub(super) omitted: usize,
+    /// True for the turns of a call, which are all shown.
+    is_of_call: bool,
     /// The lines that have a row.
     places: BTreeSet<(&'s str, usize)>,
 }
@@ -46,7 +49,7 @@ struct Candidate<'s> {
 
 impl<'s> Listing<'s> {
     pub(super) fn of(sources: &'s Sources, choice: &'s Choice, traces: &'s [Trace], length: Length) -> Self {
-        let mut listing = Self::default();
+        let mut listing = Self { is_of_call: !choice.is_of_failure, ..Self::default() };
         let mut candidates = candidates(sources, choice, traces);
         // The first round takes the turns that have new lines. The others differ only in their values.
         candidates.retain(|candidate| !listing.add(sources, candidate, length, true));
@@ -65,14 +68,14 @@ impl<'s> Listing<'s> {
         let mut rows = folder.fold(&tree::of(sources, trace));
         let Some(&Row { order, at, .. }) = rows.first() else { return true };
 
-        let is_essential = length == Length::Whole || relevance == Relevance::Marked;
+        let is_essential = length == Length::Whole || relevance == Relevance::Marked || self.is_of_call;
         let has_new_line = rows.iter().filter_map(Row::place).any(|place| !self.places.contains(&place));
         if needs_new_line && !has_new_line && !is_essential {
             return false;
         }
         let most = match (relevance, has_new_line) {
             _ if is_essential => usize::MAX,
-            (Relevance::Related, false) => 0,
+            (Relevance::Idle | Relevance::Related, false) => 0,
             (Relevance::Cited, true) => CITED_LINES_MAX,
             _ => LINES_MAX,
         };
@@ -82,7 +85,7 @@ impl<'s> Listing<'s> {
             rows = self.without_known_lines(rows);
         }
         shorten(&mut rows, if length == Length::Whole { VERBOSE_ROWS_MAX } else { ROWS_MAX });
-        if used + rows.len() < most {
+        if used + rows.len() < most || relevance == Relevance::Cited && count == 1 {
             self.shown = shown;
         } else if relevance == Relevance::Cited {
             rows = vec![Row { order, at, depth: 0, nesting: 0, content: Content::Lines(count) }];
@@ -95,19 +98,29 @@ impl<'s> Listing<'s> {
         true
     }
 
-    /// Folds each series of rows whose lines already have a row, in this turn or in another.
+    /// Folds the rows whose lines already have a row, in this turn or in another, unless they enclose a new line.
     fn without_known_lines(&self, rows: Vec<Row<'s>>) -> Vec<Row<'s>> {
         let mut places = self.places.clone();
+        let mut is_kept = Vec::from_iter(rows.iter().map(|row| row.place().is_some_and(|place| places.insert(place))));
+        let mut inner = (0, 0);
+        for (row, is_kept) in rows.iter().zip(&mut is_kept).rev() {
+            *is_kept |= (row.depth, row.nesting) < inner;
+            if *is_kept {
+                inner = (row.depth, row.nesting);
+            }
+        }
+
         let mut kept: Vec<Row<'s>> = Vec::new();
-        let mut follows_known = false;
-        for row in rows {
-            let is_known = row.place().is_none_or(|place| !places.insert(place));
-            match kept.last_mut().filter(|_| is_known && follows_known).map(|last| &mut last.content) {
-                Some(Content::Lines(count)) => *count += 1,
-                Some(single) => *single = Content::Lines(2),
+        let mut follows_folded = false;
+        for (row, is_kept) in rows.into_iter().zip(is_kept) {
+            match kept.last_mut().filter(|_| !is_kept && follows_folded) {
+                Some(last) => {
+                    last.content = Content::Lines(if let Content::Lines(count) = last.content { count + 1 } else { 2 });
+                    (last.depth, last.nesting) = (last.depth, last.nesting).min((row.depth, row.nesting));
+                }
                 None => kept.push(row),
             }
-            follows_known = is_known;
+            follows_folded = !is_kept;
         }
         kept
     }
@@ -142,7 +155,9 @@ fn candidates<'s>(sources: &Sources, choice: &'s Choice, traces: &'s [Trace]) ->
     all.sort_by_key(|it| {
         (is_in_lower_layer(it), Reverse(it.relevance), end(it.trace) > pivot, end(it.trace).abs_diff(pivot))
     });
-    all.iter_mut().filter(|it| is_in_lower_layer(it)).for_each(|it| it.relevance = Relevance::Related);
+    all.iter_mut()
+        .filter(|it| is_in_lower_layer(it))
+        .for_each(|it| it.relevance = it.relevance.min(Relevance::Related));
     // Even without a mark, the most important turn is shown in detail.
     if let Some(first) = all.first_mut().filter(|_| choice.is_of_failure) {
         first.relevance = Relevance::Marked;

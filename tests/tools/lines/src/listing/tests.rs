@@ -29,7 +29,7 @@ const HANDLE: [usize; 19] = [1, 2, 8, 9, RETURN, 3, 4, 11, RETURN, 3, 4, 11, RET
 fn listing(code: &str, turns: &[(Relevance, &[usize])], is_verbose: bool) -> String {
     let sources = Sources(vec![Source::new(0, "a.rs", code).unwrap()]);
     let probes = &sources.0[0].probes;
-    let mut choice = Choice::default();
+    let mut choice = Choice { is_of_failure: true, ..Choice::default() };
     let mut traces = Vec::new();
     let mut order = 0;
     for (thread, (relevance, lines)) in (0..).zip(turns) {
@@ -75,7 +75,7 @@ a.rs:6 done();
 
 #[test]
 fn another_turn_folds_a_helper_that_only_computes_and_names_it() {
-    let text = listing(CODE, &[(Cited, &HANDLE)], false);
+    let text = listing(CODE, &[(Cited, &HANDLE), (Marked, &[6])], false);
     assert!(!text.contains("2 * 3") && text.contains("does nothing"), "{text}");
     assert!(text.ends_with("Folded (see --verbose): calls of `double`.\n"), "{text}");
 }
@@ -103,4 +103,19 @@ fn a_turn_that_does_not_fit_keeps_only_its_new_lines() {
     let [longer, shorter] = [2..62, 2..60].map(Vec::from_iter);
     let text = listing(&code, &[(Related, &longer), (Marked, &shorter)], false);
     assert!(text.starts_with("0.000 test: thread `t0` runs\n.. 58 lines folded\na.rs:60 g();\n"), "{text}");
+}
+
+#[test]
+fn an_iteration_has_its_own_header_if_the_turn_begins_in_the_previous_one() {
+    let code = "fn f() {\nwhile g() {\nh();\ni();\n}\n}";
+    let sources = Sources(vec![Source::new(0, "a.rs", code).unwrap()]);
+    let probes = &sources.0[0].probes;
+    let iteration = probes.iter().position(|probe| matches!(probe.kind, Kind::Iteration { .. })).unwrap();
+    let resumed_then_whole = (iteration + 1..probes.len()).chain(iteration..probes.len());
+    let first =
+        (0..).zip(resumed_then_whole).map(|(order, index)| Hit { probe: index as u64, order, ..Hit::default() });
+    let chosen = ChosenTurn { turn: Turn::default(), event: 0, relevance: Marked, cause: String::new() };
+    let choice = Choice { turns: vec![chosen], ..Choice::default() };
+    let text = text(&sources, &choice, &[Trace { first: first.collect(), ..Trace::default() }], &[], false);
+    assert_eq!(text.matches("while g()").count(), 2, "{text}");
 }

@@ -25,7 +25,7 @@ pub(super) struct Group<'a> {
     pub(super) last_event: Option<u64>,
     /// True if something inside assigns to a field or an element.
     pub(super) assigns: bool,
-    /// True if something inside may change state: it assigns, `mutates`, or records an event, as a lock does.
+    /// True if something inside may change state: it assigns, `matters`, or records an event, as a lock does.
     pub(super) has_effect: bool,
     /// True if something inside is more than an accessor.
     pub(super) computes: bool,
@@ -97,12 +97,12 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
 
     /// `end` is the first hit after the `nodes`.
     fn group(&self, first: &'a Hit, nodes: Vec<Node<'a>>, end: Option<&Hit>) -> Group<'a> {
-        let (mutates, computes) = match self.sources.probe(first.probe).kind {
-            Kind::Function { mutates, computes, .. } => (mutates, computes),
+        let (matters, computes) = match self.sources.probe(first.probe).kind {
+            Kind::Function { matters, computes, .. } => (matters, computes),
             _ => (false, true),
         };
         let last_event = end.map(|end| end.event);
-        let has_effect = mutates || last_event != Some(first.event);
+        let has_effect = matters || last_event != Some(first.event);
         let mut group =
             Group { first, nodes: Vec::new(), last_event, assigns: false, has_effect, computes, leaves_crate: false };
         for node in &nodes {

@@ -213,11 +213,10 @@ fn servers(finding: &Finding, story: &Story, has_mark: bool, style: Style) -> No
 /// Returns the notes that suggest what to do next. A short report has at most four, of one line each.
 fn next_steps(report: &Report, is_warning: bool, style: Style) -> Vec<Note> {
     let mut notes = Vec::from_iter(report.run.job.case.test.handout_step().map(handout_step::hints));
-    let has_hints = !notes.is_empty();
-    notes.push(Note::verbatim("lines", lines_command(report)));
+    notes.extend(lines_command(report).map(|command| Note::verbatim("lines", [command])));
     if style.is_verbose {
         notes.extend(extra_notes::commands(report, style));
-    } else if !has_hints {
+    } else if notes.is_empty() {
         let option = if style.is_cargo_test { "set LAB_VERBOSE=1" } else { "add --verbose" };
         notes.push(Note::verbatim("more", [format!("{option} for faults, server states and more commands")]));
     }
@@ -373,15 +372,15 @@ mod tests {
     }
 
     #[test]
-    fn a_short_report_ends_with_three_lines_on_how_to_continue() {
-        for (test, first) in [("reelection_2a", "more"), (STEP, "hints")] {
+    fn a_short_report_ends_with_three_lines_on_how_to_continue_and_a_step_adds_its_hints() {
+        for (test, first) in [("reelection_2a", None), (STEP, Some("hints"))] {
             let mut report = timed_out(test, Code::FirstHeartbeatLate);
             report.story = Some(Story::default());
             report.page = Some("run.html".to_owned());
             let text = full_report(&report, Style::default());
             let (_, end) = text.split_once("= run: ").unwrap();
             let labels = end.lines().skip(1).map(|line| line.split([' ', ':', '=']).find(|word| !word.is_empty()));
-            assert!(labels.eq([first, "page", "again"].map(Some)), "{text}");
+            assert!(labels.eq(first.into_iter().chain(["lines", "page", "again"]).map(Some)), "{text}");
         }
     }
 
