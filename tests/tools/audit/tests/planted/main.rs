@@ -19,6 +19,7 @@ mod alternative {
     mod statements;
     mod without_views;
 }
+mod listings;
 mod masking;
 mod reference {
     mod debugger;

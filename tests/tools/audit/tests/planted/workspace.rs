@@ -78,11 +78,19 @@ struct Build {
     solutions: Option<Solutions>,
 }
 
+static BUILD: LazyLock<RwLock<Build>> =
+    LazyLock::new(|| RwLock::new(Build { copy: ScratchCopy::open(root()).unwrap(), solutions: None }));
+
+/// Lends the scratch copy to a test that builds its own program.
+pub(crate) fn with_scratch_copy<T>(test: impl FnOnce(&ScratchCopy) -> T) -> T {
+    let mut build = BUILD.write();
+    build.solutions = None;
+    test(&build.copy)
+}
+
 impl Build {
     /// Builds `solutions` in the scratch copy if necessary. The returned guard keeps other tests from replacing them.
     fn of(solutions: Solutions) -> RwLockReadGuard<'static, Self> {
-        static BUILD: LazyLock<RwLock<Build>> =
-            LazyLock::new(|| RwLock::new(Build { copy: ScratchCopy::open(root()).unwrap(), solutions: None }));
         let mut build = BUILD.upgradable_read();
         if build.solutions != Some(solutions) {
             build.with_upgraded(|build| {
