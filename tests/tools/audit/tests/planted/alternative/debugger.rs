@@ -7,7 +7,7 @@ use crate::workspace::Workspace;
 /// Each case lists a bug, a test that finds it, text from the story line of its origin, and the faulty function.
 const CASES: [(&str, &str, &str, &str); 2] = [
     ("snapshot-before-command", "snapshot_recover_3b", "'s service makes the", "apply"),
-    ("get-answered-after-timeout", "one_partition_3a", "'s handler stops", "execute"),
+    ("get-answered-after-timeout", "one_partition_3a", "'s thread `Execute` wakes", "execute"),
 ];
 
 #[test]
