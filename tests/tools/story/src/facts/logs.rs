@@ -287,7 +287,11 @@ impl<'a> Logs<'a> {
             None => Vec::from_iter(indexes.clone().rev().take_while(is_news)),
         };
         let held = |index: &Index| self.inferred.at(server, *index).last()?.term;
-        if news.iter().any(|index| held(index).is_some_and(|term| Some(term) != new(*index).term)) {
+        let has_conflict = news.iter().any(|index| held(index).is_some_and(|term| Some(term) != new(*index).term));
+        // The conflict may be at an entry that is unknown here. An older entry cannot follow the new ones, however.
+        let following = self.inferred.0.range((server, indexes.end)..=(server, Index::MAX)).next();
+        let following = following.and_then(|(_, changes)| changes.last()?.term).filter(|_| !news.is_empty());
+        if has_conflict || following.is_some_and(|term| terms.last().is_some_and(|last| term < *last)) {
             self.inferred.drop_from(server, indexes.end, change);
         }
         for index in news {

@@ -175,6 +175,17 @@ fn an_entry_that_a_crash_destroys_is_not_said_to_be_replaced_later() {
 }
 
 #[test]
+fn an_entry_is_dropped_if_a_newer_one_takes_an_earlier_index_whose_entry_was_unknown() {
+    let mut run = RaftRun::without_views(3);
+    run.elect(0, 1);
+    run.start(2);
+    run.elect(1, 2);
+    run.replicate(0, 0, &[2]);
+    let step = last_step(run, 2);
+    assert!(step.contains("so it must have dropped this one"), "{step}");
+}
+
+#[test]
 fn a_request_without_a_reply_is_not_known_to_replace_an_entry() {
     let mut run = RaftRun::without_views(3);
     run.elect(0, 1);
