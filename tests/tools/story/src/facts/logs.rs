@@ -227,9 +227,11 @@ impl<'a> Logs<'a> {
     fn note_start(&mut self, trace: &'a Trace<'a>, end: Event<'a>) -> Option<()> {
         let (call, server, entry) = trace.start_ending_in(end)?;
         let is_late = self.latest_terms.get(&server).is_some_and(|(term, _)| *term > entry.term);
+        // `start` returns even if its server crashes during the call, and the entry may then be lost.
+        let has_crashed = self.upheavals(server, call.number, end.number).iter().any(is!(Crash));
+        let (since, settled) = if has_crashed { (call.number, NEVER) } else { (end.number, end.number) };
         let changes = self.inferred.0.entry((server, entry.index)).or_default();
-        let new =
-            Holding { term: Some(entry.term), digest: call.digest(), ..Holding::new(call, end.number, end.number) };
+        let new = Holding { term: Some(entry.term), digest: call.digest(), ..Holding::new(call, since, settled) };
         // The leader may have sent the entry before `start` returned.
         if let Some(sent) = changes.iter_mut().rfind(|sent| sent.since > call.number && sent.has_entry_of(&new)) {
             sent.event = call;
