@@ -249,6 +249,24 @@ fn a_passing_run_lists_a_call_and_a_line() {
     });
 }
 
+#[test]
+#[ignore = "builds a scratch copy of the workspace"]
+fn a_scenario_and_its_saved_run_are_listed() {
+    with_scratch_copy(|copy| {
+        let lab = Lab::of(copy, "raft", &[]);
+        let scenario = lab.folder.join("target/no-votes.scenario");
+        fs::create_dir_all(scenario.parent().unwrap()).unwrap();
+        fs::write(&scenario, "test initial_election_2a\nwhenever a server sends RequestVote: drop\n").unwrap();
+        lab.run("why target/no-votes.scenario --seed 0 --lines --call 1").has(&["gets no reply to call 1"]);
+
+        lab.run("run target/no-votes.scenario --seeds 1").has(&["= lines: ", "no-votes.scenario-0.run", "--lines"]);
+        let list_saved_run = || lab.run("why ../target/lab/no-votes.scenario-0.run --lines");
+        let listing = list_saved_run().has(&["state.stand();"]).text;
+        fs::write(&scenario, "wait for a leader\n").unwrap();
+        assert_eq!(list_saved_run().text, listing);
+    });
+}
+
 /// Builds the alternative Raft with a `module` whose function `run` is called whenever a server starts.
 fn with_module(copy: &ScratchCopy, module: &str) -> Lab {
     let load = "let state = State::load(";

@@ -130,6 +130,9 @@ fn the_commands_of_a_report_work_after_the_file_has_changed() {
             if command.starts_with("cargo lab debug") {
                 // This replays the run, but does not build the program or start a debugger.
                 run_printed(&lab, &format!("{command} --prepare --at 9999s")).rejects("choose an earlier time");
+            } else if let Some(why) = command.strip_suffix(" --lines") {
+                // With that flag, this folder would be built into the target folder of the workspace.
+                run_printed(&lab, &format!("{why} --call 1")).exits(16).prints(&["RequestVote"]);
             } else {
                 run_printed(&lab, &command.replace("--seeds 200", "--seeds 1")).exits(16);
             }
