@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use grading::check::{Code, Finding};
 use labsim::record::Record;
-use raft_interface::Index;
+use raft_interface::{Index, ServerId};
 
 use super::Walk;
 use super::replies::Answer;
-use crate::events::What::{self, Apply, Crash, Deliver, Installed, NoReply, Snapshot};
+use crate::events::What::{self, Apply, Boot, Crash, Deliver, Installed, NoReply, Snapshot};
 use crate::events::descriptions::seconds;
 use crate::events::{Action, Event, GroupRecord, Key, Trace, TypedEvent, topology};
 use crate::facts::{Model, Run, Verdict};
@@ -109,13 +109,15 @@ impl Judgments {
         for server in run.cluster.ids().filter(|server| run.logs.has_view(*server) && run.trace.is_complete()) {
             let snapshots = run.events_of(server).filter(is!(Snapshot(_)));
             let bases = Vec::from_iter(snapshots.filter_map(|it| Some((it.number, base_of(it)?))));
+            let gaps = gaps_in_view(run, server);
             for index in 1..=run.logs.inferred.last_index(server) {
                 let changes = run.logs.inferred.at(server, index);
                 for (position, change) in changes.iter().enumerate() {
                     let next = changes[position + 1..].iter().map(|next| next.since).min().unwrap_or(run.end.number);
                     for moment in [change.settled, next - 1].into_iter().filter(|_| change.settled < next) {
                         let is_compacted = bases.iter().any(|(number, base)| *number <= moment && *base >= index);
-                        let is_known = !is_compacted && run.logs.upheavals(server, change.since, moment).is_empty();
+                        let is_undisturbed = run.logs.upheavals(server, change.since, moment).is_empty();
+                        let is_known = !is_compacted && is_undisturbed && !gaps.iter().any(|gap| gap.contains(&moment));
                         let shown = run.logs.shown.last(server, index, moment).and_then(|shown| shown.term);
                         let is_right = match change.term {
                             Some(_) => shown == change.term,
@@ -195,6 +197,22 @@ impl Judgments {
             Verdict::Unknown => {}
         }
     }
+}
+
+/// Returns the event numbers at which the view of `server` may lag behind its log. A view is published at the end of a
+/// critical section, so each gap lasts from the last lock before a crash to the first view after the restart.
+fn gaps_in_view(run: &Run<'_>, server: ServerId) -> Vec<Range<u64>> {
+    let mut gaps = vec![Range { start: 0, end: u64::MAX }];
+    let mut last_lock = 0;
+    for event in run.events_of(server) {
+        match event.what {
+            Boot(_) => gaps.iter_mut().for_each(|gap| gap.end = gap.end.min(event.number)),
+            Crash => gaps.push(last_lock..u64::MAX),
+            _ if event.does(Action::Lock) => last_lock = event.number,
+            _ => {}
+        }
+    }
+    gaps
 }
 
 fn base_of(snapshot: Event<'_>) -> Option<Index> {
