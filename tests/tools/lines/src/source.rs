@@ -33,6 +33,16 @@ pub(crate) fn number_of(file: usize, index: Index) -> u64 {
     (file as u64) << 32 | index as u64
 }
 
+/// Returns the position of the file that contains `probe`.
+pub(crate) fn file_number(probe: u64) -> usize {
+    (probe >> 32) as usize
+}
+
+/// Returns the number of the probe with this `index` in the file that contains `probe`.
+pub(crate) fn in_same_file(probe: u64, index: Index) -> u64 {
+    number_of(file_number(probe), index)
+}
+
 impl Sources {
     /// Reads the `files` below `root`. It skips those that are not Rust modules, such as the fragments for `include!`.
     pub(crate) fn read(root: &Path, files: &[String]) -> Result<Self, String> {
@@ -45,7 +55,7 @@ impl Sources {
     }
 
     pub(crate) fn file_of(&self, probe: u64) -> &Source {
-        &self.0[(probe >> 32) as usize]
+        &self.0[file_number(probe)]
     }
 
     pub(crate) fn probe(&self, probe: u64) -> &Probe {

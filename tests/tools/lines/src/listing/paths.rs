@@ -10,9 +10,10 @@ use super::tree::{Group, Node};
 use crate::probe::Kind;
 use crate::protocol::Hit;
 use crate::request::Relevance;
+use crate::source::file_number;
 
 /// Lines, each with its file and with the result of a condition on it.
-pub(super) type Path = BTreeSet<(u64, usize, Option<bool>)>;
+pub(super) type Path = BTreeSet<(usize, usize, Option<bool>)>;
 
 impl Folder<'_, '_> {
     /// Returns true if a helper is shown below its call.
@@ -39,14 +40,14 @@ impl Folder<'_, '_> {
     }
 
     /// Returns what `hit` adds to a path. A value alone adds nothing, and a line counts once however many steps it has.
-    pub(super) fn mark_of(&self, hit: &Hit) -> Option<(u64, usize, Option<bool>)> {
+    pub(super) fn mark_of(&self, hit: &Hit) -> Option<(usize, usize, Option<bool>)> {
         let probe = self.sources.probe(hit.probe);
         let is_one_line = matches!(
             self.sources.file_of(hit.probe).probes[probe.callable].kind,
             Kind::Closure { is_one_line: true, .. }
         );
         let counts = !is_one_line && !matches!(probe.kind, Kind::Values { .. });
-        counts.then_some((hit.probe >> 32, probe.line, hit.holds))
+        counts.then_some((file_number(hit.probe), probe.line, hit.holds))
     }
 
     pub(super) fn collect_path(&self, nodes: &[Node<'_>], path: &mut Path) {

@@ -10,7 +10,7 @@ use crate::notes::{Length, Notes};
 use crate::probe::{Kind, Probe, Role};
 use crate::protocol::Hit;
 use crate::request::Relevance;
-use crate::source::{Source, Sources};
+use crate::source::{Source, Sources, file_number, in_same_file};
 
 pub(super) struct Row<'s> {
     /// The position of the row's first hit among those of all turns.
@@ -150,7 +150,7 @@ impl<'s> Folder<'_, 's> {
         let probe = self.sources.probe(hit.probe);
         self.shown.path.extend(self.mark_of(hit));
         self.in_turn.extend(self.mark_of(hit));
-        scope.callable.get_or_insert(hit.probe >> 32 << 32 | probe.callable as u64);
+        scope.callable.get_or_insert(in_same_file(hit.probe, probe.callable));
         if matches!(probe.kind, Kind::Step { .. }) {
             scope.latest_step = probe.line;
         }
@@ -227,7 +227,7 @@ impl<'s> Folder<'_, 's> {
 
     /// Returns true if an iteration or a closure's call must be shown, and otherwise counts it as folded.
     fn is_new_repetition(&mut self, group: &Group<'_>, nesting: usize, scope: &mut Scope) -> bool {
-        let mut path = Path::from([(group.first.probe >> 32, 0, None)]);
+        let mut path = Path::from([(file_number(group.first.probe), 0, None)]);
         self.collect_path(&group.nodes, &mut path);
         let nesting = nesting.saturating_sub(scope.outer_blocks);
         let earlier = scope.repeated.entry(group.first.probe).or_default();
@@ -253,9 +253,7 @@ impl<'s> Folder<'_, 's> {
         let mut inner = scope.inner(Some(call.first.probe));
         match probe.kind {
             // A closure that its own function calls, as through an iterator, is a part of that function.
-            Kind::Closure { caller, is_one_line }
-                if scope.callable == Some(call.first.probe >> 32 << 32 | caller as u64) =>
-            {
+            Kind::Closure { caller, is_one_line } if scope.callable == Some(in_same_file(call.first.probe, caller)) => {
                 if is_one_line && scope.rows.contains_key(&probe.line) {
                     let has_row = |node: &&Node<'_>| !matches!(node, Node::Hit(hit) if self.is_of_step(hit));
                     for node in Vec::from_iter(call.nodes.iter().filter(has_row)) {

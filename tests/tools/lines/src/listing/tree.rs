@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use crate::probe::{Kind, Role};
 use crate::protocol::{Hit, Trace};
-use crate::source::Sources;
+use crate::source::{Sources, in_same_file};
 
 pub(super) enum Node<'a> {
     Hit(&'a Hit),
@@ -75,7 +75,7 @@ impl<'a, I: Iterator<Item = &'a Hit>> Parser<'_, I> {
         while let Some(hit) = self.hits.next_if(|hit| !hit.is_return && is_inside(hit)) {
             nodes.push(match sources.probe(hit.probe).kind {
                 Kind::Iteration { last } => {
-                    let last = hit.probe >> 32 << 32 | last as u64;
+                    let last = in_same_file(hit.probe, last);
                     let nodes = self.sequence(Some(hit.probe + 1..=last));
                     let end = self.hits.peek().copied();
                     Node::Iteration(self.group(hit, nodes, end))
