@@ -373,14 +373,21 @@ mod tests {
 
     #[test]
     fn a_short_report_ends_with_three_lines_on_how_to_continue_and_a_step_adds_its_hints() {
-        for (test, first) in [("reelection_2a", None), (STEP, Some("hints"))] {
+        // A run without a story has no listing.
+        let cases = [
+            ("reelection_2a", true, &["lines"][..]),
+            (STEP, true, &["hints", "lines"]),
+            ("reelection_2a", false, &["more"]),
+            (STEP, false, &["hints"]),
+        ];
+        for (test, has_story, first) in cases {
             let mut report = timed_out(test, Code::FirstHeartbeatLate);
-            report.story = Some(Story::default());
+            report.story = has_story.then(Story::default);
             report.page = Some("run.html".to_owned());
             let text = full_report(&report, Style::default());
             let (_, end) = text.split_once("= run: ").unwrap();
             let labels = end.lines().skip(1).map(|line| line.split([' ', ':', '=']).find(|word| !word.is_empty()));
-            assert!(labels.eq(first.into_iter().chain(["lines", "page", "again"]).map(Some)), "{text}");
+            assert!(labels.eq(first.iter().copied().chain(["page", "again"]).map(Some)), "{text}");
         }
     }
 
