@@ -151,11 +151,13 @@ fn measure_listings<'l>(
     std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
     let mut lengths = Vec::new();
     let mut found = 0;
-    let mut queue = VecDeque::from(sample.clone());
+    let count = sample.len();
+    let mut queue = VecDeque::from(sample);
     while let Some(drawn) = queue.pop_front() {
         let view = if drawn.lacks_view { "-no-view" } else { "" };
         let name = format!("{}-{}{view}", drawn.list.solution.name, drawn.mutant.number);
         let result = match grader.list_lines(root, drawn)? {
+            None if spares.is_empty() => "does not fail".to_owned(),
             None => {
                 spares.pop().into_iter().for_each(|spare| queue.push_front(spare));
                 "does not fail, and is replaced".to_owned()
@@ -174,6 +176,6 @@ fn measure_listings<'l>(
     }
     lengths.sort_unstable();
     let median = lengths.get(lengths.len() / 2).copied().unwrap_or_default();
-    print(&format!("{found} of {} listings contain the change; the median listing has {median} lines\n", sample.len()));
+    print(&format!("{found} of {count} listings contain the change; the median listing has {median} lines\n"));
     Ok(ExitCode::SUCCESS)
 }
