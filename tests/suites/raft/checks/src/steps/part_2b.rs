@@ -198,8 +198,8 @@ pub(crate) const STEPS: &[HandoutStep] = &[
         .situation(
             "S0 has an unreplicated entry, and S1 commits a different one at that index. The step turns S1's \
              requests to S0 into heartbeats, and raises `leader_commit` in those whose `prev` is before that \
-             index. Later, S0 is cut off with two \
-             unreplicated entries while seven other commands are committed. Then it reconnects. `batch_entries` is 2.",
+             index. Later, S0 is cut off with two unreplicated entries while seven other commands are committed. \
+             Then it reconnects. `batch_entries` is 2.",
         )
         .hints(&[
             "A request may end before the leader's commit index, and the follower's later entries may be from a \
