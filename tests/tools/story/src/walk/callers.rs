@@ -5,7 +5,7 @@
 
 use grading::check::Code;
 
-use super::{Hop, Walk, Weight, Wrong, back};
+use super::{Hop, Walk, Weight, back};
 use crate::events::What::{self, Restart};
 use crate::events::{Action, Event, Key};
 
@@ -68,6 +68,6 @@ impl<'a> Walk<'a> {
     pub(super) fn behind_file(&mut self, change: Event<'a>) -> Option<Hop<'a>> {
         let send = self.trace.in_thread_after(change).find(|event| event.sent().is_some())?;
         self.show(Weight::Path, send);
-        back(Wrong::Request(send))
+        back(Self::behind_request, send)
     }
 }

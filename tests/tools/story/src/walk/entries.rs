@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use raft_interface::Index;
 
-use super::{Hop, Walk, Weight, Wrong, back};
+use super::{Hop, Walk, Weight, back};
 use crate::Origin;
 use crate::events::What::{Apply, Deliver, Flow, Probe, Restart, Send, Timer};
 use crate::events::descriptions::seconds;
@@ -41,11 +41,11 @@ impl<'a> Walk<'a> {
             if let Some(send) = candidacy.filter(|send| self.run.check_last_entry(send) == Verdict::Wrong(())) {
                 self.tell(Weight::Path, send, self.trace.sentence(send)? + "; it was never given that entry");
                 self.show(Weight::Path, won);
-                return back(Wrong::Request(send));
+                return back(Self::behind_request, send);
             }
         }
         match self.run.before.iter().find(is!(Probe { lacks: Some(Promise::Entry(lacking)) } if lacking >= index)) {
-            Some(probe) => back(Wrong::Disk(probe)),
+            Some(probe) => back(Self::behind_disk, probe),
             // Almost any bug can lead here, so a list of suspects would mislead.
             None => Some(Hop::Stop(Origin::unknown((!self.run.has_views()).then_some("the servers have no `View`")))),
         }
@@ -77,7 +77,7 @@ impl<'a> Walk<'a> {
                 .and_then(|last| last.arrived())
                 .is_some_and(|it| it.commit() >= index);
             if is_told && lacks_majority() {
-                return wrong(back(Wrong::Commit(apply, index)));
+                return wrong(back(Self::behind_commit, (apply, index)));
             }
             return self.check_commit(apply, index);
         };
@@ -107,7 +107,7 @@ impl<'a> Walk<'a> {
         let arrival = carrier.or(confirming).unwrap_or(committing);
         self.show(Weight::Path, arrival);
         wrong(match restart.filter(|_| !is_current(arrival)) {
-            Some(restart) => back(Wrong::Restart(restart)),
+            Some(restart) => back(Self::behind_restart, restart),
             None => self.mark_handler(
                 arrival,
                 &format!("the server handles its leader's request here, but then applies another entry {index}"),
@@ -136,14 +136,14 @@ impl<'a> Walk<'a> {
             seconds(shown.at),
             self.trace.actor(shown)
         ));
-        wrong(back(Wrong::Commit(shown, index)))
+        wrong(back(Self::behind_commit, (shown, index)))
     }
 
     /// Traces the unjustified commit in `shown` to the handler of the last request or reply before it.
-    pub(super) fn behind_commit(&mut self, shown: Event<'a>, index: Index) -> Option<Hop<'a>> {
+    pub(super) fn behind_commit(&mut self, (shown, index): (Event<'a>, Index)) -> Option<Hop<'a>> {
         let run = self.run;
         if let Some(apply) = self.trace.since_restart(shown).find(is!(Apply { index: own, .. } if own == index)) {
-            return back(Wrong::Commit(apply, index));
+            return back(Self::behind_commit, (apply, index));
         }
         if let Some(arrival) = self.last_request_as_follower(shown) {
             let is_rejected = self.trace.reply_message(arrival).is_some_and(|reply| reply.is_rejection());

@@ -1,6 +1,6 @@
 //! Tells the story of a finding and finds its origin, by walking backward through the run's events.
 //!
-//! The walk starts from what a check found to be [`Wrong`], such as a reply or a commit. For each variant, a `behind_*`
+//! The walk starts from what a check found to be wrong, such as a reply or a commit. For each such thing, a `behind_*`
 //! function examines the code that produced it. If that code's input was already wrong, the walk continues from the
 //! input. Otherwise, it *marks* the code's source line. A mark is only a starting point for debugging, unless
 //! `proof.rs` proves that it is the origin. If the record is inconclusive, nothing is marked. The story consists of the
@@ -43,53 +43,25 @@ mod start;
 mod subjects;
 
 use grading::check::Class;
-use raft_interface::{Index, ServerId};
 
 use self::lines::{Line, Weight};
 pub use self::oracle::Judgments;
-use self::service_state::ServiceState;
 pub(crate) use self::subjects::{Subject, is_about_raft};
 use crate::events::{Event, Trace};
-use crate::facts::{ClientCall, Run};
+use crate::facts::Run;
 use crate::{Origin, Story};
 
 /// The maximum number of hops in a walk. Each hop goes back in time, so only a damaged record reaches this limit.
 const HOPS_MAX: usize = 200;
 
-/// Something that is known to be wrong, with the event that shows it.
-enum Wrong<'a> {
-    /// What a function returned to the test, although its own inputs were right.
-    Result(Event<'a>),
-    /// The reply that ended this call.
-    Answer(&'a ClientCall<'a>),
-    /// The file whose last change is this event.
-    File(Event<'a>),
-    Request(Event<'a>),
-    Reply(Event<'a>),
-    ServiceState(ServiceState<'a>),
-    /// One of two different commands that were applied at the same index.
-    Commands([Event<'a>; 2]),
-    /// The server of this event treats this index as committed.
-    Commit(Event<'a>, Index),
-    /// This server acts as the leader of the finding's term.
-    Leadership(ServerId),
-    /// The order in which this message was delivered on Raft's apply channel.
-    Delivery(Event<'a>),
-    /// The data of the snapshot that is delivered or sent in this event.
-    Snapshot(Event<'a>),
-    /// The contents of a disk, according to this `probe` event.
-    Disk(Event<'a>),
-    /// The state of a server right after this restart.
-    Restart(Event<'a>),
-    /// The state that a server publishes in this event.
-    View(Event<'a>),
-}
+/// A call of the `behind_*` function with which a walk continues.
+type Continuation<'a> = Box<dyn FnOnce(&mut Walk<'a>) -> Option<Hop<'a>> + 'a>;
 
-/// The result of examining the code that produced something [`Wrong`]. A function that returns `None` instead of a hop
+/// The result of examining the code that produced something wrong. A function that returns `None` instead of a hop
 /// could not follow the record any further. `None` never means that the code was correct.
 enum Hop<'a> {
     /// The code's input was already wrong, so the walk continues from that input.
-    Back(Wrong<'a>),
+    Back(Continuation<'a>),
     Stop(Origin),
     /// The walk ends at the location that the finding already reports.
     AsReported,
@@ -114,44 +86,24 @@ impl<'a> Walk<'a> {
     /// Follows the finding to its origin. Returns `None` if its own location is the best place to start.
     pub(crate) fn find_origin(&mut self) -> Option<Origin> {
         let is_safety = self.run.finding.class() == Class::Safety;
+        let reported = self.run.finding.place.as_deref();
         let mut hop = self.start();
         for _ in 0..HOPS_MAX {
             hop = match hop {
                 Some(Hop::Back(_)) if !self.run.is_traceable() => {
                     return is_safety.then(|| Origin::unknown(Some("the record of this run is incomplete")));
                 }
-                Some(Hop::Back(wrong)) => self.hop_from(wrong),
+                Some(Hop::Back(examine)) => examine(self),
                 Some(Hop::Stop(origin)) if origin.place.as_deref().is_none_or(|place| self.run.is_own(place)) => {
                     return Some(self.proven(origin.place.as_deref()).unwrap_or(origin));
                 }
-                Some(Hop::AsReported)
-                    if self.run.finding.place.as_deref().is_some_and(|place| self.run.is_own(place)) =>
-                {
-                    return self.proven(self.run.finding.place.as_deref());
+                Some(Hop::AsReported) if reported.is_some_and(|it| self.run.is_own(it)) => {
+                    return self.proven(reported);
                 }
                 _ => break,
             };
         }
         is_safety.then(|| Origin::unknown(None))
-    }
-
-    fn hop_from(&mut self, wrong: Wrong<'a>) -> Option<Hop<'a>> {
-        match wrong {
-            Wrong::Result(result) => self.behind_result(result),
-            Wrong::Answer(call) => self.behind_answer(call),
-            Wrong::File(change) => self.behind_file(change),
-            Wrong::Request(send) => self.behind_request(send),
-            Wrong::Reply(send) => self.behind_reply(send),
-            Wrong::ServiceState(state) => self.behind_service_state(state),
-            Wrong::Commands(applies) => self.behind_commands(applies),
-            Wrong::Commit(shown, index) => self.behind_commit(shown, index),
-            Wrong::Leadership(server) => self.behind_leadership(server),
-            Wrong::Delivery(delivery) => self.behind_delivery(delivery),
-            Wrong::Snapshot(shown) => self.behind_snapshot(shown),
-            Wrong::Disk(probe) => self.behind_disk(probe),
-            Wrong::Restart(restart) => self.behind_restart(restart),
-            Wrong::View(change) => self.behind_view(change),
-        }
     }
 
     /// Ends the walk at the location of `event`, with `label` as its description. Returns `None` for provided code.
@@ -182,6 +134,7 @@ impl<'a> Walk<'a> {
     }
 }
 
-fn back(wrong: Wrong<'_>) -> Option<Hop<'_>> {
-    Some(Hop::Back(wrong))
+/// Continues the walk with `examine`, the function for the code that produced `wrong`.
+fn back<'a, T: 'a>(examine: fn(&mut Walk<'a>, T) -> Option<Hop<'a>>, wrong: T) -> Option<Hop<'a>> {
+    Some(Hop::Back(Box::new(move |walk| examine(walk, wrong))))
 }

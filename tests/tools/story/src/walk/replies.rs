@@ -6,7 +6,7 @@
 use grading::check::Rule;
 
 use super::service_state::ServiceState;
-use super::{Hop, Walk, Weight, Wrong, back};
+use super::{Hop, Walk, Weight, back};
 use crate::Origin;
 use crate::events::What::{Crash, Restart, Write};
 use crate::events::sentences::entry;
@@ -81,7 +81,7 @@ impl<'a> Walk<'a> {
         let section = self.run.step_producing(reply)?;
         // If the server is provided code, it is correct, so continue from the request instead.
         let request = self.trace.sending_of(reply.sent()?)?;
-        self.mark(section, BEFORE_REPLY).or(back(Wrong::Request(request)))
+        self.mark(section, BEFORE_REPLY).or(back(Self::behind_request, request))
     }
 
     /// Looks for one of the `earlier` replies whose server crashed before `reply`, and may have forgotten it.
@@ -149,7 +149,7 @@ impl<'a> Walk<'a> {
         if repeated.is_some() {
             // The data may have moved since, so continue from a reply of the group that repeated the call.
             let seen = [wrong.reply].into_iter().chain(later).find(is_in_group).unwrap_or(earlier.reply);
-            return back(Wrong::ServiceState(ServiceState { seen, effect: first, repeated, read }));
+            return back(Self::behind_service_state, ServiceState { seen, effect: first, repeated, read });
         }
         if !is_in_group(&wrong.reply) || later.iter().any(|reply| reply.number != earlier.reply.number) {
             return self.suspect("the code that executes one of the commands in the story");
@@ -159,7 +159,7 @@ impl<'a> Walk<'a> {
         if run.received_before(wrong.reply).next().and_then(|receipt| receipt.received_index()) < Some(index) {
             return self.behind_early_read(wrong, index);
         }
-        back(Wrong::ServiceState(ServiceState { seen: wrong.reply, effect, repeated, read }))
+        back(Self::behind_service_state, ServiceState { seen: wrong.reply, effect, repeated, read })
     }
 
     /// Examines a reply whose server had not yet received the entry at `index`, which the reply contradicts.

@@ -3,7 +3,7 @@
 use grading::check::{Class, Code};
 use raft_interface::ServerId;
 
-use super::{Hop, Walk, Weight, Wrong, back};
+use super::{Hop, Walk, Weight, back};
 use crate::events::What::{Boot, Flow, LogMismatch, Probe, Restart, Sync, ThreadEnd, Vote, Write};
 use crate::events::descriptions::seconds;
 use crate::events::{Action, Event, Key, Promise};
@@ -16,7 +16,7 @@ impl<'a> Walk<'a> {
             // A probe requests a vote, so it also fails if the disk is correct but the server's voting logic is not.
             let is_voting_wrong = matches!(self.run.finding.code, Code::SecondVote | Code::VoteForShorterLog)
                 && !self.trace.on_node_after(step).any(is!(Restart));
-            return if is_voting_wrong { Some(Hop::AsReported) } else { back(Wrong::Reply(step)) };
+            return if is_voting_wrong { Some(Hop::AsReported) } else { back(Self::behind_reply, step) };
         }
         let (vote, promised) = match probe.what {
             Probe { lacks: Some(Promise::Entry(index)) } => {

@@ -6,7 +6,7 @@
 use grading::check::Rule;
 use raft_interface::Index;
 
-use super::{Hop, Walk, Wrong, back};
+use super::{Hop, Walk, back};
 use crate::Origin;
 use crate::events::Action::{Decode, Encode};
 use crate::events::What::{Flow, Invoke};
@@ -46,7 +46,7 @@ impl<'a> Walk<'a> {
         self.pass(encoding, format!("'s service makes the snapshot that ends with entry {last}"));
         let is_inherited = run.restore_before(encoding).is_some_and(|earlier| earlier.received_index() >= Some(index));
         if is_inherited || repeated.and_then(|repeated| repeated.entry()).is_some_and(|again| again.index <= last) {
-            return back(Wrong::ServiceState(ServiceState { seen: encoding, ..state }));
+            return back(Self::behind_service_state, ServiceState { seen: encoding, ..state });
         }
 
         // The snapshot's creator executed the entry itself, but perhaps only after it had copied its state.

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Hop, Walk, Weight, Wrong, back};
+use super::{Hop, Walk, Weight, back};
 use crate::events::Action::{Load, Put, Spawn, Take};
 use crate::events::Event;
 use crate::events::What::{Apply, Boot, Crash, Flow, Installed, Restart, Snapshot, Sync};
@@ -32,7 +32,7 @@ impl<'a> Walk<'a> {
             // Without a view, blame the restart only if there is no snapshot that the applier could have skipped.
             let has_snapshot = earlier.any(|event| incoming_snapshot(event).is_some());
             if boot.map_or(!has_snapshot, is!(Boot(ref whole) if whole.state.applied > whole.state.log.base.index)) {
-                return back(Wrong::Restart(restart));
+                return back(Self::behind_restart, restart);
             }
         }
 
@@ -86,7 +86,7 @@ impl<'a> Walk<'a> {
         let lineage = self.run.lineage(shown, index);
         if let Some(arrival) = lineage.copy {
             self.show(Weight::Path, arrival);
-            return back(Wrong::Snapshot(self.trace.cause(arrival)?));
+            return back(Self::behind_snapshot, self.trace.cause(arrival)?);
         }
         if lineage.has_chunks {
             return None; // Digests of chunks cannot be compared with the digest of a whole snapshot.

@@ -8,10 +8,10 @@ use std::time::Duration;
 use grading::check::{Blame, Class, Code, Kind, WrongFact};
 use raft_interface::Index;
 
-use super::{Hop, Walk, Wrong, back};
+use super::{Hop, Walk, back};
 use crate::Origin;
 use crate::events::Event;
-use crate::events::What::{self, Apply, Boot, Installed, Restart};
+use crate::events::What::{Apply, Boot, Installed, Restart};
 use crate::events::descriptions::seconds;
 
 impl<'a> Walk<'a> {
@@ -19,26 +19,24 @@ impl<'a> Walk<'a> {
         let run = self.run;
         let finding = run.finding;
         if let Some(mismatch) = self.view_mismatch() {
-            return back(Wrong::View(mismatch));
+            return back(Self::behind_view, mismatch);
         }
         if let Some(blame) = &finding.blame {
             return self.known_origin(blame);
         }
         if let Some(fact) = &finding.wrong_fact {
-            return back(self.named(**fact)?);
+            return self.named(**fact);
         }
         // This finding means that a call returned while only a minority was reachable, so the last reply is wrong.
         if finding.code == Code::MinorityAnswers {
-            let What::Result { invoke, .. } = run.before.iter().rfind(is!(What::Result { .. }))?.what else {
-                return None;
-            };
-            return back(Wrong::Answer(run.call(self.trace.event(invoke)?)?));
+            let returned = run.calls.iter().filter(|call| call.result.is_some() && call.end < run.end.number);
+            return back(Self::behind_answer, returned.max_by_key(|call| call.end)?);
         }
         if let Some(send) = self.misplaced_entry() {
-            return back(Wrong::Request(send));
+            return back(Self::behind_request, send);
         }
         let wrong = (finding.class() == Class::Safety).then(|| self.wrong_in_raft().or_else(|| self.noticed_message()));
-        Some(wrong.flatten().map_or(Hop::AsReported, Hop::Back))
+        wrong.flatten().or(Some(Hop::AsReported))
     }
 
     /// Ends the walk at the location that the check itself has blamed, or with its hint if it names no location.
@@ -53,17 +51,17 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn named(&self, fact: WrongFact) -> Option<Wrong<'a>> {
-        let call_at = |at| self.run.calls_at(at).into_iter();
+    fn named(&self, fact: WrongFact) -> Option<Hop<'a>> {
         match fact {
-            WrongFact::Reply(at) => {
-                call_at(at).next().map(Wrong::Answer).or_else(|| self.narrated_reply(at).map(Wrong::Reply))
-            }
+            WrongFact::Reply(at) => match self.run.calls_at(at).first() {
+                Some(call) => back(Self::behind_answer, *call),
+                None => back(Self::behind_reply, self.narrated_reply(at)?),
+            },
             WrongFact::Result(at) => {
-                let result = call_at(at).next().and_then(|call| call.result).map(|(result, _)| result);
-                result.or_else(|| self.narrations(at).next()).map(Wrong::Result)
+                let result = self.run.calls_at(at).first().and_then(|call| call.result).map(|(result, _)| result);
+                back(Self::behind_result, result.or_else(|| self.narrations(at).next())?)
             }
-            WrongFact::File(at) => self.narrations(at).next().map(Wrong::File),
+            WrongFact::File(at) => back(Self::behind_file, self.narrations(at).next()?),
             _ => None,
         }
     }
@@ -86,36 +84,37 @@ impl<'a> Walk<'a> {
         Some(send)
     }
 
-    fn wrong_in_raft(&self) -> Option<Wrong<'a>> {
+    fn wrong_in_raft(&self) -> Option<Hop<'a>> {
         use Code::*;
         let run = self.run;
         let server = run.server().filter(|_| run.finding.node.is_some())?;
         let delivery = run.last(server, is!(Apply { .. } | Installed { .. }));
         let boot = run.last(server, is!(Boot(_)));
+        let to_probe = |is_vote| back(Self::behind_disk, run.failed_probe(server, is_vote)?);
         match run.finding.code {
             CommandsAppliedDiffer => {
                 let first =
                     run.events_of(run.peer()?).find(is!(Apply { index, .. } if Some(index) == run.finding.index))?;
-                Some(Wrong::Commands([first, delivery?]))
+                back(Self::behind_commands, [first, delivery?])
             }
-            CommitUnjustified => Some(Wrong::Commit(run.noticed()?, run.finding.index?)),
-            TwoLeaders | TooFewVotes | StaleVotesCounted if boot.is_none() => Some(Wrong::Leadership(server)),
-            ApplyOutOfOrder | SnapshotBehindService => delivery.map(Wrong::Delivery),
-            SnapshotDiffers => delivery.map(Wrong::Snapshot),
-            RestartVotesAgain | SecondVote if boot.is_none() => run.failed_probe(server, true).map(Wrong::Disk),
-            RestartVotesForShorterLog | VoteForShorterLog if boot.is_none() => {
-                run.failed_probe(server, false).map(Wrong::Disk)
-            }
+            CommitUnjustified => back(Self::behind_commit, (run.noticed()?, run.finding.index?)),
+            TwoLeaders | TooFewVotes | StaleVotesCounted if boot.is_none() => back(Self::behind_leadership, server),
+            ApplyOutOfOrder | SnapshotBehindService => back(Self::behind_delivery, delivery?),
+            SnapshotDiffers => back(Self::behind_snapshot, delivery?),
+            RestartVotesAgain | SecondVote if boot.is_none() => to_probe(true),
+            RestartVotesForShorterLog | VoteForShorterLog if boot.is_none() => to_probe(false),
             // Any critical section may be the first to publish what a server has read from its disk.
-            _ if boot?.at == run.end.at => run.last(server, is!(Restart)).map(Wrong::Restart),
-            _ if run.finding.kind == Kind::PromisedBeforePersisted => self.unsaved_change(server).map(Wrong::View),
+            _ if boot?.at == run.end.at => back(Self::behind_restart, run.last(server, is!(Restart))?),
+            _ if run.finding.kind == Kind::PromisedBeforePersisted => {
+                back(Self::behind_view, self.unsaved_change(server)?)
+            }
             _ => None,
         }
     }
 
-    fn noticed_message(&self) -> Option<Wrong<'a>> {
+    fn noticed_message(&self) -> Option<Hop<'a>> {
         let send = self.run.noticed()?;
-        Some(if send.sent()?.is_request { Wrong::Request(send) } else { Wrong::Reply(send) })
+        back(if send.sent()?.is_request { Self::behind_request } else { Self::behind_reply }, send)
     }
 
     fn narrations(&self, at: Duration) -> impl Iterator<Item = Event<'a>> + use<'a> {
