@@ -35,13 +35,8 @@ pub fn why(record: &Record, servers: usize, server: usize, field: &str) -> Resul
         return Err(format!("unknown field `{field}`; the fields are {}", names.join(", ")));
     };
     let mut lines = Vec::new();
-    for event in &record.events {
-        let is_meant = server < servers
-            && node_of(event) == Some(server as u64)
-            && (kinds.contains(&event.kind) || event.kind == "boot");
-        if !is_meant {
-            continue;
-        }
+    let own = record.events.iter().filter(|event| server < servers && node_of(event) == Some(server as u64));
+    for event in own.filter(|event| kinds.contains(&event.kind) || event.kind == "boot") {
         lines.push(line(record, event));
         lines.extend(origin(record, event).map(|cause| format!("    because {}", line(record, cause).trim_start())));
     }

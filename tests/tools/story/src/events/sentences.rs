@@ -3,6 +3,7 @@
 //! A sentence uses only information from its event and from linked events. It names its subject instead of using a
 //! pronoun, so that it stays correct when other lines are inserted or omitted.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use raft_interface::{EntryId, Index, RoleName};
@@ -195,13 +196,8 @@ impl<'a> Trace<'a> {
     /// Returns the files that the server of `event` had written since its last sync.
     pub(crate) fn unsynced_files(&'a self, event: Event<'a>) -> Vec<&'a str> {
         let unsynced = self.on_node_before(event).take_while(|event| !matches!(event.what, Sync { .. } | Crash));
-        let mut files = Vec::from_iter(unsynced.filter_map(|event| match event.what {
-            Write { file, .. } => Some(file),
-            _ => None,
-        }));
-        files.sort_unstable();
-        files.dedup();
-        files
+        let files = unsynced.filter_map(|event| if let Write { file, .. } = event.what { Some(file) } else { None });
+        Vec::from_iter(BTreeSet::from_iter(files))
     }
 
     /// Returns true if the view update that contains `commit` also contains a new snapshot that ends at `index`.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::Run;
-use crate::events::What::{self, Crash, Deliver, Flow, Invoke};
+use crate::events::What::{self, Crash, Deliver, Invoke};
 use crate::events::{Action, Ending, Event, Key, LossCause, Message, Trace, TypedEvent};
 
 pub(crate) struct ClientCall<'a> {
@@ -151,11 +151,7 @@ impl<'a> Run<'a> {
 
     /// Returns the events up to the first in which a service receives a message whose index is unknown.
     pub(crate) fn numbered_events(&self) -> &'a [TypedEvent<'a>] {
-        let is_unnumbered = |event: Event<'_>| {
-            let is_receipt =
-                matches!(event.what, Flow(Action::Take)) && event.is_apply_message() && !event.is_in_raft();
-            is_receipt && event.received_index().is_none()
-        };
+        let is_unnumbered = |event: Event<'_>| event.is_receipt() && event.received_index().is_none();
         let events = &self.trace.events;
         &events[..events.iter().position(is_unnumbered).unwrap_or(events.len())]
     }

@@ -111,8 +111,7 @@ impl<'a> Run<'a> {
 
     /// Returns true if `start` returned `index` more than once in the run, including on this server before `event`.
     pub(crate) fn is_contested(&self, event: Event<'a>, index: Index) -> bool {
-        let mut entries = self.accepted_commands.iter().filter(|(_, entry)| entry.index == index);
-        entries.nth(1).is_some() && self.start_of(event, index).is_some()
+        self.accepted_commands.get(&index).is_some_and(|ends| ends.len() > 1) && self.start_of(event, index).is_some()
     }
 
     /// Returns the text of the command with this digest, if the test has submitted or applied it.
@@ -135,9 +134,9 @@ impl<'a> Run<'a> {
         index: Index,
         until: Event<'a>,
     ) -> impl Iterator<Item = (Event<'a>, EntryId)> + use<'a, '_> {
-        let earlier = self.accepted_commands.iter().rev().filter(move |(end, _)| end.number < until.number);
-        let ends = earlier.filter(move |(_, entry)| entry.index == index);
-        let starts = ends.filter_map(|(end, _)| self.trace.start_ending_in(end));
+        let ends = self.accepted_commands.get(&index).into_iter().flatten().rev();
+        let starts =
+            ends.filter(move |end| end.number < until.number).filter_map(|end| self.trace.start_ending_in(end));
         starts.filter_map(move |(call, server, entry)| (server == on).then_some((call, entry)))
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use grading::topology::{GroupLayout, Topology};
 use labsim::node::NodeId;
-use raft_interface::{EntryId, Index, ServerId};
+use raft_interface::{Index, ServerId};
 
 use super::calls::Calls;
 use super::logs::Logs;
@@ -24,8 +24,8 @@ pub(crate) struct Model<'a> {
     pub(super) wins: Vec<Event<'a>>,
     /// The events in which the students' services receive each index, in order.
     pub(super) receipts: BTreeMap<Index, Vec<Event<'a>>>,
-    /// The events in which `start` returns an entry, each with that entry.
-    pub(super) accepted_commands: Vec<(Event<'a>, EntryId)>,
+    /// The events in which `start` returns each index, in order.
+    pub(super) accepted_commands: BTreeMap<Index, Vec<Event<'a>>>,
 }
 
 impl<'a> Model<'a> {
@@ -41,7 +41,7 @@ impl<'a> Model<'a> {
             topology,
             wins: events.clone().filter(|event| event.won_term().is_some()).collect(),
             receipts: grouped(events.clone().filter_map(|event| Some((event.received_index()?, event)))),
-            accepted_commands: events.filter_map(|event| Some((event, event.returned_entry()?))).collect(),
+            accepted_commands: grouped(events.filter_map(|end| Some((trace.start_ending_in(end)?.2.index, end)))),
         }
     }
 

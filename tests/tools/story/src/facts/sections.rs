@@ -10,15 +10,10 @@ impl<'a> Run<'a> {
     /// change to the view, or else its first lock acquisition.
     pub(crate) fn section_handling(&self, arrival: Event<'a>) -> Option<Event<'a>> {
         let handler = self.trace.in_thread_after(arrival).take_while(|event| event.sent().is_none());
-        if let Some(change) =
-            handler.clone().filter(|event| event.is_change() || matches!(event.what, Deadline(_))).last()
-        {
-            return Some(change);
-        }
-
+        let change = handler.clone().filter(|event| event.is_change() || matches!(event.what, Deadline(_))).last();
         // Without a view, skip helpers that other threads call too, such as one that only checks for `kill`.
         let mut sections = handler.filter(is!(Flow(Lock)));
-        sections.clone().find(|section| !self.is_lock_helper(section)).or_else(|| sections.next())
+        change.or_else(|| sections.clone().find(|section| !self.is_lock_helper(section))).or_else(|| sections.next())
     }
 
     /// Returns the student's critical section that deals with `input` on the server of the later event `until`. If the

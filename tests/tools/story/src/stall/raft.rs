@@ -7,7 +7,7 @@ use raft_interface::Index;
 
 use super::repeating::Exchange;
 use super::{Clue, Rank, Stall};
-use crate::events::Action::{Put, Spawn, Take};
+use crate::events::Action::{Put, Spawn};
 use crate::events::What::{Append, Apply, Commit, Deadline, Flow, Installed, Return, Role, Send, Sync};
 use crate::events::descriptions::joined;
 use crate::events::{Body, Event, Key, Message, Wait};
@@ -179,7 +179,7 @@ impl<'a> Stall<'a> {
             if let Apply { index, .. } | Installed { index } = event.what {
                 applied.insert(event.node, index);
             }
-            if event.does(Take) && event.is_apply_message() && !event.is_in_raft() {
+            if event.is_receipt() {
                 applied.insert(event.node, event.received_index().unwrap_or(Index::MAX)); // Assume it is up to date.
             }
         }

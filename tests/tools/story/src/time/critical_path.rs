@@ -7,8 +7,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::outages::Outages;
-use crate::events::What::{Decision, Diversion, Duplicate, Loss, Preempt, State};
+use crate::events::What::{Crash, Decision, Diversion, Duplicate, Link, Loss, Pause, Preempt, Restart, Resume, State};
 use crate::events::{Event, Key, Trace, Wait, What};
 
 /// A thread that records nothing for longer than this is waiting in provided code.
@@ -60,7 +59,7 @@ impl<'a> Timeline<'a> {
         let complete_from = trace.complete_from();
         let first = trace.event(complete_from).map_or(Duration::MAX, |first| first.at);
         let complete_since = if trace.is_complete() { Duration::ZERO } else { first };
-        let faults = trace.events.iter().filter(Outages::is_relevant).collect();
+        let faults = trace.events.iter().filter(is!(Crash | Restart | Pause | Resume | Link { .. })).collect();
         Self { trace, complete_since, complete_from, faults }
     }
 

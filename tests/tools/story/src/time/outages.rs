@@ -19,11 +19,7 @@ enum Fault {
 }
 
 impl Outages {
-    pub(super) fn is_relevant(event: &Event<'_>) -> bool {
-        matches!(event.what, What::Crash | What::Restart | What::Pause | What::Resume | What::Link { .. })
-    }
-
-    /// Finds the outages of `pair` in a run's [relevant](Self::is_relevant) events.
+    /// Finds the outages of `pair` among the faults in `events`.
     pub(super) fn of(pair: [ServerId; 2], events: &[Event<'_>]) -> Self {
         let mut periods = Vec::new();
         let mut faults = BTreeSet::new();

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use labsim::record::{Field, Value};
+use labsim::record::{Event, Field, Value};
 
-use super::fields::{from_micros, is, text};
+use super::fields::{duration, text};
 use super::{LossCause, TypedEvent, What};
 
 const LAYERS: [&str; 4] = ["link", "rules", "diversion", "arrival fault"];
@@ -28,16 +28,16 @@ impl<'a> Explanation<'a> {
         let field = |name| fields.iter().find(|(known, _)| *known == name).map(|(_, value)| value);
         let text = |name| text(field(name)?);
         let stage = if let Some(Value::Number(stage)) = field("stage") { Some(*stage) } else { None };
-        let delay = match field("delay_us") {
-            Some(Value::Fraction(micros)) => from_micros(*micros).unwrap_or_default(),
-            Some(Value::Number(micros)) => Duration::from_micros(*micros),
-            _ => Duration::ZERO,
-        };
+        let delay = field("delay_us").and_then(duration).unwrap_or_default();
         Some(Self { by: text("by")?, reason: text("reason")?, stage, place: text("decided_at"), delay })
     }
 
     fn nested(value: &'a Value) -> Option<Self> {
         if let Value::Fields(fields) = value { Self::read(fields) } else { None }
+    }
+
+    pub(super) fn in_field(event: &'a Event, name: &str) -> Option<Self> {
+        Self::nested(event.field(name)?)
     }
 
     /// Returns the layer of the network that is responsible, if any.
@@ -60,21 +60,6 @@ impl<'a> TypedEvent<'a> {
     pub(crate) fn delays(&self) -> Vec<Explanation<'a>> {
         let Some(Value::List(delays)) = self.raw.field("delays") else { return Vec::new() };
         delays.iter().filter_map(Explanation::nested).collect()
-    }
-
-    /// Explains why the message that is sent in this event has to wait on its link, if it does.
-    pub(crate) fn hold(&self) -> Option<Explanation<'a>> {
-        Explanation::nested(self.raw.field("hold")?)
-    }
-
-    /// Like [`hold`](Self::hold), for the message's duplicate.
-    pub(crate) fn duplicate_hold(&self) -> Option<Explanation<'a>> {
-        Explanation::nested(self.raw.field("duplicate_hold")?)
-    }
-
-    /// Returns true if this event sends a reply which says that the server has no such method.
-    pub(crate) fn is_refusal(&self) -> bool {
-        is(self.raw, "refused")
     }
 
     /// Returns true if this event records that a request reached its server, but no reply was sent.

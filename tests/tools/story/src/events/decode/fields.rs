@@ -8,7 +8,7 @@ use raft_interface::{EntryId, Index, ServerId, Shown};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::{Action, TypedEvent, What};
+use super::{Action, Explanation, TypedEvent, What};
 
 /// The position of `Snapshot` among the variants of `ApplyMsg`.
 const SNAPSHOT_VARIANT: u64 = 1;
@@ -123,6 +123,12 @@ accessors! {
     sends_configuration: bool = is("has_configuration");
     /// If this event delivers the rejection of an unknown method, returns the methods that the server does have.
     known_methods: Option<&'a str> = Event::text_of("known_methods");
+    /// Explains why the message that is sent in this event has to wait on its link, if it does.
+    hold: Option<Explanation<'a>> = Explanation::in_field("hold");
+    /// Like [`hold`](Self::hold), for the message's duplicate.
+    duplicate_hold: Option<Explanation<'a>> = Explanation::in_field("duplicate_hold");
+    /// Returns true if this event sends a reply which says that the server has no such method.
+    is_refusal: bool = is("refused");
     has_wrong_type: bool = has("has_wrong_type");
     /// Returns the *narration*, a sentence that a lab attaches to one of its own events to describe it.
     narration: Option<&'a str> = Event::text_of("narration");
@@ -208,6 +214,11 @@ impl<'a> TypedEvent<'a> {
     /// Returns true if this event sends or receives an `ApplyMsg` on a channel.
     pub(crate) fn is_apply_message(&self) -> bool {
         self.raw.text_of("type").is_some_and(|name| name.ends_with("::ApplyMsg"))
+    }
+
+    /// Returns true if a student's service receives an `ApplyMsg` in this event.
+    pub(crate) fn is_receipt(&self) -> bool {
+        self.does(Action::Take) && self.is_apply_message() && !self.is_in_raft()
     }
 
     /// Returns true if the `ApplyMsg` in this event contains a snapshot.
@@ -300,7 +311,11 @@ pub(super) fn is(event: &Event, name: &str) -> bool {
 
 /// Returns the time in the field `name`, which is stored in microseconds.
 pub(super) fn moment(event: &Event, name: &str) -> Option<Duration> {
-    match event.field(name)? {
+    duration(event.field(name)?)
+}
+
+pub(super) fn duration(micros: &Value) -> Option<Duration> {
+    match micros {
         Value::Fraction(micros) => from_micros(*micros),
         Value::Number(micros) => from_micros(*micros as f64),
         _ => None,

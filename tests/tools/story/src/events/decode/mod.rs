@@ -261,11 +261,6 @@ impl<'a> TypedEvent<'a> {
         }
     }
 
-    /// Returns the index and term that `Raft::start` returns in this event.
-    pub(crate) fn returned_entry(&self) -> Option<EntryId> {
-        if let What::Return { entry, .. } = self.what { entry } else { None }
-    }
-
     /// Returns the deadline to which this event sets the election timer, if it sets one.
     pub(crate) fn deadline(&self) -> Option<Duration> {
         match &self.what {
