@@ -44,9 +44,8 @@ impl<'a> Run<'a> {
     /// Returns the story's final step, which states the finding.
     pub(crate) fn finding_step(&self) -> Step {
         let waited = self.finding.waited_since.map(|since| self.end.at.saturating_sub(since).as_secs_f64());
-        self.last_step(
-            waited.map_or_else(|| headline(self.finding), |it| format!("The test gives up after waiting {it:.1} s")),
-        )
+        let giving_up = waited.map(|seconds| format!("The test gives up after waiting {seconds:.1} s"));
+        self.last_step(giving_up.unwrap_or_else(|| headline(self.finding)))
     }
 
     /// Creates a step that has a location only if the student wrote that line.

@@ -26,9 +26,7 @@ pub fn words(record: &Record, event: &Event) -> String {
             format!("term {}, {}, commit index {}", whole.state.term, role_name(whole.state.role), whole.state.commit)
         }
         What::Term { term, before } => format!("term {before} -> {term}"),
-        What::Role { role, before, term } => {
-            format!("{} -> {} in term {term}", role_name(before), role_name(role))
-        }
+        What::Role { role, before, term } => format!("{} -> {} in term {term}", role_name(before), role_name(role)),
         What::Vote { candidate: Some(candidate), term } => format!("votes for {candidate} in term {term}"),
         What::Vote { term, .. } => format!("withdraws its vote in term {term}"),
         What::Truncate(gone) => {
@@ -49,9 +47,7 @@ pub fn words(record: &Record, event: &Event) -> String {
         What::Apply { index, command, .. } => format!("applies `{command}` at index {index}"),
         What::Members { index, text, .. } => format!("must use configuration {text} from index {index}"),
         What::Installed { index } => format!("installs a snapshot up to index {index}"),
-        What::Call { server, command, .. } => {
-            format!("a client submits `{command}` to {}", machine(record, server))
-        }
+        What::Call { server, command, .. } => format!("a client submits `{command}` to {}", machine(record, server)),
         What::Invoke { what, .. } => what.to_owned(),
         What::Write { file, before, after } => format!("writes {file}: {before} -> {after} bytes"),
         What::Sync { files } if files.is_empty() => "its disk is synced with no pending writes".to_owned(),

@@ -151,15 +151,8 @@ fn event(line: &str, (last, last_at): (u64, Duration)) -> Result<Event, String> 
     if at < last_at {
         return Err(format!("event {number} has an earlier time than event {last}"));
     }
-    Ok(Event {
-        number,
-        at,
-        node: node.map(NodeId),
-        thread,
-        kind: intern(kind),
-        causes,
-        fields: fields.into_iter().map(|(name, value)| (intern(name), from_json(value))).collect(),
-    })
+    let fields = fields.into_iter().map(|(name, value)| (intern(name), from_json(value))).collect();
+    Ok(Event { number, at, node: node.map(NodeId), thread, kind: intern(kind), causes, fields })
 }
 
 /// Returns the recorded finding that matches the violation `broken`, or else converts the violation to a finding.

@@ -82,11 +82,10 @@ impl<'a> Trace<'a> {
 
     /// Introduces a server's first view. It shows the restored state only if the server has handled no input yet.
     fn start_words(&'a self, boot: Event<'a>) -> &'static str {
+        let has_input = self.since_restart(boot).any(is!(Deliver(_) | Timer { .. }));
         match self.on_node_before(boot).any(is!(Restart)) {
             false => "'s first view shows",
-            true if self.since_restart(boot).any(is!(Deliver(_) | Timer { .. })) => {
-                " restarts, and its first view shows"
-            }
+            true if has_input => " restarts, and its first view shows",
             true => " restarts with",
         }
     }
@@ -140,14 +139,11 @@ impl<'a> Trace<'a> {
                 Body::Other(_) => format!("request: {}", says(message, None)),
                 _ => format!("request of term {}: {}", message.term, contents(message)),
             };
-            return match verb.zip(reply) {
-                Some((verb, reply)) if reply.at <= arrival.at + AT_ONCE => {
-                    format!("{to} receives and {verb} {from}'s {request}")
-                }
-                Some((verb, reply)) => {
-                    format!("{to} receives {from}'s {request}; it {verb} the request at {}", seconds(reply.at))
-                }
-                None => format!("{to} receives {from}'s {request}"),
+            let receipt = format!("{to} receives {from}'s {request}");
+            let Some((verb, reply)) = verb.zip(reply) else { return receipt };
+            return match reply.at <= arrival.at + AT_ONCE {
+                true => format!("{to} receives and {verb} {from}'s {request}"),
+                false => format!("{receipt}; it {verb} the request at {}", seconds(reply.at)),
             };
         }
         let request = self.sending_of(message).and_then(|send| Some((send, send.sent()?)));

@@ -112,9 +112,8 @@ impl<'a> GroupRecord<'a> {
         let is_own = |node: u64| layout.server(NodeId(server_id(node).0)).is_some();
         let is_kept = |event: &&Event| {
             let mut nodes = rewriting::nodes(event).into_iter().flatten();
-            matches!(event.kind, "fail" | "violation" | "warning")
-                || nodes.clone().any(is_own)
-                || !nodes.any(is_foreign)
+            let is_finding = matches!(event.kind, "fail" | "violation" | "warning");
+            is_finding || nodes.clone().any(is_own) || !nodes.any(is_foreign)
         };
         let event = |event: &Event| {
             let mut event = Event { node: renumber_node(event.node), ..event.clone() };

@@ -29,11 +29,8 @@ impl Act {
             LastAct::HandledReply(call) => {
                 let arrival = run.trace.of_call(call).find(is!(Deliver(message) if !message.is_request))?;
                 let send = run.trace.sending_of(arrival.arrived()?)?;
-                let handling = Self::new(
-                    run,
-                    run.section_handling(arrival).unwrap_or(arrival),
-                    &format!("handles the reply to call {call}"),
-                );
+                let section = run.section_handling(arrival).unwrap_or(arrival);
+                let handling = Self::new(run, section, &format!("handles the reply to call {call}"));
                 handling.or_else(|| Self::new(run, send, &format!("makes call {call}, which gets a reply")))
             }
             LastAct::ChangedRole => role_change(run, server),
@@ -71,10 +68,8 @@ fn request<'a>(run: &'a Run<'a>, server: ServerId, call: u64) -> Option<Act> {
     let is_later_change = |act: &Act| run.finding.waited_since.is_some() && act.line.event > send.number;
     let deed = format!("prepares the {} of call {call}", send.sent()?.method);
     let section = run.section_before(send).and_then(|section| Act::new(run, section, &deed));
-    role_change(run, server)
-        .filter(is_later_change)
-        .or(section)
-        .or_else(|| Act::new(run, send, &format!("makes call {call}")))
+    let change = role_change(run, server).filter(is_later_change);
+    change.or(section).or_else(|| Act::new(run, send, &format!("makes call {call}")))
 }
 
 /// Returns the section in which a server last changed its role or term, or else its first one since it started.

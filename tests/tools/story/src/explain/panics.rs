@@ -26,22 +26,19 @@ fn inconsistencies<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Story> {
         let crash = run.last(server, is!(What::Crash))?;
         let state = run.state_after(server, |event| event.number < crash.number);
         let base = state.map(|state| state.log.base.index).filter(|base| *base > 0)?;
-        let line = format!(
-            "{server} has published no view since it restarted; its snapshot contained {}",
-            span(&(1..base + 1))
-        );
+        let entries = span(&(1..base + 1));
+        let line = format!("{server} has published no view since it restarted; its snapshot contained {entries}");
         return Some(Story { beside: vec![line], ..about(run, &[]) });
     };
     let mut beside = oddities(server, state);
     let mut walk = Walk::new(run);
-    if let Some(PeerProgress { server: peer, next, matched }) =
-        state.progress.iter().find(|peer| peer.next <= peer.matched)
-    {
+    let invalid = state.progress.iter().find(|peer| peer.next <= peer.matched);
+    if let Some(PeerProgress { server: peer, next, matched }) = invalid {
         beside.push(match next {
             0 => format!("{server}'s next index for {peer} is 0, but log indexes start at 1"),
             _ => format!("{server}'s next index for {peer} is {next}, but its match index is {matched}"),
         });
-        walk.show_progress(server, *peer, "next index", |progress| progress.next);
+        walk.show_progress(*peer, "next index", |progress| progress.next);
     }
     Some(Story { beside, ..walk.with_subjects(&[]) })
 }
@@ -50,22 +47,15 @@ fn inconsistencies<'a>(run: &'a Run<'a>, server: ServerId) -> Option<Story> {
 fn no_op_in_service(run: &Run<'_>, server: ServerId) -> Option<String> {
     let is_input = |event: &Event<'_>| event.does(Action::Decode) || event.received_index().is_some();
     let last = run.events_of(server).rev().filter(|event| event.thread == run.end.thread).find(is_input)?;
+    // An empty snapshot is not a command.
+    let is_command = |receipt: Event<'_>| !receipt.is_snapshot_message();
     let is_no_op = match last.received_index() {
-        Some(index) => {
-            run.has_empty_command(EntryId { term: last.get(Key::TERM)?, index })? && !last.is_snapshot_message()
-        }
-        // An empty snapshot is not a command.
-        None => {
-            is_empty_command(last.digest()?)
-                && run.received_before(last).next().is_some_and(|it| !it.is_snapshot_message())
-        }
+        Some(index) => run.has_empty_command(EntryId { term: last.get(Key::TERM)?, index })? && is_command(last),
+        None => is_empty_command(last.digest()?) && run.received_before(last).next().is_some_and(is_command),
     };
-    is_no_op.then(|| {
-        format!(
-            "{server}'s service had just received an empty command. If your Raft appends no-ops, the service must skip \
-             such a command, but still count its index as applied (raft/docs/2b.md)"
-        )
-    })
+    let advice =
+        "If your Raft appends no-ops, the service must skip such a command, but still count its index as applied";
+    is_no_op.then(|| format!("{server}'s service had just received an empty command. {advice} (raft/docs/2b.md)"))
 }
 
 fn oddities(server: ServerId, state: &ServerState) -> Vec<String> {

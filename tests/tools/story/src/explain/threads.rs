@@ -125,16 +125,10 @@ impl Thread {
     /// thread's node.
     fn step(&self, run: &Run<'_>, does: &str, place: Option<&str>) -> Option<Step> {
         let until = || run.before.iter().chain([run.end]).rev().filter(|event| event.at <= self.at());
-        let event = until()
-            .find(|event| event.node == self.node && !matches!(event.what, Note))
-            .or_else(|| until().next())?
-            .number;
-        Some(Step {
-            event,
-            at: self.at(),
-            text: format!("{} {does}", run.trace.full_name(&self.name, self.node)),
-            place: place.map(source_line),
-        })
+        let on_node = until().find(|event| event.node == self.node && !matches!(event.what, Note));
+        let event = on_node.or_else(|| until().next())?.number;
+        let text = format!("{} {does}", run.trace.full_name(&self.name, self.node));
+        Some(Step { event, at: self.at(), text, place: place.map(source_line) })
     }
 
     fn wait(&self, run: &Run<'_>, all: &[Self]) -> Option<Step> {

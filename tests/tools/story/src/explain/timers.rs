@@ -33,9 +33,8 @@ pub(super) fn restarts<'a>(run: &'a Run<'a>) -> Option<Story> {
 
     let shown: Vec<Event<'_>> = settings.iter().rev().copied().filter(is!(Deadline(_))).take(SETTINGS_SHOWN).collect();
     let mut steps: Vec<_> = shown.iter().map(|event| Some(setting(run, server, event))).collect();
-    let is_shown = |reason: Event<'_>| {
-        shown.iter().any(|event| run.trace.trigger(event).is_some_and(|by| by.number == reason.number))
-    };
+    let triggers = shown.iter().filter_map(|event| run.trace.trigger(event));
+    let is_shown = |reason: Event<'_>| triggers.clone().any(|by| by.number == reason.number);
     let mut reason_step = reason.filter(|reason| !is_shown(reason)).and_then(|reason| run.described(reason));
 
     // Long runs drop timer resets, oldest first. The last recorded one is then reliable only if it sets a deadline.
@@ -94,9 +93,8 @@ fn is_reason_to_wait(run: &Run<'_>, event: Event<'_>) -> Option<bool> {
 fn setting<'a>(run: &Run<'a>, server: ServerId, event: Event<'a>) -> Step {
     let cause = run.trace.trigger(event).filter(is!(Timer { .. } | Deliver(_)));
     let occasion = cause.and_then(|cause| run.trace.sentence(cause));
-    let timer = event.deadline().map_or("its election timer is now off".to_owned(), |due| {
-        format!("its election timer expires at {} s", seconds(due))
-    });
+    let expiry = event.deadline().map(|due| format!("expires at {} s", seconds(due)));
+    let timer = format!("its election timer {}", expiry.as_deref().unwrap_or("is now off"));
     step(event, occasion.map_or_else(|| format!("{server}: {timer}"), |occasion| format!("{occasion}; {timer}")))
 }
 

@@ -133,12 +133,9 @@ impl<'a> Run<'a> {
     /// may show an entry to be neither committed nor replaced.
     pub(crate) fn is_replaced(&self, arrival: Event<'a>) -> bool {
         let Some(own) = arrival.entry() else { return false };
-        match self.receipt_at_index(arrival).and_then(|receipt| receipt.get(Key::TERM)) {
-            Some(term) => term != own.term,
-            None => {
-                self.trace.on_node_after(arrival).filter_map(|it| it.appended(own.index)).any(|new| new.term > own.term)
-            }
-        }
+        let received = self.receipt_at_index(arrival).and_then(|receipt| receipt.get(Key::TERM));
+        let mut appended = self.trace.on_node_after(arrival).filter_map(|it| it.appended(own.index));
+        received.map_or_else(|| appended.any(|new| new.term > own.term), |term| term != own.term)
     }
 
     /// Returns true if requests are linked to log entries, and the index of every message that the services received

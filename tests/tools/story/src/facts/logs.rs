@@ -62,11 +62,8 @@ impl<'a> Intake<'a> {
         let is_rejection =
             |it: Message<'_>| it.is_rejection() || it.body == Body::SnapshotReply && it.term > request.term;
         let begin = || trace.in_thread_after(arrival).find(is!(Flow(_) | Send(_)));
-        (!reply.and_then(|reply| reply.sent()).is_some_and(is_rejection)).then(|| Self {
-            request,
-            begin: begin(),
-            reply,
-        })
+        let is_rejected = reply.and_then(|reply| reply.sent()).is_some_and(is_rejection);
+        (!is_rejected).then(|| Self { request, begin: begin(), reply })
     }
 }
 
@@ -298,11 +295,8 @@ impl<'a> Logs<'a> {
         }
         for index in news {
             self.commands.extend(new(index).digest);
-            self.inferred.push(
-                server,
-                index,
-                Holding { settled: if is_late { NEVER } else { change.settled }, ..new(index) },
-            );
+            let settled = if is_late { NEVER } else { change.settled };
+            self.inferred.push(server, index, Holding { settled, ..new(index) });
         }
     }
 }

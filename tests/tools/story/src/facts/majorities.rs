@@ -106,12 +106,11 @@ impl<'a> Run<'a> {
         let mut reached = 0;
         let mut found = None;
         for event in self.events_of(server) {
+            let is_passed = |reply: Message<'_>| (self.trace.term_asked(reply) + 1..=reached).contains(&reply.term);
             match event.what {
                 What::Restart => found = None,
+                Deliver(reply) if is_passed(reply) => found = Some(event),
                 What::Send(sent) => reached = reached.max(sent.term).max(self.trace.term_asked(sent)),
-                Deliver(reply) if (self.trace.term_asked(reply) + 1..=reached).contains(&reply.term) => {
-                    found = Some(event)
-                }
                 _ => {}
             }
         }
@@ -142,10 +141,8 @@ impl<'a> Run<'a> {
         // The time at which the leader counted is unknown, so accept any of its configurations since the first reply.
         let mut verdicts = Vec::new();
         for (first, servers) in holders.into_values().chain([alone]) {
-            let changes =
-                self.memberships.changes.iter().copied().filter(|change| {
-                    change.node == shown.node && (first.number..shown.number).contains(&change.number)
-                });
+            let own = self.memberships.changes.iter().copied().filter(|change| change.node == shown.node);
+            let changes = own.filter(|change| (first.number..shown.number).contains(&change.number));
             let moments = changes.filter(is!(What::Members { .. })).chain([first, shown]);
             verdicts.extend(moments.map(|moment| self.is_majority(moment, &servers)));
         }

@@ -40,7 +40,7 @@ pub(crate) use self::logs::Intake;
 pub(crate) use self::model::Model;
 pub(crate) use self::no_ops::is_empty_command;
 pub(crate) use self::run::Run;
-pub(crate) use self::snapshots::incoming_snapshot;
+pub(crate) use self::snapshots::{Lineage, incoming_snapshot};
 
 /// The result of checking a server's action against a rule.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

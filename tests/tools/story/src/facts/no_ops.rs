@@ -65,10 +65,8 @@ impl<'a> Run<'a> {
                 _ => event.sent().and_then(|request| request.entries().last()),
             };
             let highest = highest.entry(server).or_default();
-            if let Some((index, term)) =
-                added.filter(|(index, term)| index > highest && unasked.contains(&(server, *term)))
-                && !started.contains(&(index, term))
-            {
+            let new = added.filter(|(index, term)| index > highest && unasked.contains(&(server, *term)));
+            if let Some((index, term)) = new.filter(|entry| !started.contains(entry)) {
                 return Some((event, EntryId { index, term }));
             }
             let received = event.arrived().and_then(|request| request.indexes().next_back());

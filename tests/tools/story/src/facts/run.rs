@@ -47,16 +47,9 @@ impl<'a> Run<'a> {
         let position = events.iter().position(is_its_warning).or_else(|| events.iter().rposition(is!(End)));
         let position = position.or(events.len().checked_sub(1))?;
         let group = model.topology.groups.first().cloned().unwrap_or_else(|| GroupLayout::unnamed(0));
-        let before = &events[..position];
-        Some(Self {
-            model,
-            cluster: folded(&group, before),
-            group,
-            finding,
-            before,
-            end: &events[position],
-            provided: events.iter().filter(is!(End)).find_map(TypedEvent::provided_files),
-        })
+        let (before, end) = (&events[..position], &events[position]);
+        let provided = events.iter().filter(is!(End)).find_map(TypedEvent::provided_files);
+        Some(Self { model, cluster: folded(&group, before), group, finding, before, end, provided })
     }
 
     /// Creates the `Run` for a record that has no finding. `end` is a placeholder finding. Such a record does not list

@@ -130,11 +130,8 @@ impl<'a> Inference<'_, 'a> {
                 let mut with_data = of_leader.filter(|known| known.digest.is_none() || known.digest == sent.digest);
                 let made = with_data.clone().rfind(|known| known.index == sent.index);
                 let made = *made.or_else(|| with_data.rfind(|known| known.digest.is_some())).unwrap_or(&sent);
-                self.servers.get_mut(&message.to)?.snapshots.push(KnownSnapshot {
-                    index: sent.index,
-                    digest: sent.digest,
-                    ..made
-                });
+                let copy = KnownSnapshot { index: sent.index, digest: sent.digest, ..made };
+                self.servers.get_mut(&message.to)?.snapshots.push(copy);
             }
             Send(Message { delivery: Some(answered), .. }) => {
                 server.submitted.retain(|(request, _)| request.number != answered);
@@ -255,9 +252,8 @@ impl<'a> Inference<'_, 'a> {
     fn number_commands_from(&mut self, first: Event<'_>, now: Event<'_>) -> Option<()> {
         let received = &self.servers.get(&first.node?)?.service.received;
         let start = received.partition_point(|(event, _)| *event < first.number);
-        for (position, (event, _)) in
-            received.iter().enumerate().skip(start).filter(|(_, (_, is_snapshot))| !is_snapshot)
-        {
+        let commands = received.iter().enumerate().skip(start).filter(|(_, (_, is_snapshot))| !is_snapshot);
+        for (position, (event, _)) in commands {
             let index = match position.checked_sub(1) {
                 Some(previous) => self.fields.get(&(received[previous].0, Key::INDEX))? + 1,
                 None => 1,

@@ -14,6 +14,8 @@ pub(crate) struct Lineage<'a> {
     pub(crate) for_index: Option<Event<'a>>,
     /// The last snapshot that the server received with the same data, regardless of its index.
     pub(crate) with_data: Option<Event<'a>>,
+    /// The number of the later of `for_index` and `with_data`, or 0.
+    pub(crate) last_input: u64,
     /// True if a request for this index has data that no service created. It may be a chunk, whose digest is useless.
     pub(crate) has_chunks: bool,
 }
@@ -24,17 +26,13 @@ impl<'a> Run<'a> {
         let mut incoming = self.trace.on_node_before(shown).filter(|event| incoming_snapshot(event).is_some());
         let mut for_index = incoming.clone().filter(|event| incoming_snapshot(event) == Some(index));
         let has_data = |event: &Event<'_>| event.digest().is_some() && event.digest() == shown.digest();
-        let is_made = |arrival: Event<'a>| {
-            self.trace
-                .before(arrival)
-                .any(|made| matches!(made.what, Compact { .. }) && made.digest() == arrival.digest())
-        };
-        Lineage {
-            has_chunks: for_index.clone().any(|event| event.arrived().is_some() && !is_made(event)),
-            copy: for_index.clone().rfind(|event| event.arrived().is_some() && has_data(event)),
-            for_index: for_index.next_back(),
-            with_data: incoming.find(has_data),
-        }
+        let made_before = |arrival| self.trace.before(arrival).filter(is!(Compact { .. }));
+        let is_made = |arrival: Event<'a>| made_before(arrival).any(|made| made.digest() == arrival.digest());
+        let has_chunks = for_index.clone().any(|event| event.arrived().is_some() && !is_made(event));
+        let copy = for_index.clone().rfind(|event| event.arrived().is_some() && has_data(event));
+        let (for_index, with_data) = (for_index.next_back(), incoming.find(has_data));
+        let last_input = for_index.into_iter().chain(with_data).map(|event| event.number).max().unwrap_or(0);
+        Lineage { copy, for_index, with_data, last_input, has_chunks }
     }
 
     /// Returns the messages from Raft that the service of `event` had received since its last restart, the latest

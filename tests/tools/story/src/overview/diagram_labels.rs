@@ -96,11 +96,8 @@ fn warning(event: Event<'_>, group: &GroupRecord<'_>) -> Vec<Field> {
     let what = if server.is_some() { "warning" } else { "warning for the run" };
     let code = finding.definition();
     let labels = texts(vec![format!("{what}: {code}"), code.to_string(), "warning".to_owned()]);
-    vec![
-        ("server", (group.layout.first + server.unwrap_or(0)).into()),
-        ("labels", labels),
-        ("sentence", finding.sentence().into()),
-    ]
+    let node = group.layout.first + server.unwrap_or(0);
+    vec![("server", node.into()), ("labels", labels), ("sentence", finding.sentence().into())]
 }
 
 fn texts(all: Vec<String>) -> Value {
@@ -140,10 +137,8 @@ impl Mark<'_> {
         let (term, owned) = (self.term, str::to_owned);
         let (has_role, has_term) =
             (self.changes.iter().any(is!(Role { .. })), self.changes.iter().any(is!(Term { .. })));
-        let vote = self
-            .changes
-            .iter()
-            .find_map(|event| if let Vote { candidate, .. } = event.what { Some(candidate) } else { None });
+        let mut changes = self.changes.iter().map(|event| &event.what);
+        let vote = changes.find_map(|what| if let Vote { candidate, .. } = *what { Some(candidate) } else { None });
         Some(match (self.role, vote) {
             (RoleName::Leader, _) if has_role => {
                 vec![format!("leads term {term}"), format!("leads {term}"), owned("leads")]

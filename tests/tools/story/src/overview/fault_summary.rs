@@ -12,7 +12,7 @@ use raft_interface::ServerId;
 use crate::Story;
 use crate::events::What::{Crash, Link, Pause, Recovered, Recovery, Restart, Resume};
 use crate::events::descriptions::{names, seconds};
-use crate::events::{ClusterState, GroupRecord, LinkChange, Trace, TypedEvent, link_changes};
+use crate::events::{ClusterState, Event, GroupRecord, LinkChange, Trace, TypedEvent, link_changes};
 
 /// How many of the latest faults the explanation of a failure lists.
 const FAULTS_SHOWN: usize = 4;
@@ -46,10 +46,8 @@ pub fn between_faults(record: &Record, servers: usize, story: &Story) -> Vec<(Du
         let leaders = trace.events.iter().filter(|event| event.won_term().is_some() && !is_step(event));
         leaders.filter_map(|event| Some((event.at, trace.sentence(event)?))).collect()
     });
-    let steps = story
-        .steps
-        .iter()
-        .filter(|step| !trace.event(step.event).is_some_and(is!(Crash | Restart | Pause | Resume | Link { .. })));
+    let is_fault: fn(Event<'_>) -> bool = is!(Crash | Restart | Pause | Resume | Link { .. });
+    let steps = story.steps.iter().filter(|step| !trace.event(step.event).is_some_and(is_fault));
     repairs(record, servers).into_iter().chain(leaders).chain(steps.map(|step| (step.at, step.text.clone()))).collect()
 }
 

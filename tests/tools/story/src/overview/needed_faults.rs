@@ -104,9 +104,8 @@ pub(crate) fn add<'a>(steps: &mut Vec<Step>, whole: &'a Run<'a>, is_traced: bool
     let fits = |first: &usize| run.lines(&faults[*first..]).len() <= room;
     let first = (faults.len().saturating_sub(EVENTS_MAX)..faults.len()).find(fits).unwrap_or(faults.len());
     let mut lines = run.lines(&faults[first..]);
-    if let Some(earliest) =
-        faults[..first].iter().min_by_key(|fault| fault.event.number).filter(|_| is_shrunk && !has_clues)
-    {
+    let earliest = faults[..first].iter().min_by_key(|fault| fault.event.number);
+    if let Some(earliest) = earliest.filter(|_| is_shrunk && !has_clues) {
         let text = format!("{first} more faults or snapshots start here (see the run page)");
         lines.push(Step { place: None, ..step(earliest.event, text) });
     }
@@ -128,13 +127,9 @@ impl<'a> Faults<'a> {
         // A line about a client's request is also about its server.
         let nodes = acts.flat_map(|event| [event.node, event.sent().filter(|it| !it.is_of_raft()).map(|it| it.to)]);
         let actors = nodes.flatten().filter(|node| run.group_with(*node).is_some());
-        Some(Self {
-            run,
-            trace,
-            events: &trace.events[..trace.events.partition_point(|event| event.number <= end)],
-            told: steps.iter().map(|step| step.event).collect(),
-            own: run.finding.node.and(run.server()).into_iter().chain(run.peer()).chain(actors).collect(),
-        })
+        let events = &trace.events[..trace.events.partition_point(|event| event.number <= end)];
+        let own = run.finding.node.and(run.server()).into_iter().chain(run.peer()).chain(actors).collect();
+        Some(Self { run, trace, events, told: steps.iter().map(|step| step.event).collect(), own })
     }
 
     /// Removes the faults that only affect Raft: its lost replies, and the snapshots of other servers. If many faults
@@ -175,10 +170,9 @@ impl<'a> Faults<'a> {
     fn crashes_and_restarts(&self) -> Vec<Fault<'a>> {
         let describe = |event: Event<'a>| {
             let (detailed, verb) = match event.what {
-                Crash if !self.trace.is_exit(event) => (
-                    Some(event).filter(|_| !self.trace.unsynced_files(event).is_empty()),
-                    Words::Verb("crashes", "crash"),
-                ),
+                Crash if self.trace.is_exit(event) => return None,
+                Crash if self.trace.unsynced_files(event).is_empty() => (None, Words::Verb("crashes", "crash")),
+                Crash => (Some(event), Words::Verb("crashes", "crash")),
                 Restart => {
                     let boot = self.trace.on_node_after(event).find(is!(Boot(_) | Crash)).filter(is!(Boot(_)));
                     if boot.is_some_and(|boot| self.told.contains(&boot.number)) {

@@ -45,11 +45,10 @@ pub fn diff(runs: [&Record; 2]) -> Option<String> {
     };
     let text = format!("the runs diverge {after} (times in seconds):\n{}", lines(first, "the run has ended"));
     let numbers = |parting: Parting<'_>| parting.map(|event| event.map(|event| event.number));
+    let heading = "the first difference in a server's or client's behavior:\n";
     Some(match first_change(runs) {
         Some(change) if numbers(change) == numbers(first) => text,
-        Some(change) => {
-            text + "the first difference in a server's or client's behavior:\n" + &lines(change, "nothing more")
-        }
+        Some(change) => text + heading + &lines(change, "nothing more"),
         None => text + "no server's recorded state differs before one of the runs ends\n",
     })
 }

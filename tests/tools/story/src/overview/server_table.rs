@@ -45,9 +45,8 @@ pub(crate) fn table(run: &Run<'_>, is_late: bool) -> Vec<String> {
 /// Formats the values that a test's own watcher last recorded for `server`, as `name value, name value`. Returns `None`
 /// if it has recorded none since the server started.
 fn watched_values(run: &Run<'_>, server: ServerId) -> Option<String> {
-    let Values { names, values, .. } = &run.last(server, is!(Values { .. } | Crash | Restart))?.what else {
-        return None;
-    };
+    let last = run.last(server, is!(Values { .. } | Crash | Restart))?;
+    let Values { names, values, .. } = &last.what else { return None };
     Some(names.iter().zip(values).map(|(name, value)| format!("{name} {value}")).collect::<Vec<_>>().join(", "))
 }
 

@@ -21,10 +21,8 @@ pub fn write_calls(record: &Record, filter: &LogFilter, to: &mut dyn Write) -> i
     let trace = Trace::new(record);
     let width = node_width(record);
     let mut write_row = |[call, sent, caller, server, took, result, request]: [&str; 7]| {
-        writeln!(
-            to,
-            "{call:>6} {sent:>8}  {caller:<width$} {server:<width$} {took:>8}  {result:<RESULT_WIDTH$}  {request}"
-        )
+        let ends = format!("{caller:<width$} {server:<width$}");
+        writeln!(to, "{call:>6} {sent:>8}  {ends} {took:>8}  {result:<RESULT_WIDTH$}  {request}")
     };
     write_row(["call", "sent", "from", "to", "took", "result", "request"])?;
     for rpc in Rpcs::new(&trace).iter().filter(|rpc| filter.admits(rpc.send)) {
@@ -45,9 +43,7 @@ pub fn write_calls(record: &Record, filter: &LogFilter, to: &mut dyn Write) -> i
 fn result(rpc: &Rpc<'_>) -> String {
     match rpc.outcome {
         Outcome::Replied(arrival) if rpc.is_refused_in(arrival) => "refused".to_owned(),
-        Outcome::Replied(arrival) => {
-            shortened(&arrival.arrived().map(reply_words).unwrap_or_default(), RESULT_WIDTH, "..")
-        }
+        Outcome::Replied(end) => shortened(&end.arrived().map(reply_words).unwrap_or_default(), RESULT_WIDTH, ".."),
         Outcome::Lost(end) => {
             // Prefer a loss on the caller's own thread, because one on another thread may concern only a duplicate.
             let own_loss = rpc.events.iter().filter(is!(Loss { .. })).find(|loss| loss.thread == end.thread);

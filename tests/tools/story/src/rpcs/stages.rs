@@ -99,15 +99,12 @@ impl<'a> Rpcs<'a> {
                 return [copied].into_iter().chain(held).collect();
             }
             Deliver(arrived) if arrived.is_request => {
-                let is_first =
-                    rpc.events.iter().find(is!(Deliver(_))).is_some_and(|first| first.number == event.number);
+                let first = rpc.events.iter().find(is!(Deliver(_)));
+                let again = if first.is_some_and(|first| first.number == event.number) { "" } else { " again" };
                 let is_handled = rpc.handled_arrivals().any(|arrival| arrival.number == event.number);
-                format!(
-                    "stage 4: the request arrives at {server}{}{}{}",
-                    if is_first { "" } else { " again" },
-                    if is_handled { ", and the handler starts" } else { "" },
-                    self.wait_for_thread(rpc, event).unwrap_or_default(),
-                )
+                let start = if is_handled { ", and the handler starts" } else { "" };
+                let wait = self.wait_for_thread(rpc, event).unwrap_or_default();
+                format!("stage 4: the request arrives at {server}{again}{start}{wait}")
             }
             Deliver(_) if rpc.is_refused_in(event) => format!("stage 8: the call returns Refused after {took}"),
             Deliver(_) => format!("stage 8: the call returns the reply after {took}"),
@@ -126,10 +123,8 @@ impl<'a> Rpcs<'a> {
                 // The line about the loss has already named the layer.
                 let stage = event.explanation().and_then(|it| it.stage);
                 let stage = stage.map(|stage| format!("stage {stage}: ")).unwrap_or_default();
-                format!(
-                    "{stage}the call returns Lost after {took}{}",
-                    event.explanation().map(because).unwrap_or_default()
-                )
+                let reason = event.explanation().map(because).unwrap_or_default();
+                format!("{stage}the call returns Lost after {took}{reason}")
             }
             _ => return Vec::new(),
         };

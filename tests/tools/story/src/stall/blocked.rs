@@ -47,14 +47,12 @@ impl<'a> Stall<'a> {
         waiters.retain(|wait| places.insert(wait.place()));
         let name = |wait| format!("`{}`{}", self.trace.thread_name(wait), located(self.run.own_place(wait)));
         let total = format!("; threads wait for it during {} s of the stall", seconds(self.time_covered(waits)));
-        let text = format!(
-            "{} {}{} while it holds a lock that blocks {}{}",
-            self.who(first),
-            first.wait().map_or("makes an RPC".to_owned(), |wait| format!("waits {}", wait.words())),
-            times(alike.iter().filter(|other| self.trace.thread_name(other) == self.trace.thread_name(first)).count()),
-            Vec::from_iter(waiters.into_iter().take(WAITERS_SHOWN).map(name)).join(" and "),
-            if self.long.is_zero() { "" } else { &total },
-        );
+        let total = if self.long.is_zero() { "" } else { &total };
+        let deed = first.wait().map_or("makes an RPC".to_owned(), |wait| format!("waits {}", wait.words()));
+        let count =
+            times(alike.iter().filter(|it| self.trace.thread_name(it) == self.trace.thread_name(first)).count());
+        let blocked = Vec::from_iter(waiters.into_iter().take(WAITERS_SHOWN).map(name)).join(" and ");
+        let text = format!("{} {deed}{count} while it holds a lock that blocks {blocked}{total}", self.who(first));
         let mut clue = self.clue(Rank::HeldLock, first, text, "this waits while holding a lock");
         if first.wait().is_none() || clue.mark.is_none() {
             let label =

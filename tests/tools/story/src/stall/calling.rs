@@ -56,15 +56,9 @@ impl<'a> Stall<'a> {
                 last_calls.remove(&event.thread);
             }
             let Some(request) = event.sent_request() else { continue };
-            let Some(site) = self.run.own_place(event).filter(|_| self.peers_of(event).contains(&request.to)) else {
-                continue;
-            };
-            if last_calls
-                .insert(event.thread, (site, request.to))
-                .is_some_and(|(at, to)| at == site && to != request.to)
-            {
-                sites.insert(site);
-            }
+            let site = self.run.own_place(event).filter(|_| self.peers_of(event).contains(&request.to));
+            let previous = site.and_then(|site| last_calls.insert(event.thread, (site, request.to)));
+            sites.extend(previous.filter(|(at, to)| Some(*at) == site && *to != request.to).and(site));
         }
         sites
     }
@@ -104,16 +98,11 @@ impl<'a> Stall<'a> {
             _ if request.asks_for_vote() => format!("the candidate in term {}", request.term),
             _ => self.trace.actor(send),
         };
-        let text = format!(
-            "{} waits {} s for {} to answer {} (call {}), while {role} sends nothing to {}{}",
-            self.who(send),
-            seconds(longest.until - send.at),
-            self.trace.name(request.to),
-            request.method,
-            request.call,
-            self.trace.name(longest.neglected),
-            if holdups.len() > 1 { format!("; such a wait happens{}", times(holdups.len())) } else { String::new() },
-        );
+        let [callee, neglected] = [request.to, longest.neglected].map(|node| self.trace.name(node));
+        let wait = format!("{} waits {} s for {callee}", self.who(send), seconds(longest.until - send.at));
+        let call = format!("{} (call {})", request.method, request.call);
+        let mut text = format!("{wait} to answer {call}, while {role} sends nothing to {neglected}");
+        text.extend((holdups.len() > 1).then(|| format!("; such a wait happens{}", times(holdups.len()))));
         Some(self.clue(Rank::BlockingCall, send, text, "this call keeps its thread from calling the other servers"))
     }
 }

@@ -67,9 +67,8 @@ impl<'a> Stall<'a> {
         waits.sort_by_key(|wait| wait.place());
 
         let text = format!("{}, but sends no request as the leader", self.trace.sentence(won)?);
-        let names = |waits: &[Event<'a>]| {
-            BTreeSet::from_iter(waits.iter().map(|wait| format!("`{}`", self.trace.thread_name(wait))))
-        };
+        let name = |wait: &Event<'a>| format!("`{}`", self.trace.thread_name(wait));
+        let names = |waits: &[Event<'a>]| BTreeSet::from_iter(waits.iter().map(name));
         let label = format!("this critical section elects the leader, and leaves {} waiting", joined(names(&waits)));
         let mut clue = self.clue(Rank::PendingWork, won, text, &label);
         for alike in waits.chunk_by(|one, other| one.place() == other.place()) {

@@ -41,9 +41,8 @@ impl<'a> Stall<'a> {
         let of_others = self.events.iter().filter(|it| it.wait().is_some() && !permanent.contains(&it.thread));
         let shared = BTreeSet::from_iter(of_others.map(|wait| (wait.node, wait.place())));
         threads.retain(|thread| thread.iter().any(is!(ThreadEnd)) && self.awaited.is_expected(thread[0]));
-        threads.retain(|thread| {
-            thread.iter().find(|it| it.is_input()).is_some_and(|it| !shared.contains(&(it.node, it.place())))
-        });
+        let is_unshared = |input: &Event<'_>| !shared.contains(&(input.node, input.place()));
+        threads.retain(|thread| thread.iter().find(|it| it.is_input()).is_some_and(is_unshared));
         threads.into_iter().filter_map(|thread| self.stopped(Rank::Exit, thread, None)).collect()
     }
 

@@ -21,9 +21,8 @@ impl<'a> Stall<'a> {
     /// Returns true if `thread` belongs to the test, and so runs the student's code only during a call.
     pub(super) fn is_of_test(&self, thread: Thread<'_, 'a>) -> bool {
         let is_handler = thread.iter().any(|event| event.arrived_request().is_some());
-        !is_handler
-            && thread.iter().any(is!(ThreadBegin | Invoke { .. }))
-            && self.trace.spawn_of(thread[0].thread).is_none()
+        let has_begun = thread.iter().any(is!(ThreadBegin | Invoke { .. }));
+        !is_handler && has_begun && self.trace.spawn_of(thread[0].thread).is_none()
     }
 
     /// If `thread` has long been stuck at a line of the student's code, returns its waits there (several if it polls).
@@ -47,9 +46,8 @@ impl<'a> Stall<'a> {
 
     /// Describes a thread that has exited or is stuck. `due` is an event of the critical section that gave it work.
     pub(super) fn stopped(&self, rank: Rank, thread: Thread<'_, 'a>, due: Option<Event<'a>>) -> Option<Clue<'a>> {
-        let step = *thread
-            .iter()
-            .rfind(|event| matches!(event.what, Flow(_) | Waits(_)) && self.run.own_place(event).is_some())?;
+        let mut steps = thread.iter().copied().filter(is!(Flow(_) | Waits(_)));
+        let step = steps.rfind(|event| self.run.own_place(event).is_some())?;
         let who = self.who(step);
         if let Some(end) = thread.last().filter(is!(ThreadEnd)) {
             // Mark the last wait for input, which is in the loop that ended. The very last event may be in a helper.

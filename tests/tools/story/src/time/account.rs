@@ -123,9 +123,8 @@ impl TimeAccount {
         let waiter = largest.and_then(|share| share.cause.event()?.node);
         let is_leader = waiter == typical.map(|(_, leader)| leader);
         let rule = stage.and_then(|((from, to), _)| to.rule(*from)).filter(|rule| match (run.finding.rule, rule) {
-            (Some(Rule::NoProgress), Rule::Leaders3 | Rule::Leaders4) | (Some(Rule::Economy), Rule::Leaders4) => {
-                is_leader
-            }
+            (Some(Rule::NoProgress), Rule::Leaders3) => is_leader,
+            (Some(Rule::NoProgress | Rule::Economy), Rule::Leaders4) => is_leader,
             (_, Rule::Leaders3) => false,
             (general, _) => matches!(general, Some(Rule::NoProgress | Rule::Economy)) && waiter.is_some(),
         });
@@ -139,16 +138,10 @@ fn mark_of_silences<'a>(run: &Run<'a>, silences: &[Silence<'a>]) -> Option<Origi
     let by_line = grouped(sections.map(|(section, silence)| (section.place(), (section, silence))));
     let alike = by_line.into_values().max_by_key(|all| all.iter().map(|(_, it)| it.time()).sum::<Duration>())?;
     let (section, Silence { send, waits, .. }) = alike[alike.len() / 2];
-    let label = format!(
-        "after this, {} sends {} nothing for {}, although `{}` wakes {} times",
-        run.trace.actor(send),
-        run.trace.name(send.sent()?.to),
-        millis(send.at - section.at),
-        run.trace.thread_name(waits[0].0),
-        waits
-            .iter()
-            .filter(|(wait, _)| wait.thread == waits[0].0.thread && wait.wait_end().unwrap_or(wait.at) > section.at)
-            .count(),
-    );
+    let own = waits.iter().map(|(wait, _)| wait).filter(|wait| wait.thread == waits[0].0.thread);
+    let wakes = own.filter(|wait| wait.wait_end().unwrap_or(wait.at) > section.at).count();
+    let [leader, follower] = [run.trace.actor(send), run.trace.name(send.sent()?.to)];
+    let silence = format!("{leader} sends {follower} nothing for {}", millis(send.at - section.at));
+    let label = format!("after this, {silence}, although `{}` wakes {wakes} times", run.trace.thread_name(waits[0].0));
     Some(Origin::start(run.own_place(section)?, label, Some(section.number)))
 }

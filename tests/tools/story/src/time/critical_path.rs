@@ -84,23 +84,15 @@ impl<'a> Timeline<'a> {
 
 impl<'t, 'a> Path<'t, 'a> {
     fn new(timeline: &'t Timeline<'a>, time: Range<Duration>) -> Self {
-        Self {
-            timeline,
-            since: time.start,
-            at: time.end,
-            spans: Vec::new(),
-            woken: None,
-            stays_in_thread: false,
-            depth: 0,
-        }
+        let Range { start: since, end: at } = time;
+        Self { timeline, since, at, spans: Vec::new(), woken: None, stays_in_thread: false, depth: 0 }
     }
 
     fn walk(mut self, last: Event<'a>) -> Vec<Span<'a>> {
         let mut next = Some(last);
         let mut limit = u64::MAX;
-        while let Some(mut event) =
-            next.filter(|event| self.at > self.since && event.number >= self.timeline.complete_from)
-        {
+        let complete_from = self.timeline.complete_from;
+        while let Some(mut event) = next.filter(|event| self.at > self.since && event.number >= complete_from) {
             while let Some(waker) = self.waker_of(event).filter(|waker| waker.number < limit) {
                 self.charge(Cause::Other, event.wait_end().unwrap_or(self.at));
                 self.woken = Some(event);

@@ -149,9 +149,8 @@ impl<'a> Narrator<'_, 'a> {
     fn explanation(&self, stage: [LifeStep<'a>; 2]) -> impl Iterator<Item = String> {
         let Progress { model, group, .. } = self.progress;
         let [begin, end] = stage.map(|step| step.event.number);
-        let win = model
-            .wins_in(group, end + 1)
-            .rfind(|win| win.number > begin && win.won_term() > Some(self.life.entry.term));
+        let mut wins = model.wins_in(group, end + 1);
+        let win = wins.rfind(|win| win.number > begin && win.won_term() > Some(self.life.entry.term));
         let win = win.and_then(|win| {
             Some(format!("{} wins term {} at {}", model.trace.actor(win), win.won_term()?, seconds(win.at)))
         });

@@ -98,13 +98,10 @@ impl<'a> Progress<'a> {
                 [numbers.start, numbers.end].map(|bound| all.partition_point(|it| it.event.number < bound));
             all[start..end.max(start)].to_vec()
         };
-        let climbs = match milestone {
-            Sent | InSnapshot | Stored | Acknowledged => {
-                return self.exchanges.get(&server).map_or(Vec::new(), |it| within(it));
-            }
-            Known => self.climbs.get(&(Committed, server)),
-            _ => self.climbs.get(&(milestone, server)),
-        };
+        if matches!(milestone, Sent | InSnapshot | Stored | Acknowledged) {
+            return self.exchanges.get(&server).map_or(Vec::new(), |it| within(it));
+        }
+        let climbs = self.climbs.get(&(if milestone == Known { Committed } else { milestone }, server));
         let climbs = climbs.map_or(&[][..], |climbs| Climb::during(climbs, &numbers));
         climbs.iter().flat_map(|climb| within(&climb.advances)).collect()
     }
@@ -116,6 +113,7 @@ impl<'a> Progress<'a> {
             return self.add(entry, Milestone::Submitted, server, call);
         }
         let Some(server) = event.node.filter(|node| self.is_member(*node)) else { return };
+        let mut applied = None;
         match event.what {
             What::Append { from, ref entries } => {
                 for (index, entry) in (from..).zip(entries) {
@@ -123,11 +121,9 @@ impl<'a> Progress<'a> {
                 }
             }
             What::Commit { index, .. } => _ = self.rise(Milestone::Committed, server, 0, Advance { event, index }),
-            What::Applied { index, .. } if !self.has_receipts => self.note_applied(server, event, index),
-            What::Apply { index, .. } | What::Installed { index } => self.note_applied(server, event, index),
-            What::Flow(_) if !self.has_test_service => {
-                event.received_index().into_iter().for_each(|index| self.note_applied(server, event, index))
-            }
+            What::Applied { index, .. } if !self.has_receipts => applied = Some(index),
+            What::Apply { index, .. } | What::Installed { index } => applied = Some(index),
+            What::Flow(_) if !self.has_test_service => applied = event.received_index(),
             What::Crash => {
                 for milestone in [Milestone::Announced, Milestone::Committed, Milestone::Applied] {
                     self.climbs.entry((milestone, server)).or_default().push(Climb::new(0, event));
@@ -138,10 +134,7 @@ impl<'a> Progress<'a> {
             What::Deliver(reply) => _ = self.note_reply(event, reply),
             _ => {}
         }
-    }
-
-    fn note_applied(&mut self, server: ServerId, event: Event<'a>, index: Index) {
-        self.rise(Milestone::Applied, server, 0, Advance { event, index });
+        applied.into_iter().for_each(|index| _ = self.rise(Milestone::Applied, server, 0, Advance { event, index }));
     }
 
     fn note_request(&mut self, send: Event<'a>, request: Message<'a>) {

@@ -87,9 +87,8 @@ impl<'a> TestWait<'_, 'a> {
                 let &(took, index, server) = finished.get(finished.len() / 2)?;
                 let name = run.trace.name(server);
                 let mut headline = format!("entry {index} takes {} until {name} applies it", millis(took));
-                headline.extend(
-                    (finished.len() > 1).then(|| format!(", and is typical of {} slow entries", finished.len())),
-                );
+                let typical = format!(", and is typical of {} slow entries", finished.len());
+                headline.extend((finished.len() > 1).then_some(typical));
                 TimeAccount::of(run, &tally, headline, "an entry", Some((index, leader)))
             }
         })
@@ -133,10 +132,8 @@ impl<'a> TestWait<'_, 'a> {
             return all.min_by_key(|missing| (missing.step.milestone, missing.advances.len()));
         }
         // Any majority will do, so the commit waits for the fastest of the followers that lack the entry.
-        let followers = self
-            .progress
-            .servers()
-            .filter(|it| *it != leader && self.awaited.can_progress(*it) && !life.has_majority());
+        let others = self.progress.servers().filter(|it| *it != leader);
+        let followers = others.filter(|it| self.awaited.can_progress(*it) && !life.has_majority());
         let lacking = followers.filter_map(missing).filter(|missing| missing.step.milestone <= Milestone::Acknowledged);
         lacking.max_by_key(|missing| missing.advances.len()).or_else(|| missing(leader))
     }
@@ -191,12 +188,8 @@ impl<'a> TestWait<'_, 'a> {
         let decimals = usize::from(rate < 10.0);
         let rate = if rate.is_finite() { format!(", {rate:.decimals$} a second") } else { String::new() };
         let name = self.run.trace.name(missing.step.server);
-        Some(format!(
-            "{name} is behind: {index} moves from {} to {} in {}s{rate}",
-            first.index,
-            last.index,
-            seconds(took)
-        ))
+        let change = format!("moves from {} to {}", first.index, last.index);
+        Some(format!("{name} is behind: {index} {change} in {}s{rate}", seconds(took)))
     }
 }
 

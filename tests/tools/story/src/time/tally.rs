@@ -112,16 +112,11 @@ impl<'t, 'a> Tally<'t, 'a> {
     }
 
     /// Notes the waits among `spans` that precede the leader's first request to `follower` between two events.
-    fn note_silence(
-        &mut self,
-        after: Event<'a>,
-        until: Event<'a>,
-        spans: &[Span<'a>],
-        follower: ServerId,
-    ) -> Option<()> {
+    fn note_silence(&mut self, after: Event<'a>, until: Event<'a>, spans: &[Span<'a>], follower: ServerId) {
         let own = self.timeline.trace.on_node_until(until.node, until.number + 1).rev();
         let between = own.take_while(|event| event.number > after.number);
-        let send = between.filter(is!(Send(request) if request.is_of_leader() && request.to == follower)).last()?;
+        let sends = between.filter(is!(Send(request) if request.is_of_leader() && request.to == follower));
+        let Some(send) = sends.last() else { return };
         let mut by_line = BTreeMap::<_, Vec<_>>::new();
         for (cause, time) in spans {
             let Cause::Wait(wait) = *cause else { continue };
@@ -130,9 +125,9 @@ impl<'t, 'a> Tally<'t, 'a> {
             }
         }
         for (key, waits) in by_line.into_iter().filter(|(_, waits)| waits.len() > WAKES_MAX) {
-            self.shares.get_mut(&key)?.silences.push(Silence { after, send, waits });
+            let Some(share) = self.shares.get_mut(&key) else { return };
+            share.silences.push(Silence { after, send, waits });
         }
-        Some(())
     }
 
     /// Adds `spans`. Whatever part of them falls into an outage of `pair` is charged to the test's faults.

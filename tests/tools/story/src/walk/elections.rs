@@ -49,10 +49,8 @@ impl<'a> Walk<'a> {
             return self.mark_handler(arrival, &label);
         };
         self.show(Weight::Path, arrival);
-        self.mark(
-            last,
-            format!("the server learns of term {term} between the sender's previous critical section and this one"),
-        )
+        let moment = "between the sender's previous critical section and this one";
+        self.mark(last, format!("the server learns of term {term} {moment}"))
     }
 
     /// Returns the last of `replies` that was handled before `until`, with the critical section that handled it.

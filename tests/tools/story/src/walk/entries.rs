@@ -72,10 +72,8 @@ impl<'a> Walk<'a> {
                     format!("the request confirms the log only up to entry {end}, but entry {index} is then applied");
                 return wrong(self.mark_handler(arrival, &label));
             }
-            let is_told = self
-                .last_request_as_follower(apply)
-                .and_then(|last| last.arrived())
-                .is_some_and(|it| it.commit() >= index);
+            let last = self.last_request_as_follower(apply).and_then(|last| last.arrived());
+            let is_told = last.is_some_and(|request| request.commit() >= index);
             if is_told && lacks_majority() {
                 return wrong(back(Self::behind_commit, (apply, index)));
             }
@@ -91,10 +89,8 @@ impl<'a> Walk<'a> {
         let is_comparable =
             |source: &Event<'a>| source.appended(index).is_none_or(|entry| run.command_with(entry.digest).is_some());
         let theirs = carrier.or_else(|| run.sources_of(commit.from, index, None, send).find(is_comparable));
-        let theirs = theirs.and_then(|source| match run.entry_in(source, index).or(source.appended(index)) {
-            Some(entry) => Some(entry.digest),
-            None => source.digest(),
-        });
+        let entry = theirs.and_then(|source| run.entry_in(source, index).or(source.appended(index)));
+        let theirs = entry.map(|entry| entry.digest).or_else(|| theirs?.digest());
         let Some((theirs, own)) = theirs.zip(apply.digest()) else { return Verdict::Unknown };
         if theirs == own {
             return self.check_commit(send, index);
@@ -106,12 +102,10 @@ impl<'a> Walk<'a> {
         let confirming = of_leader.rfind(|(_, request)| request.end().index >= index).map(|(arrival, _)| *arrival);
         let arrival = carrier.or(confirming).unwrap_or(committing);
         self.show(Weight::Path, arrival);
+        let label = format!("the server handles its leader's request here, but then applies another entry {index}");
         wrong(match restart.filter(|_| !is_current(arrival)) {
             Some(restart) => back(Self::behind_restart, restart),
-            None => self.mark_handler(
-                arrival,
-                &format!("the server handles its leader's request here, but then applies another entry {index}"),
-            ),
+            None => self.mark_handler(arrival, &label),
         })
     }
 
@@ -130,12 +124,10 @@ impl<'a> Walk<'a> {
         }
         let unsaved =
             if support.own_copy_lost.is_some() { "; its own copy was not synced before its crash" } else { "" };
-        self.story.beside.push(format!(
-            "by {}s, {} treated entry {index} as committed, but no majority had acknowledged it along with an entry of the \
-             leader's term{unsaved}",
-            seconds(shown.at),
-            self.trace.actor(shown)
-        ));
+        let claim =
+            format!("by {}s, {} treated entry {index} as committed", seconds(shown.at), self.trace.actor(shown));
+        let lack = "no majority had acknowledged it along with an entry of the leader's term";
+        self.story.beside.push(format!("{claim}, but {lack}{unsaved}"));
         wrong(back(Self::behind_commit, (shown, index)))
     }
 
@@ -159,13 +151,10 @@ impl<'a> Walk<'a> {
         }
 
         let started = run.start_of(shown, index).map_or(0, |call| call.number);
-        let is_yes = |event: &Event<'_>| {
-            event.arrived().is_some_and(|it| it.is_of_raft() && !it.is_request && !it.is_rejection())
-        };
-        let replies = self.trace.on_node_before(shown).filter(is_yes);
-        let mut recent = Vec::from_iter(
-            replies.take_while(|arrival| arrival.number > started && shown.at <= arrival.at + APPLY_DELAY),
-        );
+        let is_yes = |reply: Message<'_>| reply.is_of_raft() && !reply.is_request && !reply.is_rejection();
+        let replies = self.trace.on_node_before(shown).filter(is!(Deliver(reply) if is_yes(reply)));
+        let recent = replies.take_while(|arrival| arrival.number > started && shown.at <= arrival.at + APPLY_DELAY);
+        let mut recent = Vec::from_iter(recent);
         recent.reverse();
         let Some((arrival, section)) = self.last_handled(&recent, shown) else { return self.suspect(COMMITTING_CODE) };
 
@@ -229,11 +218,8 @@ impl<'a> Walk<'a> {
         self.guess("the leader counts replies to requests of an earlier term");
 
         let (arrival, request) = late.first()?;
-        let label = format!(
-            "the leader of term {} handles a reply to its request of term {} here",
-            won.won_term()?,
-            request.term
-        );
+        let [term, earlier] = [won.won_term()?, request.term];
+        let label = format!("the leader of term {term} handles a reply to its request of term {earlier} here");
         self.mark_handler(arrival, &label)
     }
 

@@ -48,9 +48,7 @@ impl<'a> Walk<'a> {
                 self.show(Context, run.last(request.from, has_role));
             }
             Subject::Output => self.show(Evidence, run.noticed().filter(|event| event.sent().is_some())),
-            Subject::Office => {
-                self.show_office(server, self.input().filter(|input| input.arrived().is_some()).unwrap_or(run.end))?
-            }
+            Subject::Office => self.show_office(server, self.input().filter(is!(Deliver(_))).unwrap_or(run.end))?,
             Subject::OfficeChange => {
                 let change = own.rfind(is!(Role { .. } | Term { .. }))?;
                 self.show_office(server, change);
@@ -90,7 +88,7 @@ impl<'a> Walk<'a> {
                 self.show(Evidence, created);
                 self.show(Context, self.end_of_office(created));
             }
-            Subject::MatchIndex => self.show_progress(server, run.peer()?, "match index", |progress| progress.matched),
+            Subject::MatchIndex => self.show_progress(run.peer()?, "match index", |progress| progress.matched),
             Subject::Decrease => self.show_decrease(server)?,
             Subject::Indexes => {
                 let mut current = own.rev().take_while(|event| !matches!(event.what, Restart));
@@ -302,24 +300,18 @@ impl<'a> Walk<'a> {
     fn set_entry_fact(&mut self, nth: usize, fact: Fact) {
         let is_pair = super::subjects::of(self.run).contains(&Subject::PeerEntry);
         let facts = &mut self.story.facts;
-        match (is_pair, nth) {
-            (true, 1) => *facts = vec![fact],
-            (true, _) => facts.insert(0, fact),
-            (false, _) => {
-                facts.last_mut().into_iter().for_each(|last| (last.field, last.index) = (Field::Entry, fact.index))
-            }
+        match facts.last_mut() {
+            _ if is_pair && nth == 1 => *facts = vec![fact],
+            _ if is_pair => facts.insert(0, fact),
+            Some(last) => (last.field, last.index) = (Field::Entry, fact.index),
+            None => {}
         }
     }
 
-    /// Shows the last changes of the next index or the match index that `leader` keeps for `peer`, and the replies
-    /// behind them, since the leader's last restart. `index` selects one of the two.
-    pub(crate) fn show_progress(
-        &mut self,
-        leader: ServerId,
-        peer: ServerId,
-        name: &str,
-        index: fn(&PeerProgress) -> Index,
-    ) {
+    /// Shows the last changes of the next index or the match index that the finding's server keeps for `peer`, and the
+    /// replies behind them, since its last restart. `index` selects one of the two.
+    pub(crate) fn show_progress(&mut self, peer: ServerId, name: &str, index: fn(&PeerProgress) -> Index) {
+        let Some(leader) = self.run.server() else { return };
         let mut shown = Vec::new();
         for event in self.run.events_of(leader) {
             match &event.what {
@@ -436,12 +428,9 @@ impl<'a> Walk<'a> {
         // If the finding is an omission, the running thread merely detected it, so start from the last cited event.
         let last = self.trace.cause(run.end).filter(|_| !run.finding.is_omission).or(run.cited().next_back());
         let causes = std::iter::successors(last, |event| self.trace.cause(event)).take(200);
+        let is_heartbeat = |request: Message<'_>| matches!(request.body, Body::AppendRequest { terms: [], .. });
         let is_notable = |event: &Event<'_>| match event.what {
-            Deliver(request) => {
-                request.is_request
-                    && request.is_of_raft()
-                    && !matches!(request.body, Body::AppendRequest { terms: [], .. })
-            }
+            Deliver(request) => request.is_request && request.is_of_raft() && !is_heartbeat(request),
             What::Send(_) | Apply { .. } | Timer { .. } | Write { .. } | Sync { .. } => false,
             What::Stall | What::StallEnd => false,
             _ => true,

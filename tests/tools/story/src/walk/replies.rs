@@ -66,12 +66,8 @@ impl<'a> Walk<'a> {
             return self.lost_in_crash(reply, &earlier).or_else(|| self.behind_plain_reply(reply));
         }
         let in_group = earlier.into_iter().filter(|earlier| run.group_of(earlier) == run.group_of(reply));
-        let answer = |reply| Answer {
-            reply,
-            copies: Vec::from_iter(self.trace.request_for(reply)),
-            variants: Vec::new(),
-            is_write: false,
-        };
+        let copies = |reply| Vec::from_iter(self.trace.request_for(reply));
+        let answer = |reply| Answer { reply, copies: copies(reply), variants: Vec::new(), is_write: false };
         let earlier = in_group.max_by_key(|earlier| earlier.number).map(answer);
         self.behind_replicated_reply(&answer(reply), earlier.as_ref())
     }
@@ -220,9 +216,8 @@ impl<'a> Walk<'a> {
         };
         self.show(Weight::Path, run.timeout_before(reply));
         self.tell(Weight::Path, reply, format!("{}, although {fact}", self.trace.sentence(reply)?));
-        let stop = run
-            .step_producing(reply)
-            .and_then(|step| self.mark(step, "the last recorded step before the premature reply"));
+        let step = run.step_producing(reply);
+        let stop = step.and_then(|step| self.mark(step, "the last recorded step before the premature reply"));
         stop.or_else(|| self.suspect(&format!("the handler of `{method}`")))
     }
 

@@ -19,21 +19,17 @@ impl<'a> Walk<'a> {
             return if is_voting_wrong { Some(Hop::AsReported) } else { back(Self::behind_reply, step) };
         }
         let (vote, promised) = match probe.what {
-            Probe { lacks: Some(Promise::Entry(index)) } => {
-                ("a vote to a candidate that lacks", format!("entry {index}"))
-            }
-            _ => ("a vote that contradicts", "its earlier vote".to_owned()),
+            Probe { lacks: Some(Promise::Entry(index)) } => ("to a candidate that lacks", format!("entry {index}")),
+            _ => ("that contradicts", "its earlier vote".to_owned()),
         };
         let sync = self.trace.sentence(step)?;
-        self.tell(Weight::Path, step, format!("{sync}; a copy started from that disk grants {vote} {promised}"));
-        self.guess(format!(
-            "the disk or the restored state lacks {promised}, or the server grants votes that it must deny"
-        ));
-        match self.trace.linked(step, Key::REQUEST) {
-            Some(request) => self
-                .mark_handler(request, &format!("the disk fails its check after this {}", request.arrived()?.method)),
-            None => self.mark(self.run.section_before(step)?, "the disk fails its check after this critical section"),
-        }
+        self.tell(Weight::Path, step, format!("{sync}; a copy started from that disk grants a vote {vote} {promised}"));
+        let other = "the server grants votes that it must deny";
+        self.guess(format!("the disk or the restored state lacks {promised}, or {other}"));
+        let Some(request) = self.trace.linked(step, Key::REQUEST) else {
+            return self.mark(self.run.section_before(step)?, "the disk fails its check after this critical section");
+        };
+        self.mark_handler(request, &format!("the disk fails its check after this {}", request.arrived()?.method))
     }
 
     /// Examines a state that was already wrong when its server restarted.
@@ -50,10 +46,8 @@ impl<'a> Walk<'a> {
             && let Some(write) = self.save_of_removal(restart)
         {
             self.show(Weight::Path, write);
-            return self.mark(
-                write,
-                format!("entry {} is removed before this save, but is back after the restart", finding.index?),
-            );
+            let label = format!("entry {} is removed before this save, but is back after the restart", finding.index?);
+            return self.mark(write, label);
         }
         let boot = self.trace.on_node_after(restart).find(is!(Boot(_)));
         self.show(Weight::Path, boot.or(Some(restart)));

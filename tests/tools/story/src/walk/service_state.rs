@@ -84,7 +84,7 @@ impl<'a> Walk<'a> {
             self.story.beside.push(format!("entries {first} and {index} contain the same request"));
             self.suspect_duplicate_filter(state.effect, repeated);
         } else if self.run.finding.rule != Some(Rule::ExactlyOnce) {
-            return self.behind_write_or_read(state, index, handling);
+            return self.behind_write_or_read(state, handling);
         }
         match handling {
             Some(handling) => self.mark(handling, format!("the service handles entry {index} here")),
@@ -116,22 +116,16 @@ impl<'a> Walk<'a> {
             self.guess("the service does not recognize a call that it has already executed");
             return Some(());
         };
-        self.pass(
-            arrival,
-            format!(" appends a late request of {}'s earlier call as entry {index}", self.trace.actor(send)),
-        );
+        let client = self.trace.actor(send);
+        self.pass(arrival, format!(" appends a late request of {client}'s earlier call as entry {index}"));
         self.story.mistake = Some("TwiceAroundLateCopy".to_owned());
         self.guess("an old duplicate overwrites the service's record of newer calls");
         Some(())
     }
 
-    /// Examines a read that contradicts the write at `index`. No state is recorded in between, so either may be wrong.
-    fn behind_write_or_read(
-        &mut self,
-        state: &ServiceState<'a>,
-        index: Index,
-        write: Option<Event<'a>>,
-    ) -> Option<Hop<'a>> {
+    /// Examines a read that contradicts a write. No state is recorded in between, so either may be wrong.
+    fn behind_write_or_read(&mut self, state: &ServiceState<'a>, write: Option<Event<'a>>) -> Option<Hop<'a>> {
+        let index = state.effect.entry()?.index;
         let committed = state.read.iter().filter(|arrival| self.run.is_committed(arrival));
         let mut reads = Vec::from_iter(committed.filter_map(|arrival| Some(arrival.entry()?.index)));
         reads.sort_unstable();

@@ -10,7 +10,7 @@ use super::{Hop, Walk, Weight, back};
 use crate::events::Action::{Load, Put, Spawn, Take};
 use crate::events::Event;
 use crate::events::What::{Apply, Boot, Crash, Flow, Installed, Restart, Snapshot, Sync};
-use crate::facts::incoming_snapshot;
+use crate::facts::{Lineage, incoming_snapshot};
 
 /// The maximum number of syncs that saving a received snapshot is assumed to take.
 const SYNCS_OF_A_SAVE: usize = 2;
@@ -47,9 +47,8 @@ impl<'a> Walk<'a> {
             |other: &Event<'a>| other.thread != put.thread && !trace.in_thread_before(other).any(is!(Flow(Load)));
         if let Some(other) = puts.take(2).find(is_rival) {
             // Mark the thread that has sent fewer messages, since the other is probably the regular applier.
-            let odd = [put, other]
-                .into_iter()
-                .min_by_key(|put| trace.in_thread_before(put).filter(is!(Flow(Put))).count())?;
+            let count = |put: &Event<'a>| trace.in_thread_before(put).filter(is!(Flow(Put))).count();
+            let odd = std::cmp::min_by_key(put, other, count);
             return self.mark(odd, "two threads send to the service, and this is one of them");
         }
         // The second thread may have been spawned, but not have sent anything yet.
@@ -95,10 +94,11 @@ impl<'a> Walk<'a> {
         // The server received correct data, if any, but may have mixed it up with the data of another snapshot.
         let source = lineage.for_index;
         let other = lineage.with_data;
-        let last_input = source.into_iter().chain(other).map(|event| event.number).max().unwrap_or(0);
         let mut earlier = self.trace.on_node_before(shown);
-        if let Some(crash) = earlier.clone().rfind(|event| matches!(event.what, Crash) && event.number > last_input) {
-            return self.behind_saved_snapshot(crash, source, last_input);
+        if let Some(crash) =
+            earlier.clone().rfind(|event| matches!(event.what, Crash) && event.number > lineage.last_input)
+        {
+            return self.behind_saved_snapshot(crash, &lineage);
         }
         self.show(Weight::Path, source);
         self.show(Weight::Path, other);
@@ -124,31 +124,23 @@ impl<'a> Walk<'a> {
             let put = self.trace.on_node_before(shown).find(|put| put.does(Put) && put.is_apply_message())?;
             return self.mark(self.run.section_before(put)?, BEFORE_DELIVERY);
         };
-        self.pass(
-            shown,
-            format!(" sends snapshot data up to entry {} but labels it with index {index}", incoming_snapshot(other?)?),
-        );
+        let last = incoming_snapshot(other?)?;
+        self.pass(shown, format!(" sends snapshot data up to entry {last} but labels it with index {index}"));
         self.mark_line(shown, site, "the snapshot's data and index disagree in this request")
     }
 
-    /// Examines a snapshot that is wrong after `crash`. `source` is the event in which the server got the correct data.
-    /// `last_input` is the number of the last event that brought it a snapshot with the same index or the same data.
-    fn behind_saved_snapshot(
-        &mut self,
-        crash: Event<'a>,
-        source: Option<Event<'a>>,
-        last_input: u64,
-    ) -> Option<Hop<'a>> {
+    /// Examines a snapshot that is wrong after `crash`.
+    fn behind_saved_snapshot(&mut self, crash: Event<'a>, lineage: &Lineage<'a>) -> Option<Hop<'a>> {
         let mut syncs = self.trace.on_node_before(crash).filter(is!(Sync { .. }));
         let sync = syncs.clone().next()?;
         self.show(Weight::Path, sync);
         self.show(Weight::Path, crash);
 
         let mut loads = self.trace.on_node_after(crash).filter(is!(Flow(Load)));
-        if let Some(load) = source.and_then(|source| loads.find(|load| load.digest() == source.digest())) {
+        if let Some(load) = lineage.for_index.and_then(|source| loads.find(|load| load.digest() == source.digest())) {
             return self.mark(load, "the snapshot is read here intact, but other data is later passed on");
         }
-        let is_its_save = syncs.nth(SYNCS_OF_A_SAVE).is_none_or(|earlier| earlier.number < last_input);
+        let is_its_save = syncs.nth(SYNCS_OF_A_SAVE).is_none_or(|earlier| earlier.number < lineage.last_input);
         if !is_its_save || self.trace.unsynced_files(crash).is_empty() && sync.at < crash.at {
             return self.suspect("the code that saves or restores snapshots");
         }

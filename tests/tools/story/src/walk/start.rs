@@ -74,13 +74,9 @@ impl<'a> Walk<'a> {
         let stalled = (finding.code == Code::NoProgress).then_some(finding.index.unwrap_or(Index::MAX));
         let (send, index) = self.run.misplaced_entry(wrong_index.or(stalled)?)?;
         let request = send.sent()?;
-        self.story.beside.push(format!(
-            "at {}s, {} sent entry {index} to {} as entry {}; `entries` must begin right after `prev`",
-            seconds(send.at),
-            self.trace.actor(send),
-            self.trace.name(request.to),
-            request.indexes().start
-        ));
+        let [from, to] = [request.from, request.to].map(|node| self.trace.name(node));
+        let deed = format!("{from} sent entry {index} to {to} as entry {}", request.indexes().start);
+        self.story.beside.push(format!("at {}s, {deed}; `entries` must begin right after `prev`", seconds(send.at)));
         Some(send)
     }
 

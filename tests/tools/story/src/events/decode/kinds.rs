@@ -208,8 +208,6 @@ pub(crate) fn server_id(number: u64) -> ServerId {
 }
 
 pub(crate) fn role_of(name: &str) -> RoleName {
-    [RoleName::Candidate, RoleName::Leader]
-        .into_iter()
-        .find(|role| role_name(*role) == name)
-        .unwrap_or(RoleName::Follower)
+    let roles = [RoleName::Candidate, RoleName::Leader];
+    roles.into_iter().find(|role| role_name(*role) == name).unwrap_or(RoleName::Follower)
 }

@@ -320,11 +320,9 @@ impl<'a> Message<'a> {
 
     /// Returns the last entry that a leader's request covers. For a heartbeat, this is its `prev` entry.
     pub(crate) fn end(&self) -> EntryId {
-        match self.body {
-            Body::AppendRequest { prev, .. } => {
-                self.entries().last().map_or(prev, |(index, term)| EntryId { index, term })
-            }
-            Body::SnapshotRequest { last } => last,
+        match (self.body, self.entries().last()) {
+            (_, Some((index, term))) => EntryId { index, term },
+            (Body::AppendRequest { prev: end, .. } | Body::SnapshotRequest { last: end }, None) => end,
             _ => EntryId::default(),
         }
     }
