@@ -30,8 +30,8 @@ pub(super) fn unknown_method<'a>(run: &Run<'a>) -> Option<Event<'a>> {
     let is_late = finding.class() == Class::Failure && matches!(finding.kind, Kind::Liveness | Kind::Stuck);
     let rejection = run.before.iter().rfind(|event| event.known_methods().is_some());
     // A program may try an optional method and continue without it, so not every rejection is relevant.
-    let is_missed = is_late || finding.code == Code::ExpectationMissed;
-    rejection.filter(|it| finding.waited_since.map_or(is_missed, |since| it.at >= since))
+    let is_unmet = is_late || finding.code == Code::ExpectationMissed;
+    rejection.filter(|it| finding.waited_since.map_or(is_unmet, |since| it.at >= since))
 }
 
 pub(crate) fn describe_unknown_method(run: &Run<'_>) -> Option<String> {

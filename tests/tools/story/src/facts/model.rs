@@ -33,6 +33,7 @@ impl<'a> Model<'a> {
         let events = trace.events.iter();
         let logs = Logs::new(trace);
         services::link(trace, &logs);
+        let with_index = |end| trace.start_ending_in(end).map(|(_, _, entry)| (entry.index, end));
         Self {
             trace,
             logs,
@@ -41,7 +42,7 @@ impl<'a> Model<'a> {
             topology,
             wins: events.clone().filter(|event| event.won_term().is_some()).collect(),
             receipts: grouped(events.clone().filter_map(|event| Some((event.received_index()?, event)))),
-            accepted_commands: grouped(events.filter_map(|end| Some((trace.start_ending_in(end)?.2.index, end)))),
+            accepted_commands: grouped(events.filter_map(with_index)),
         }
     }
 

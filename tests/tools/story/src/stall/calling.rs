@@ -57,8 +57,11 @@ impl<'a> Stall<'a> {
             }
             let Some(request) = event.sent_request() else { continue };
             let site = self.run.own_place(event).filter(|_| self.peers_of(event).contains(&request.to));
-            let previous = site.and_then(|site| last_calls.insert(event.thread, (site, request.to)));
-            sites.extend(previous.filter(|(at, to)| Some(*at) == site && *to != request.to).and(site));
+            let Some(site) = site else { continue };
+            let previous = last_calls.insert(event.thread, (site, request.to));
+            if previous.is_some_and(|(at, to)| at == site && to != request.to) {
+                sites.insert(site);
+            }
         }
         sites
     }

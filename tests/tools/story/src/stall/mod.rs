@@ -169,10 +169,11 @@ impl<'a> Stall<'a> {
         let ends = [self.run.server(), self.run.peer()];
         let awaited = self.run.cited().find_map(|event| event.sent()).map(|sent| sent.method);
         let is_awaited = |send: Event<'_>| send.sent().is_some_and(|sent| Some(sent.method) == awaited);
-        // A finding names only servers, so any client may be the other end.
         let is_end = |node| ends.contains(&Some(node));
-        let is_from_end = |send: Event<'_>| self.run.group_of(send).is_none() || send.node.is_some_and(is_end);
-        let is_between_ends = |send: &Event<'_>| is_from_end(send) && send.sent().is_some_and(|it| is_end(it.to));
+        // A finding names only servers, so any client may be the other end.
+        let is_source = |send, from| self.run.group_of(send).is_none() || is_end(from);
+        let is_between_ends =
+            |send: &Event<'a>| send.sent().is_some_and(|it| is_source(*send, it.from) && is_end(it.to));
         match clue.rank {
             _ if !clue.repetitions.is_empty() => clue.repetitions.iter().any(is_between_ends),
             Rank::Silence => clue.node == ends[0] && self.trace.event(clue.lines[0].event).is_some_and(is_awaited),

@@ -13,6 +13,7 @@ use super::progress::Progress;
 use super::slow_calls;
 use super::slow_entries::TestWait;
 use super::tally::{Silence, Tally};
+use crate::events::What;
 use crate::events::descriptions::{millis, seconds};
 use crate::facts::{Awaited, Run};
 use crate::{Origin, grouped};
@@ -48,25 +49,30 @@ pub(crate) struct Measurement {
 
 impl Measurement {
     /// Measures a test's wait for `group` that has stalled `since` some time, a run that has exceeded its time limit, or
-    /// a limit on many calls. Returns `None` for other failures, or if the servers were standing still.
+    /// a limit on many calls. Returns `None` for other failures.
     pub(crate) fn of<'a>(
         run: &'a Run<'a>,
         group: &GroupLayout,
         since: Option<Duration>,
         awaited: &Awaited,
     ) -> Option<Self> {
+        if let Some(since) = since {
+            run.finding.waited_since.filter(|_| group.is_raft)?;
+            return Self::of_wait(run, group, since, awaited);
+        }
         let Finding { code, figure, .. } = run.finding;
         let is_about_calls = matches!(code, Code::TooSlow | Code::TimeLimit)
             || figure.as_deref() == Some(CALL_MS)
             || slow_calls::has_calls_until_time_limit(run);
-        let since = match since {
-            Some(since) => run.finding.waited_since.and(Some(since)),
-            None if run.calls.iter().any(|call| call.invoke.number < run.end.number) => {
-                return is_about_calls.then(|| slow_calls::measure(run, &Timeline::new(run.trace)))?;
-            }
-            None => (*code == Code::TimeLimit).then_some(Duration::ZERO),
-        };
-        let since = since.filter(|_| group.is_raft)?;
+        if run.before.iter().any(is!(What::Invoke { .. })) {
+            return is_about_calls.then(|| slow_calls::measure(run, &Timeline::new(run.trace)))?;
+        }
+        let is_about_entries = *code == Code::TimeLimit && group.is_raft;
+        is_about_entries.then(|| Self::of_wait(run, group, Duration::ZERO, awaited))?
+    }
+
+    /// Measures a test's wait for `group` since the time `since`. Returns `None` if the servers were standing still.
+    fn of_wait<'a>(run: &'a Run<'a>, group: &GroupLayout, since: Duration, awaited: &Awaited) -> Option<Self> {
         let timeline = &Timeline::new(run.trace);
         let progress = &Progress::new(run.model, group);
         let wait = TestWait { run, timeline, progress, since, awaited };

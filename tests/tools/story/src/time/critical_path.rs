@@ -38,6 +38,7 @@ pub(crate) struct Timeline<'a> {
     pub(super) complete_since: Duration,
     /// The number of the first event in that part.
     complete_from: u64,
+    /// The events that may begin or end one of the [`Outages`](super::outages::Outages).
     pub(super) faults: Vec<Event<'a>>,
 }
 

@@ -134,7 +134,9 @@ impl<'a> Progress<'a> {
             What::Deliver(reply) => _ = self.note_reply(event, reply),
             _ => {}
         }
-        applied.into_iter().for_each(|index| _ = self.rise(Milestone::Applied, server, 0, Advance { event, index }));
+        if let Some(index) = applied {
+            self.rise(Milestone::Applied, server, 0, Advance { event, index });
+        }
     }
 
     fn note_request(&mut self, send: Event<'a>, request: Message<'a>) {

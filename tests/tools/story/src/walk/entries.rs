@@ -88,9 +88,9 @@ impl<'a> Walk<'a> {
         // A view may compute its digests in its own way, so that they match no command.
         let is_comparable =
             |source: &Event<'a>| source.appended(index).is_none_or(|entry| run.command_with(entry.digest).is_some());
-        let theirs = carrier.or_else(|| run.sources_of(commit.from, index, None, send).find(is_comparable));
-        let entry = theirs.and_then(|source| run.entry_in(source, index).or(source.appended(index)));
-        let theirs = entry.map(|entry| entry.digest).or_else(|| theirs?.digest());
+        let source = carrier.or_else(|| run.sources_of(commit.from, index, None, send).find(is_comparable));
+        let entry = source.and_then(|source| run.entry_in(source, index).or(source.appended(index)));
+        let theirs = entry.map(|entry| entry.digest).or_else(|| source?.digest());
         let Some((theirs, own)) = theirs.zip(apply.digest()) else { return Verdict::Unknown };
         if theirs == own {
             return self.check_commit(send, index);

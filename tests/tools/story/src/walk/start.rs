@@ -11,7 +11,7 @@ use raft_interface::Index;
 use super::{Hop, Walk, back};
 use crate::Origin;
 use crate::events::Event;
-use crate::events::What::{Apply, Boot, Installed, Restart};
+use crate::events::What::{self, Apply, Boot, Installed, Restart};
 use crate::events::descriptions::seconds;
 
 impl<'a> Walk<'a> {
@@ -29,8 +29,9 @@ impl<'a> Walk<'a> {
         }
         // This finding means that a call returned while only a minority was reachable, so the last reply is wrong.
         if finding.code == Code::MinorityAnswers {
-            let returned = run.calls.iter().filter(|call| call.result.is_some() && call.end < run.end.number);
-            return back(Self::behind_answer, returned.max_by_key(|call| call.end)?);
+            let result = run.before.iter().rfind(is!(What::Result { .. }))?;
+            let What::Result { invoke, .. } = result.what else { return None };
+            return back(Self::behind_answer, run.call(self.trace.event(invoke)?)?);
         }
         if let Some(send) = self.misplaced_entry() {
             return back(Self::behind_request, send);
@@ -74,7 +75,7 @@ impl<'a> Walk<'a> {
         let stalled = (finding.code == Code::NoProgress).then_some(finding.index.unwrap_or(Index::MAX));
         let (send, index) = self.run.misplaced_entry(wrong_index.or(stalled)?)?;
         let request = send.sent()?;
-        let [from, to] = [request.from, request.to].map(|node| self.trace.name(node));
+        let [from, to] = [self.trace.actor(send), self.trace.name(request.to)];
         let deed = format!("{from} sent entry {index} to {to} as entry {}", request.indexes().start);
         self.story.beside.push(format!("at {}s, {deed}; `entries` must begin right after `prev`", seconds(send.at)));
         Some(send)
