@@ -1,6 +1,6 @@
 //! Formats a `cargo test` command whose environment variables apply to that command only.
 //!
-//! A variable that stayed set would silently change later commands. For example, `LAB_RUN` skips all other tests.
+//! A variable that stayed set would silently change later commands. For example, `LAB_SEED` runs one seed.
 
 /// The characters that PowerShell interprets inside double quotes. It treats typographic quotes like plain ones.
 const SPECIAL_IN_POWERSHELL: [char; 6] = ['$', '`', '"', '“', '”', '„'];

@@ -112,8 +112,8 @@ impl Check {
     /// [shrunk](crate::shrink) and saved to a file in cargo's target folder.
     ///
     /// Environment variables override the seeds. `LAB_SEED=S` selects a single seed, and `LAB_SEEDS=N` or
-    /// `LAB_SEEDS=A..B` selects a range. `LAB_RUN=FILE` replays a saved run instead. If an edit has made that run pass,
-    /// variations of it are tried too, unless the test runs with `--nocapture` or under a debugger.
+    /// `LAB_SEEDS=A..B` selects a range. With `LAB_RUN=FILE`, the test that saved the run replays it instead. If an edit
+    /// has made that run pass, variations of it are tried too, except with `--nocapture` or under a debugger.
     ///
     /// # Panics
     ///
@@ -146,9 +146,8 @@ impl Check {
         let place = Location::caller();
 
         // A saved run replaces the whole sweep.
-        if let Some(path) = std::env::var_os("LAB_RUN").filter(|path| !path.is_empty()) {
-            let file = RunFile::read(path.as_ref()).unwrap_or_else(|error| panic!("LAB_RUN: {error}"));
-            let Some(report) = saved_run::check(&self.program(file.seed, body, place), &file, path.as_ref()) else {
+        if let Some((file, path)) = saved_run::of_this_test() {
+            let Some(report) = saved_run::check(&self.program(file.seed, body, place), &file, &path) else {
                 return;
             };
             panic!("{report}");

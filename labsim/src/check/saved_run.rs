@@ -2,7 +2,8 @@
 
 use std::fmt::Write;
 use std::ops::ControlFlow;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Once;
 
 use super::failure_report::{details, is_shrinking_wanted, rerun_hint, save, story, test_name, traced, turns, warn};
 use super::shrinking::{CPU_MAX, OPERATION_BUDGET, Program, is_reproducible};
@@ -19,12 +20,20 @@ struct Variations {
     recurrence: Option<(Kept, Outcome<()>)>,
 }
 
-/// Returns a report if the saved run or one of its variations fails. A run of a different test is skipped with a warning.
-pub(super) fn check(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
-    if let Some(test) = test_name().filter(|test| *test != file.test) {
-        warn(&format!("skipped the check in {test}: LAB_RUN is a saved run of {}\n", file.test));
-        return None;
+/// Returns the saved run in `LAB_RUN` and its path, unless it is a run of another test.
+pub(super) fn of_this_test() -> Option<(RunFile, PathBuf)> {
+    let path = PathBuf::from(std::env::var_os("LAB_RUN").filter(|path| !path.is_empty())?);
+    let file = RunFile::read(&path).unwrap_or_else(|error| panic!("LAB_RUN: {error}"));
+    if test_name().is_none_or(|test| test == file.test) {
+        return Some((file, path));
     }
+    static NOTED: Once = Once::new();
+    NOTED.call_once(|| warn(&format!("LAB_RUN is a saved run of {}, so other tests run their seeds\n", file.test)));
+    None
+}
+
+/// Returns a report if the saved run or one of its variations fails.
+pub(super) fn check(program: &Program, file: &RunFile, path: &Path) -> Option<String> {
     let shown = path.display();
     let (outcome, taken) = traced(program, &file.kept);
     if let Some(report) = describe(file, path, &outcome, &taken) {

@@ -69,6 +69,23 @@ fn a_saved_run_fails_until_its_bug_is_fixed() {
 }
 
 #[test]
+fn a_saved_run_of_another_test_replaces_no_seeds() {
+    if let Ok(version) = std::env::var("VERSION_UNDER_TEST") {
+        let check = labsim::Check::new().config(|config| config.preemption = Some(labsim::Preemption::OneIn(10)));
+        return check.run(move || program(&version));
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("other.run");
+    std::fs::write(&file, "labsim run, version 1\ntest: other\nseed: 0\nhash: 1\nbreaks: Panic").unwrap();
+
+    let (has_passed, report) = run("original", file.to_str().unwrap(), &[]);
+    assert!(!has_passed, "{report}");
+    assert_says(&report, "seed 3 fails");
+    assert_says(&report, "LAB_RUN is a saved run of other");
+    assert!(run("fixed", file.to_str().unwrap(), &[]).0);
+}
+
+#[test]
 fn variations_differ_and_stay_within_their_budget() {
     const BUDGET: u64 = 1_000_000;
 

@@ -104,3 +104,24 @@ fn cargo_test_tries_variations_unless_output_is_live() {
     assert!(words(&report).contains(STILL_FAILS), "{report}");
     test(&["--nocapture"]).exits(0).warns(&["this does not prove"]);
 }
+
+/// This test runs itself in a child process, where it acts as a lab test that fails with seed 2.
+#[test]
+fn cargo_test_runs_its_seeds_if_the_saved_run_is_of_another_test() {
+    fn body(lab: &Lab) {
+        lab.expect(labsim::seed() != Some(2), "Persistent", String::new);
+    }
+    if std::env::var_os("INNER").is_some() {
+        let like = *suites::find("reelection_2a").unwrap();
+        let test = LabTest { name: "not_the_owner", body, ..like };
+        return tests::run::cargo_test_of(Box::leak(Box::new(test)));
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("other.run");
+    std::fs::write(&file, "labsim run, version 1\ntest: reelection_2a\nseed: 0\nhash: 1\nbreaks: Persistent").unwrap();
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args(["--exact", std::thread::current().name().unwrap()]);
+    command.env("INNER", "1").env("LAB_RUN", &file).env("CARGO_TARGET_DIR", folder.path());
+    let output = Finished::new("cargo test", command.output().unwrap());
+    output.exits(101).warns(&["LAB_RUN is a saved run of reelection_2a"]).prints(&["seed 2"]);
+}

@@ -17,7 +17,6 @@ use crate::run::logger_detection::Logging;
 use crate::run::pool::protocol::Task;
 use crate::run::{
     Job, Limits, Mode, Pool, Report, Run, Saved, SeedRange, Setting, VariationBudget, logger, once, strictness,
-    variable,
 };
 use crate::worker;
 
@@ -55,15 +54,8 @@ impl Execution {
         let case = options::case(self.test)?;
         let strictness = strictness::from_environment()?;
         let shrinks = report::is_shrinking_wanted();
-        let (files, seeds, budget) = match variable("LAB_RUN") {
-            Some(path) => {
-                let saved = Saved::read(&path).map_err(|error| format!("LAB_RUN: {error}"))?;
-                if !saved.belongs_to(case) {
-                    let owner = saved.file.test.replace(" --only ", ", scenario ");
-                    report::to_stderr(&format!("skipped {}: LAB_RUN is a saved run of {owner}\n", self.test.name));
-                }
-                (vec![Ok(saved)], SeedRange { first: 0, end: 0 }, VariationBudget::for_named_file(shrinks))
-            }
+        let (files, seeds, budget) = match options::saved_run(case)? {
+            Some(saved) => (vec![Ok(saved)], SeedRange { first: 0, end: 0 }, VariationBudget::for_named_file(shrinks)),
             None => {
                 let files = if seeds.len() == 1 { Vec::new() } else { Saved::all() };
                 let budget = VariationBudget::shared_by(files.len(), shrinks);

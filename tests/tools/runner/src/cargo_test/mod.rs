@@ -47,10 +47,10 @@ pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
 
 /// Runs a lab test as a `#[test]`, with a few seeds.
 ///
-/// `LAB_SEED` selects one seed, and `LAB_SEEDS` selects several (`20`, or `100..200`). `LAB_RUN` replays a `.run` file
-/// instead. `LAB_ONLY` selects one scenario of an adversary test, and `LAB_SHRINK=0` turns off shrinking. Warnings are
-/// printed, but fail the test only with `LAB_STRICT=1`. `LAB_VERBOSE=1` prints a report for every failing test, with
-/// all notes.
+/// `LAB_SEED` selects one seed, and `LAB_SEEDS` selects several (`20`, or `100..200`). If `LAB_RUN` names a `.run`
+/// file of this test, that run is replayed instead. `LAB_ONLY` selects one scenario of an adversary test, and
+/// `LAB_SHRINK=0` turns off shrinking. Warnings are printed, but fail the test only with `LAB_STRICT=1`.
+/// `LAB_VERBOSE=1` prints a report for every failing test, with all notes.
 ///
 /// # Panics
 ///

@@ -6,7 +6,7 @@ use grading::suites::LabTest;
 
 use super::CARGO_TEST_SEEDS;
 use crate::report;
-use crate::run::{SeedRange, TestCase, parse_seed, variable};
+use crate::run::{Saved, SeedRange, TestCase, parse_seed, variable};
 
 /// Returns the name of the current `#[test]`. Rust's test harness gives the thread that name.
 pub(super) fn test_function() -> Option<String> {
@@ -35,6 +35,21 @@ pub(super) fn case(test: &'static LabTest) -> Result<TestCase, String> {
     let number = |value: String| value.trim().parse().map_err(|_| format!("`{value}` is not a number"));
     let scenario = variable("LAB_ONLY").map(number).transpose();
     scenario.and_then(|scenario| TestCase::new(test, scenario)).map_err(|error| format!("LAB_ONLY: {error}"))
+}
+
+/// Returns the saved run in `LAB_RUN`, unless it is a run of another test than `case`.
+pub(super) fn saved_run(case: TestCase) -> Result<Option<Saved>, String> {
+    let Some(path) = variable("LAB_RUN") else { return Ok(None) };
+    let saved = Saved::read(&path).map_err(|error| format!("LAB_RUN: {error}"))?;
+    if saved.belongs_to(case) {
+        return Ok(Some(saved));
+    }
+    static NOTED: Once = Once::new();
+    NOTED.call_once(|| {
+        let owner = saved.file.test.replace(" --only ", ", scenario ");
+        report::to_stderr(&format!("note: LAB_RUN is a saved run of {owner}, so other tests run their seeds\n"));
+    });
+    Ok(None)
 }
 
 pub(super) fn is_verbose() -> bool {
