@@ -87,7 +87,8 @@ fn leaked_lock() {
         let number = Arc::new(Mutex::new(0));
         std::mem::forget(number.lock());
         let theirs = Arc::clone(&number);
-        let _ = thread::spawn("adder", move || *theirs.lock() += 1).join();
+        thread::spawn("adder", move || *theirs.lock() += 1);
+        thread::park();
     });
 }
 

@@ -41,6 +41,7 @@ fn assert_reported(scenario: fn()) -> Failure {
         assert!(!outcome.abandoned);
         let failure = outcome.result.expect_err(&format!("seed {seed} finds nothing"));
         assert_eq!(failure.kind, FailureKind::Deadlock, "{failure}");
+        assert!(failure.is_only_possible, "{failure}");
         found = Some(failure);
     }
     found.expect("there are seeds")
@@ -71,7 +72,7 @@ fn two_locks_in_opposite_orders() {
     let [headline, second, first] = lines[..] else { panic!("{failure}") };
     assert_eq!(
         headline,
-        "deadlock: `thread 1` and `thread 0` take two locks in opposite orders; \
+        "possible deadlock: `thread 1` and `thread 0` take two locks in opposite orders; \
          under another schedule they could block each other forever"
     );
     let line = |text: &str| {
@@ -95,7 +96,7 @@ fn three_locks_in_a_cycle() {
             |locks| take(&locks[2], &locks[0]),
         ]);
     });
-    let expected = "deadlock: `thread 2` and `thread 1` and `thread 0` take three locks in a cycle; ";
+    let expected = "possible deadlock: `thread 2` and `thread 1` and `thread 0` take three locks in a cycle; ";
     assert!(failure.message.starts_with(expected), "{failure}");
     assert_eq!(failure.message.lines().count(), 4);
     assert!(failure.message.contains("`thread 0` took the third lock at "), "{failure}");
@@ -114,7 +115,10 @@ fn the_report_names_nodes() {
         }
         thread::sleep(10 * MS);
     });
-    assert!(failure.message.starts_with("deadlock: `server` of S1 and `server` of S0 take two locks"), "{failure}");
+    assert!(
+        failure.message.starts_with("possible deadlock: `server` of S1 and `server` of S0 take two locks"),
+        "{failure}"
+    );
     assert_eq!(failure.node.as_deref(), Some("S1"));
 }
 

@@ -9,6 +9,7 @@ mod machines;
 mod record;
 mod regressions;
 mod stuck_programs;
+mod wait_cycles;
 
 use labsim::node::Node;
 use labsim::sync::Arc;

@@ -14,6 +14,9 @@ use super::node_clock::{Seconds, nanos};
 use super::stack_traces::Stack;
 use crate::base::stack_traces;
 
+/// The advice in a report on a busy loop. labsim cannot tell a loop that polls from one that only computes.
+pub(crate) const LOOP_ADVICE: &str = "check the loop's exit condition; if it depends on another thread or on time, wait with a Condvar, a channel or a sleep";
+
 /// The first thing that went wrong in a run, captured at the point where it happened.
 ///
 /// This crate's `docs/failures.md` shows an example report for each kind of failure.
@@ -54,6 +57,9 @@ pub struct Failure {
     /// Remarks that may explain the failure, such as scheduling delays, earlier panics, statics that were reset, and
     /// uses of std that a simulation does not control.
     pub remarks: Vec<String>,
+    /// True for a [`Deadlock`](FailureKind::Deadlock) that did not happen in this run, but that the order in which
+    /// threads took their locks may allow.
+    pub is_only_possible: bool,
     /// If a thread has tried to take a lock that it holds, the line at which it first took that lock.
     #[doc(hidden)]
     pub first_lock: Option<CallSite>,
@@ -98,8 +104,8 @@ pub struct ThreadStack {
 pub enum FailureKind {
     /// A thread panicked, or was about to terminate the process with an abort or a crash such as a segmentation fault.
     Panic,
-    /// All threads are blocked, and no timer will wake any of them. This kind is also reported for a lock order that
-    /// would deadlock under a different schedule (see [`Config::lock_order`](crate::Config::lock_order)).
+    /// Threads wait for each other, or all threads are blocked and no timer is set. This kind is also reported for a
+    /// lock order that could deadlock under a different schedule (see [`Config::lock_order`](crate::Config::lock_order)).
     Deadlock,
     /// A thread held a lock during an operation that can block for a long time, such as a sleep or an RPC.
     LockHeld,
@@ -165,6 +171,7 @@ impl Failure {
             stacks: Vec::new(),
             payload: None,
             remarks: Vec::new(),
+            is_only_possible: false,
             first_lock: None,
             addresses: Vec::new(),
             raw_stacks: Vec::new(),

@@ -11,7 +11,7 @@
 use std::cell::Cell;
 
 use super::core::Core;
-use super::slot::{Status, ThreadKey, WaitKind};
+use super::slot::{Sharing, Status, ThreadKey, WaitKind};
 use crate::base::ids::CallSite;
 
 /// The maximum number of calls into labsim that destructors may make while their thread is unwinding.
@@ -88,7 +88,7 @@ impl Core {
             self.unwind_out_of_turn(*holder);
         }
         if holders.is_empty() || self.holder(serial).is_some() {
-            self.reject_wait(WaitKind::Lock(serial), place);
+            self.reject_wait(WaitKind::Lock(serial, Sharing::Exclusive), place);
         }
     }
 
@@ -140,7 +140,7 @@ impl Core {
             );
         }
         let what = match why {
-            WaitKind::Lock(serial) => match self.holder(serial) {
+            WaitKind::Lock(serial, _) => match self.holder(serial) {
                 Some((holder, taken)) => {
                     let name = self.threads.borrow().name(holder);
                     format!("blocked in a destructor on the lock that thread `{name}` took at {taken}")

@@ -126,13 +126,10 @@ impl Core {
         }
     }
 
-    /// Reports the panics and deadlocks that are left at the end of the run, and cleans up the remaining threads.
+    /// Reports the panics that are left at the end of the run, and cleans up the remaining threads.
     pub(super) fn end(&self) {
         self.report_unjoined_panic();
         self.report_unfinished_panic();
-        if self.ending.drain_limit.get().is_some() && !self.world.has_failed() {
-            self.report_cycle("deadlock: threads that outlived `main` are waiting for each other", |_| true);
-        }
         self.ending.stop();
         if self.config.stacks {
             self.collect_stacks();

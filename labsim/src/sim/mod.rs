@@ -70,7 +70,7 @@ pub(crate) use self::preemption::Point;
 pub(crate) use self::recording::event_causes::Causes;
 pub use self::recording::printed_lines::PRINTED;
 pub use self::recording::{line_probes, moments, section_probe, value_flow};
-pub(crate) use self::slot::{ThreadKey, WaitKind, Waiter};
+pub(crate) use self::slot::{Sharing, ThreadKey, WaitKind, Waiter};
 pub(crate) use self::spawn::NewThread;
 pub use self::stalls::{Stall, Unlock};
 pub(crate) use self::wait_list::WaitList;

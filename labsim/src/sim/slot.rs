@@ -22,10 +22,10 @@ use crate::base::ids::{CallSite, Incarnation};
 pub(crate) enum WaitKind {
     /// The thread has not started yet, or was preempted, and only waits for its turn to run.
     Ready,
-    /// The thread waits for the lock with this serial number.
-    Lock(u32),
-    /// The thread waits for read access to the `RwLock` with this serial number, behind a waiting writer.
-    BehindWriter(u32),
+    /// The thread waits for this access to the lock with this serial number.
+    Lock(u32, Sharing),
+    /// The thread waits for this access to the `RwLock` with this serial number, behind a waiting writer.
+    BehindWriter(u32, Sharing),
     /// The thread waits for a one-time initialization, which the thread with this serial number is running.
     Once(u32),
     Barrier,
@@ -54,7 +54,7 @@ impl WaitKind {
     /// Returns the value of an event's `waits_for` field.
     pub(super) fn recorded_name(self) -> &'static str {
         match self {
-            Self::Lock(_) | Self::BehindWriter(_) => "lock",
+            Self::Lock(..) | Self::BehindWriter(..) => "lock",
             Self::Condvar | Self::Condition => "condvar",
             Self::Receive | Self::Select => "receive",
             Self::Send | Self::HandOver => "send",
@@ -65,7 +65,7 @@ impl WaitKind {
 
     /// Returns true if a wait of this kind ends a [`Turn`](super::line_probes::Turn). A message's travel does too.
     pub(super) fn ends_turn(self) -> bool {
-        !matches!(self, Self::Lock(_) | Self::BehindWriter(_) | Self::World | Self::Failed)
+        !matches!(self, Self::Lock(..) | Self::BehindWriter(..) | Self::World | Self::Failed)
     }
 
     /// Returns true if a wait of this kind, or a loop around it, could last forever when it depends on a crashed node.
@@ -81,8 +81,23 @@ impl WaitKind {
 pub(crate) struct Held {
     pub(crate) serial: u32,
     pub(crate) place: CallSite,
-    /// Whether the lock is held for reading, so that other threads may hold it too.
-    pub(crate) is_shared: bool,
+    pub(crate) sharing: Sharing,
+}
+
+/// Which other threads may hold a lock at the same time as a thread.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Sharing {
+    Exclusive,
+    /// Only plain readers may.
+    Upgradable,
+    Shared,
+}
+
+impl Sharing {
+    /// Returns true if two threads cannot have these kinds of access to one lock at the same time.
+    pub(super) fn excludes(self, other: Self) -> bool {
+        matches!((self, other), (Self::Exclusive, _) | (_, Self::Exclusive) | (Self::Upgradable, Self::Upgradable))
+    }
 }
 
 /// Identifies one particular wait of a simulated thread. Timers and wait lists store it, so that a wakeup meant for an
@@ -207,6 +222,11 @@ pub(super) struct Slot {
 }
 
 impl Slot {
+    /// Returns true if only another thread can end this thread's wait.
+    pub(super) fn is_blocked(&self) -> bool {
+        self.status == Status::Waiting && self.waits_forever
+    }
+
     /// Returns `waker_event` as the field of an event, if there is one.
     pub(super) fn waker_field(&self) -> Option<Field> {
         (self.waker_event != 0).then(|| ("waker", self.waker_event.into()))

@@ -118,6 +118,9 @@ impl Core {
                 self.clock.set_next_due(due);
             }
         }
+        if until.is_none() {
+            self.check_for_cycle(why, place);
+        }
         event
     }
 
@@ -131,7 +134,7 @@ impl Core {
             self.end_stranded_visit();
         }
         let timed_out = self.threads.borrow().slots[self.running.slot() as usize].timed_out;
-        if !timed_out && !matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
+        if !timed_out && !matches!(why, WaitKind::Lock(..) | WaitKind::BehindWriter(..)) {
             self.did_work();
         }
         if timed_out && self.config.record {

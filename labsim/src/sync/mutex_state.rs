@@ -13,7 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32};
 use super::timed_lock_waits::{Reservation, Timeout, take, wait_in};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
-use crate::sim::{Core, Owner, WaitKind, WaitList};
+use crate::sim::{Core, Owner, Sharing, WaitKind, WaitList};
 
 const NO_USER: u32 = u32::MAX - 1;
 const SHARED: u32 = u32::MAX;
@@ -72,7 +72,7 @@ impl Exclusive {
             take(core, serial, place, timeout, || !self.is_taken(), |until| self.wait(core, serial, place, until));
         if is_free {
             self.depth.store(1, Relaxed);
-            core.lock_taken(serial, place, false);
+            core.lock_taken(serial, place, Sharing::Exclusive);
         }
         is_free
     }
@@ -103,7 +103,7 @@ impl Exclusive {
             core.report_relock(serial, place);
         }
         let _over = OnDrop(|| self.reservation.clear_if_own(core));
-        wait_in(&self.waiters, core, WaitKind::Lock(serial), place, until);
+        wait_in(&self.waiters, core, WaitKind::Lock(serial, Sharing::Exclusive), place, until);
     }
 
     /// Decrements the lock count. If the lock is now free, wakes a waiter and returns the call site that acquired the

@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use super::timed_lock_waits::{Reservation, Timeout, take};
 use crate::base::ids::CallSite;
 use crate::base::unwinding::OnDrop;
-use crate::sim::{Core, Owner, WaitKind, WaitList};
+use crate::sim::{Core, Owner, Sharing, WaitKind, WaitList};
 
 /// The modes in which a read-write lock can be held.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -28,6 +28,16 @@ pub(super) enum Access {
     /// A read lock that can be upgraded to a write lock. Only one thread at a time can hold it.
     Upgradable,
     Write,
+}
+
+impl Access {
+    fn sharing(self) -> Sharing {
+        match self {
+            Self::Read | Self::Recursive => Sharing::Shared,
+            Self::Upgradable => Sharing::Upgradable,
+            Self::Write => Sharing::Exclusive,
+        }
+    }
 }
 
 #[derive(Clone, Copy)]
@@ -146,13 +156,14 @@ impl Shared {
                     self.wake_next(core, false);
                 }));
             }
-            let why = if self.excludes(access) { WaitKind::Lock(serial) } else { WaitKind::BehindWriter(serial) };
+            let kind = if self.excludes(access) { WaitKind::Lock } else { WaitKind::BehindWriter };
+            let why = kind(serial, access.sharing());
             is_its_turn.set(self.wait(core, if writes { &self.writers } else { &self.readers }, why, place, until));
         };
         let is_taken = take(core, serial, place, timeout, is_admitted, wait);
         if is_taken {
             self.state.lock().set(access, true);
-            core.lock_taken(serial, place, !writes);
+            core.lock_taken(serial, place, access.sharing());
         }
         is_taken
     }
@@ -165,7 +176,8 @@ impl Shared {
             self.state.lock().is_being_upgraded = false;
             self.wake_next(core, false);
         });
-        let wait = |until| _ = self.wait(core, &self.upgrader, WaitKind::Lock(serial), place, until);
+        let why = WaitKind::Lock(serial, Sharing::Exclusive);
+        let wait = |until| _ = self.wait(core, &self.upgrader, why, place, until);
         let is_alone = take(core, serial, place, timeout, || self.state().reading == 0, wait);
         if is_alone {
             self.change(core, Access::Upgradable, Access::Write);
@@ -178,7 +190,7 @@ impl Shared {
         self.state.lock().set(from, false);
         self.state.lock().set(to, true);
         let serial = self.serial(core, Location::caller());
-        core.lock_taken(serial, core.lock_released(serial), to != Access::Write);
+        core.lock_taken(serial, core.lock_released(serial), to.sharing());
         if to != Access::Write {
             self.readers.wake_all(core);
         }

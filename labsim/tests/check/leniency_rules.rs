@@ -39,7 +39,7 @@ fn threads_that_are_left_behind_continue_as_far_as_the_rule_says() {
         }
     };
     assert_passes(strict, opposite_orders);
-    assert_says(first_failure(usual, opposite_orders), "outlived `main` are waiting for each other");
+    assert_says(first_failure(usual, opposite_orders), "2 threads are waiting for each other");
     let late = || {
         drop(thread::spawn(|| {
             thread::sleep(Duration::from_secs(2));

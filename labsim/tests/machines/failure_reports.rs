@@ -43,13 +43,11 @@ fn a_deadlock_names_each_thread_with_its_node_its_place_and_the_lock_holder() {
     let taken = line!() - 7;
     let waits = taken + 2;
     let report = [
-        "deadlock: every thread is blocked, and no timer is set".to_owned(),
+        "deadlock: 2 threads are waiting for each other".to_owned(),
         format!("`applier 0` of S0 waits at labsim/tests/machines/{}", at(waits)),
         format!("`applier 1` of S1 waits at labsim/tests/machines/{}", at(waits)),
         format!("a lock that `applier 0` of S0 took at labsim/tests/machines/{}", at(taken)),
         format!("a lock that `applier 1` of S1 took at labsim/tests/machines/{}", at(taken)),
-        format!("`main` waits at labsim/tests/machines/{}", at(waits + 3)),
-        "for an unpark".to_owned(),
     ];
     assert_says(&failure, FailureKind::Deadlock, &report.each_ref().map(String::as_str));
 }
@@ -70,6 +68,8 @@ fn a_deadlock_says_what_each_thread_waits_for() {
         Condvar::new().wait(&mut Mutex::new(()).lock());
     });
     let report = [
+        "deadlock: every thread is blocked, and no timer is set",
+        "`main` waits at labsim/tests/machines/",
         "for a receiver to take its message",
         "for one of several channels",
         "room in a channel",

@@ -9,7 +9,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use crate::base::failure::FailureKind;
+use crate::base::failure::{FailureKind, LOOP_ADVICE};
 use crate::base::ids::CallSite;
 use crate::base::shared_sort;
 use crate::sim::core::Core;
@@ -106,7 +106,7 @@ impl Core {
             let share = count * 100 / SAMPLES;
             let _ = write!(message, "\n  {share:2} % of the operations: {} at {place}", self.full_name(*slot));
         }
-        message += "\n  wait with a Condvar, a channel or a sleep";
+        let _ = write!(message, "\n  {LOOP_ADVICE}");
         self.world.remark("if the program really needs this much work, raise Config::busy_limit".to_owned());
 
         // Attribute the failure to the looping thread.

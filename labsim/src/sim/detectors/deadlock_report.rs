@@ -40,31 +40,6 @@ impl Core {
         self.fail_among(FailureKind::Deadlock, message, None, &alive);
     }
 
-    /// Fails the run with a deadlock report under `headline`, if threads wait for each other in a cycle. It considers
-    /// only the kinds of wait, such as for a lock, for which `includes` returns true.
-    pub(in crate::sim) fn report_cycle(&self, headline: &str, includes: fn(WaitKind) -> bool) {
-        let is_blocked = |slot: &u32| {
-            let thread = &self.threads.borrow().slots[*slot as usize];
-            thread.status == Status::Waiting && thread.waits_forever && includes(thread.why)
-        };
-        let is_cycle = |chain: &Vec<u32>| {
-            chain.iter().all(is_blocked) && chain.last().is_some_and(|last| self.waits_on(*last).is_some())
-        };
-        let alive = self.threads.borrow().alive();
-        // Every cycle includes a thread that holds a lock or waits for a specific thread. Search only from those,
-        // because searching from every waiter of a heavily contended lock would be slow.
-        let may_start_cycle = |slot: &u32| {
-            let thread = &self.threads.borrow().slots[*slot as usize];
-            !thread.held.is_empty() || matches!(thread.why, WaitKind::Join(_) | WaitKind::Once(_))
-        };
-        if let Some(cycle) = alive.into_iter().filter(may_start_cycle).map(|slot| self.wait_chain(slot)).find(is_cycle)
-        {
-            self.running.set_slot(cycle[0]);
-            let place = self.threads.borrow().slots[cycle[0] as usize].place;
-            self.fail_among(FailureKind::Deadlock, self.describe(headline, &cycle), Some(place), &cycle);
-        }
-    }
-
     /// Fails the run for a problem that involves several `threads`, such as a deadlock. The failure also stores the
     /// source locations at which they wait.
     #[track_caller]
@@ -134,7 +109,7 @@ impl Core {
     fn waits_on(&self, slot: u32) -> Option<u32> {
         let why = self.threads.borrow().slots[slot as usize].why;
         match why {
-            WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) => {
+            WaitKind::Lock(serial, _) | WaitKind::BehindWriter(serial, _) => {
                 // A reader that is upgrading its lock is a holder itself, but is waiting for the other holders.
                 let holders = self.threads.borrow().holders(serial);
                 holders.into_iter().map(|(holder, _)| holder).min_by_key(|holder| *holder == slot)
@@ -173,7 +148,7 @@ impl Core {
     pub(in crate::sim) fn with_unread_message_hint(&self, headline: String) -> String {
         let is_blocked = |slot: &u32| {
             let thread = &self.threads.borrow().slots[*slot as usize];
-            thread.status == Status::Waiting && thread.waits_forever && is_receiving(thread)
+            thread.is_blocked() && is_receiving(thread)
         };
         let first = self.threads.borrow().slot_of(1).filter(is_blocked);
         match first.filter(|_| !self.detectors.undeliverable.borrow().is_empty()) {
@@ -197,7 +172,7 @@ impl Core {
             let line = self.describe_thread(slot);
             let thread = &self.threads.borrow().slots[slot as usize];
             let reason = match thread.why {
-                WaitKind::Lock(_) | WaitKind::BehindWriter(_) => WaitReason::Lock,
+                WaitKind::Lock(..) | WaitKind::BehindWriter(..) => WaitReason::Lock,
                 WaitKind::Condvar | WaitKind::Condition => WaitReason::Notification,
                 WaitKind::Receive | WaitKind::Select => WaitReason::Receive,
                 WaitKind::Send | WaitKind::HandOver => WaitReason::Send,
@@ -224,8 +199,8 @@ impl Core {
             _ => format!("is ready at {place}, where it waited"),
         };
         let what = match why {
-            WaitKind::Lock(serial) => self.describe_lock(serial),
-            WaitKind::BehindWriter(serial) => format!("its turn behind a writer at {}", self.describe_lock(serial)),
+            WaitKind::Lock(serial, _) => self.describe_lock(serial),
+            WaitKind::BehindWriter(serial, _) => format!("its turn behind a writer at {}", self.describe_lock(serial)),
             WaitKind::Once(_) => match self.waits_on(slot) {
                 Some(runner) => format!("the initializer that {} is running", self.full_name(runner)),
                 None => "an initializer".to_owned(),

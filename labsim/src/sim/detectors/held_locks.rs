@@ -10,7 +10,7 @@ use crate::base::ids::{CallSite, NodeId};
 use crate::base::thread_hazards::{Hazard, HazardKind, HazardListener};
 use crate::sim::core::Core;
 use crate::sim::recording::moments::Moment;
-use crate::sim::slot::Held;
+use crate::sim::slot::{Held, Sharing};
 
 /// Tracks whether the run tolerates *hazards*, which are likely bugs such as sleeping while holding a lock.
 #[derive(Default)]
@@ -26,9 +26,9 @@ pub(super) struct Hazards {
 
 impl Core {
     #[inline]
-    pub(crate) fn lock_taken(&self, serial: u32, place: CallSite, is_shared: bool) {
+    pub(crate) fn lock_taken(&self, serial: u32, place: CallSite, sharing: Sharing) {
         let mut table = self.threads.borrow_mut();
-        table.held(self.running.slot()).push(Held { serial, place, is_shared });
+        table.held(self.running.slot()).push(Held { serial, place, sharing });
         table.lock_holders.push(self.running.slot());
         drop(table);
         if self.config.record {

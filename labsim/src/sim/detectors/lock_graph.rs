@@ -37,7 +37,7 @@ impl Acquisition {
     /// Returns true if the two acquisitions are duplicates: the same thread takes the same lock, while it holds the
     /// same other locks.
     fn repeats(&self, other: &Self) -> bool {
-        let lock_and_mode = |held: &Held| (held.serial, held.is_shared);
+        let lock_and_mode = |held: &Held| (held.serial, held.sharing);
         self.thread == other.thread
             && lock_and_mode(&self.held) == lock_and_mode(&other.held)
             && lock_and_mode(&self.taken) == lock_and_mode(&other.taken)
@@ -60,10 +60,9 @@ impl Acquisition {
 }
 
 impl Held {
-    /// Returns true if two threads cannot hold `self` and `other` at the same time: they are the same lock, and at
-    /// least one of the two holds is exclusive.
+    /// Returns true if two threads cannot hold `self` and `other` at the same time.
     fn excludes(&self, other: &Held) -> bool {
-        self.serial == other.serial && !(self.is_shared && other.is_shared)
+        self.serial == other.serial && self.sharing.excludes(other.sharing)
     }
 }
 

@@ -76,8 +76,8 @@ impl Core {
         let names: Vec<String> =
             cycle.iter().map(|acquisition| self.name_with_node(&acquisition.name, acquisition.incarnation)).collect();
         let mut text = match &names[..] {
-            [one, other] => format!("deadlock: {one} and {other} take two locks in opposite orders"),
-            names => format!("deadlock: {} take three locks in a cycle", names.join(" and ")),
+            [one, other] => format!("possible deadlock: {one} and {other} take two locks in opposite orders"),
+            names => format!("possible deadlock: {} take three locks in a cycle", names.join(" and ")),
         };
         text += "; under another schedule they could block each other forever";
         for (at, (name, acquisition)) in names.iter().zip(cycle).enumerate() {
@@ -89,7 +89,8 @@ impl Core {
             let _ = write!(text, "\n  {name} took {held} at {first} and then {taken} at {second}, at {at}");
         }
         let waits = cycle.iter().flat_map(|one| [one.held.place, one.taken.place]).collect();
-        let failure = Failure { place: Some(place.to_string()), waits, ..self.failure(FailureKind::Deadlock, text) };
+        let failure = self.failure(FailureKind::Deadlock, text);
+        let failure = Failure { place: Some(place.to_string()), waits, is_only_possible: true, ..failure };
         let thread = |one: &Acquisition| {
             self.recorded_thread(&one.name, one.incarnation, one.nanos, &[one.held, one.taken]).into()
         };

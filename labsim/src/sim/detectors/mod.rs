@@ -9,11 +9,12 @@
 //! | `watchdog/mod.rs` | Hangs outside labsim, and excessive CPU or memory use | [`Checkpoint::Operation`] |
 //! | `busy_loops.rs` | Threads that poll instead of waiting | [`Checkpoint::Running`] |
 //! | `stuck_thread_detection.rs` | Long lock waits and missed notifications | [`Checkpoint::Idle`] |
-//! | `deadlock_report.rs` | Deadlocks | When no thread can ever run again |
+//! | `wait_cycles.rs` | Threads that wait for each other | When a thread blocks |
+//! | `deadlock_report.rs` | Other deadlocks | When no thread can ever run again |
 //! | `held_locks.rs` | Waiting while holding a lock | Before a blocking operation |
 //! | `lock_order.rs` | Locks acquired in conflicting orders | After a lock is acquired |
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -34,6 +35,7 @@ mod lock_graph;
 mod lock_order;
 mod stuck_thread_detection;
 mod thread_stacks;
+mod wait_cycles;
 
 /// A moment at which the scheduler runs the detectors. `place` is the running thread's source location, or `None`
 /// between turns.
@@ -55,6 +57,8 @@ pub(super) struct Detectors {
     busy_loops: BusyLoopDetector,
     stuck_threads: StuckThreadDetector,
     pub(super) stacks: StackCollector,
+    /// Whether any thread has waited for an initializer that another thread was running.
+    has_awaited_initializer: Cell<bool>,
     /// The creation sites of bounded channels that contain messages but have no receivers, keyed by serial number.
     undeliverable: RefCell<BTreeMap<u32, CallSite>>,
 }
@@ -68,6 +72,7 @@ impl Detectors {
             busy_loops: BusyLoopDetector::default(),
             stuck_threads: StuckThreadDetector::default(),
             stacks: StackCollector::default(),
+            has_awaited_initializer: Cell::default(),
             undeliverable: RefCell::default(),
         }
     }

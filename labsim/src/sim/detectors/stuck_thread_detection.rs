@@ -18,7 +18,7 @@ use crate::base::ids::CallSite;
 use crate::base::node_clock::nanos;
 use crate::base::thread_hazards::HazardKind;
 use crate::sim::core::Core;
-use crate::sim::slot::{Status, WaitKind, Waiter};
+use crate::sim::slot::{WaitKind, Waiter};
 
 /// How often the simulator looks for threads that wait forever while others run, in virtual nanoseconds.
 const CHECK_EVERY: u64 = 1_000_000_000;
@@ -66,7 +66,7 @@ impl Core {
         let mut slow_locks = BTreeMap::new(); // Caches the result of `has_slow_holder` for each lock.
         {
             let table = self.threads.borrow();
-            for slot in table.oldest_first(|thread| thread.status == Status::Waiting && thread.waits_forever) {
+            for slot in table.oldest_first(|thread| thread.is_blocked()) {
                 let thread = &table.slots[slot as usize];
                 if table.is_paused(slot) {
                     continue;
@@ -76,7 +76,7 @@ impl Core {
                 // they were paused.
                 let waited_awake = now - thread.since.max(thread.resumed_at);
                 let too_long = match thread.why {
-                    WaitKind::Lock(lock) | WaitKind::BehindWriter(lock) if !self.config.rules.waits_with_lock => {
+                    WaitKind::Lock(lock, _) | WaitKind::BehindWriter(lock, _) if !self.config.rules.waits_with_lock => {
                         let is_overdue = waited_awake >= stuck_after;
                         let mut is_holder_slow =
                             || *slow_locks.entry(lock).or_insert_with(|| self.has_slow_holder(slot, stuck_after));
@@ -96,15 +96,7 @@ impl Core {
             }
         }
 
-        // Only the first failure is kept, so try the more specific report of a lock cycle first.
         if let Some((slot, waited)) = stuck {
-            if self.config.lock_order {
-                self.report_cycle(
-                    "deadlock: threads are waiting for each other, possibly because they take two locks in opposite \
-                     orders",
-                    |why| matches!(why, WaitKind::Lock(_)),
-                );
-            }
             self.report_stuck(slot, waited);
             return true;
         }
@@ -153,9 +145,9 @@ impl Core {
     fn has_slow_holder(&self, slot: u32, stuck_after: u64) -> bool {
         let last = *self.wait_chain(slot).last().expect("the chain begins with `slot`");
         let holder = &self.threads.borrow().slots[last as usize];
-        let is_blocked = holder.status == Status::Waiting && holder.waits_forever && holder.why != WaitKind::World;
+        let is_blocked = holder.is_blocked() && holder.why != WaitKind::World;
         let blocked_for = self.now() - holder.since.max(holder.resumed_at);
-        !is_blocked || !matches!(holder.why, WaitKind::Lock(_)) && blocked_for < SLOW_HOLDER_FACTOR * stuck_after
+        !is_blocked || !matches!(holder.why, WaitKind::Lock(..)) && blocked_for < SLOW_HOLDER_FACTOR * stuck_after
     }
 }
 

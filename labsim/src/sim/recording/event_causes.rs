@@ -124,7 +124,7 @@ impl Core {
         if self.is_quiet() || matches!(why, WaitKind::World | WaitKind::Failed) {
             return 0;
         }
-        let (WaitKind::Lock(serial) | WaitKind::BehindWriter(serial)) = why else {
+        let (WaitKind::Lock(serial, _) | WaitKind::BehindWriter(serial, _)) = why else {
             return self.record_own_wait(why, place);
         };
         let mut fields = vec![("place", self.recorded_place(place)), ("lock", serial.into())];
@@ -195,7 +195,7 @@ impl ThreadTable {
         woken.woken_by = latest_event;
         let serial = woken.serial;
         let why = woken.why;
-        if matches!(why, WaitKind::Lock(_) | WaitKind::BehindWriter(_)) {
+        if matches!(why, WaitKind::Lock(..) | WaitKind::BehindWriter(..)) {
             return;
         }
         woken.waker_section = section;

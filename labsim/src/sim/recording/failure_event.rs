@@ -51,7 +51,7 @@ impl Core {
         let Ok(table) = self.threads.try_borrow() else { return Value::List(Vec::new()) };
         let current = self.running.slot();
         let is_relevant = |(slot, thread): &(u32, &Slot)| {
-            let is_blocked = thread.status == Status::Waiting && thread.waits_forever;
+            let is_blocked = thread.is_blocked();
             thread.status != Status::Free && (*slot == current || is_blocked || !thread.held.is_empty())
         };
         let mut threads: Vec<_> = (0..).zip(&table.slots).filter(is_relevant).collect();
@@ -64,7 +64,7 @@ impl Core {
             return self.recorded_thread(&thread.name, thread.incarnation, self.now(), &thread.held);
         }
         let mut fields = self.recorded_thread(&thread.name, thread.incarnation, thread.since, &thread.held);
-        if let WaitKind::Lock(serial) | WaitKind::BehindWriter(serial) = thread.why {
+        if let WaitKind::Lock(serial, _) | WaitKind::BehindWriter(serial, _) = thread.why {
             fields.push(("lock", serial.into()));
         }
         fields.push(("waits_for", thread.why.recorded_name().into()));

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::process_status::{is_traced, memory_in_use};
 use super::shared_run_state::{ANSWER_WITHIN, Fate, Progress, SharedRunState, StopRequest, is_fatal, name_of};
-use crate::base::failure::{Failure, FailureKind};
+use crate::base::failure::{Failure, FailureKind, LOOP_ADVICE};
 use crate::base::outcome::Outcome;
 use crate::base::stack_traces::Stack;
 use crate::sim::os::signal_mailbox::{SignalKind, SignalReport};
@@ -96,7 +96,7 @@ impl SharedRunState {
                 return;
             }
             let cause = if computes {
-                "it seems to be looping without calling into labsim; wait with a Condvar, a channel or a sleep"
+                "it seems to be looping without calling into labsim"
             } else {
                 "it seems to be blocked on a std lock, a std channel or a system call; use labsim's locks and channels"
             };
@@ -217,8 +217,7 @@ fn describe_stall(thread: &str, stack: &Stack, busy: bool, limit: Duration) -> (
     let seconds = limit.as_secs_f32();
     if busy {
         let message = format!(
-            "thread `{thread}` ran without calling into labsim for {seconds:.1} s of real time{at}; this blocks all \
-             other threads, so wait with a Condvar, a channel or a sleep"
+            "thread `{thread}` ran without calling into labsim for {seconds:.1} s of real time{at}\n  {LOOP_ADVICE}"
         );
         return (FailureKind::BusyLoop, message);
     }

@@ -181,6 +181,7 @@ impl Finding {
     pub fn from_failure(failure: &Failure) -> Self {
         let code = match failure.kind {
             FailureKind::Panic => Code::Panic,
+            FailureKind::Deadlock if failure.is_only_possible => Code::PossibleDeadlock,
             FailureKind::Deadlock => Code::Deadlock,
             FailureKind::LockHeld => Code::WaitUnderLock,
             FailureKind::OutsideWorld => Code::OutsideWorld,

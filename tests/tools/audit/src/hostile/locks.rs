@@ -18,8 +18,15 @@ use super::{Program, bad, run};
 pub(super) const PART: Part = Part { name: "locks", title: "programs that lock" };
 
 pub(super) const PROGRAMS: &[Program] = &[
-    bad(PART, "opposite_order_locks", opposite_order, Deadlock, "main", "deadlock: every thread is blocked"),
-    bad(PART, "opposite_order_timer_locks", opposite_order_timer, Deadlock, "main", "two locks in opposite orders"),
+    bad(PART, "opposite_order_locks", opposite_order, Deadlock, "main", "2 threads are waiting for each other"),
+    bad(
+        PART,
+        "opposite_order_timer_locks",
+        opposite_order_timer,
+        Deadlock,
+        "main",
+        "2 threads are waiting for each other",
+    ),
     bad(PART, "twice_locks", twice, Deadlock, "main", "deadlock: thread `main` tried to relock"),
     bad(PART, "leaked_locks", leaked, Stuck, "wants", "stuck: `wants` has waited for 5."),
     bad(PART, "lost_wake_up_locks", lost_wake_up, Stuck, "waits", "its condition became true"),

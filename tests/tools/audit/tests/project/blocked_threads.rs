@@ -1,10 +1,11 @@
-//! Tests that when a lab test times out, its report lists the blocked threads.
+//! Tests that when a lab test times out or deadlocks, its report lists the blocked threads.
 
 use std::time::Duration;
 
 use labsim::node::Node;
-use labsim::{Config, channel, simulate};
-use tests::check::Finding;
+use labsim::sync::{Arc, Mutex};
+use labsim::{Config, channel, simulate, thread};
+use tests::check::{Code, Finding};
 use tests::harness::{Lab, RunArtifacts, Setup};
 use tests::story::Story;
 use tests::watch::FindingLog;
@@ -57,4 +58,47 @@ fn the_status_lines_have_the_applied_index_under_a_key_value_service() {
     });
     let lines = outcome.result.expect("the put succeeds");
     assert!(lines.matches(", applied ").count() == 3 && !lines.contains("applied 0"), "{lines}");
+}
+
+/// Runs a test in which two background threads of a server take two locks in opposite orders. Each thread sleeps for
+/// `between` while it holds its first lock. Returns the failure and its story.
+fn with_opposite_orders(between: Duration) -> (Finding, Story) {
+    let findings = FindingLog::default();
+    let installed = findings.clone();
+    let outcome = simulate(Config { lock_order: true, ..Config::seed(1).record(true) }, move || {
+        installed.install();
+        let lab = Lab::new(&Setup::reliable(3), RunArtifacts::default());
+        let locks = Arc::new([Mutex::new(()), Mutex::new(())]);
+        for (name, first) in [("ticker", 0), ("saver", 1)] {
+            let locks = Arc::clone(&locks);
+            Node::named("S0").expect("it is a server").spawn(name, move || {
+                thread::sleep(Duration::from_millis(10 * first as u64));
+                let _first = locks[first].lock();
+                if !between.is_zero() {
+                    thread::sleep(between);
+                }
+                let _second = locks[1 - first].lock();
+            });
+        }
+        lab.run_for(Duration::from_secs(1));
+    });
+    let finding = findings.cause_of(&outcome.result.expect_err("the test fails"));
+    let story = Story::of_finding(&outcome.record, 3, Some(&finding));
+    (finding, story)
+}
+
+#[test]
+fn a_deadlock_of_background_threads_fails_a_short_test() {
+    let (finding, story) = with_opposite_orders(Duration::from_millis(50));
+    assert_eq!(finding.code, Code::Deadlock);
+    assert!(finding.at < Duration::from_millis(70), "the second thread blocks after about 60 ms: {finding:?}");
+    let places = story.lock_orders.iter().flat_map(|order| &order.locks).map(|lock| &lock.place);
+    assert_eq!(places.filter(|place| place.starts_with(file!())).count(), 4, "{story:?}");
+}
+
+#[test]
+fn a_deadlock_that_has_not_happened_is_called_possible() {
+    let (finding, story) = with_opposite_orders(Duration::ZERO);
+    assert_eq!(finding.code, Code::PossibleDeadlock);
+    assert_eq!(story.headline, "Two threads take two locks in opposite orders");
 }

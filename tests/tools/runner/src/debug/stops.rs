@@ -109,7 +109,7 @@ impl Timeline<'_> {
             title.extend(place.as_ref().map(|place| format!(" It originated at {place}.")));
         }
         let is_blocked = finding.waited_since.is_some()
-            || matches!(finding.code, Code::Deadlock | Code::ThreadStuck | Code::TimeLimit);
+            || matches!(finding.code, Code::Deadlock | Code::PossibleDeadlock | Code::ThreadStuck | Code::TimeLimit);
         let origin = self.report.origin.as_ref().filter(|origin| origin.event.is_some());
         if let Some(origin) = origin {
             let event = self.record.event(origin.event?)?;

@@ -371,6 +371,8 @@ codes! {
         "thread `{thread}` blocked while holding a lock";
     Deadlock = "deadlock", Some(Rule::Deadlock), Failure, Deadlock,
         "at least one thread can never resume";
+    PossibleDeadlock = "possible-deadlock", Some(Rule::Deadlock), Failure, Deadlock,
+        "threads take locks in orders that could deadlock";
     ThreadStuck = "thread-stuck", Some(Rule::Stuck), Failure, Stuck,
         "thread `{thread}` is stuck";
     MissedNotification = "missed-notification", Some(Rule::Stuck), Warning, Stuck,
