@@ -26,7 +26,9 @@ fn main() {
 fn pack(repository: &Path) -> Result<Vec<u8>, String> {
     let mut sources = Sources::read(repository)?;
     let course = sources.course()?;
-    course.starter.copied.iter().for_each(|name| println!("cargo::rerun-if-changed=../../{name}"));
+    for name in course.starter.copied.iter().map(String::as_str).chain([starter::CHANGELOG]) {
+        println!("cargo::rerun-if-changed=../../{name}");
+    }
     sources.remove_secret_solutions(&course);
     Ok(sources.pack())
 }

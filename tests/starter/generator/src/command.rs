@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::markdown_docs::with_and;
-use crate::optional_crates::shown_by;
+use crate::optional_crates::{readable_solutions, shown_by};
 use crate::sources::with_slashes;
 use crate::update::Update;
 use crate::write::write;
@@ -64,6 +64,9 @@ impl StarterArguments {
         }
         let then = if cfg!(windows) { ";" } else { " &&" }; // The PowerShell that comes with Windows has no `&&`.
         let lab = installed_lab().unwrap_or_else(|| "cargo lab".to_owned());
+        if let Some(solutions) = readable_solutions(&starter.solved_crates, &starter.pieces) {
+            print(&format!("Anyone who has this starter can read {solutions}.\n"))?;
+        }
         print(&format!(
             "Created {shown}. To see your first task, run:\n  cd {shown}{then} {lab} watch\n\
              The first build takes a few minutes, so this is a good time to read README.md.\n"
@@ -107,9 +110,11 @@ impl StarterArguments {
         });
         print(&format!(
             "Updated {shown} to version {version}: {} files added or replaced, {} removed. Your own files were kept.\n\
-             Run `git status` to see the changes. The previous versions are in your last commit.\n{}",
+             Run `git status` to see the changes. The previous versions are in your last commit.\n\
+             Read {} for what has changed, and what you must do.\n{}",
             update.written.len(),
             update.removed.len(),
+            update.changelog,
             begin.unwrap_or_default()
         ))
     }

@@ -18,7 +18,7 @@ use std::path::{Component, Path, PathBuf};
 use course_config::own_tests::test_names;
 use course_config::{Part, tracing_features};
 
-use crate::sources::with_slashes;
+use crate::sources::{CHANGELOG, with_slashes};
 use crate::{Files, manifest_merge, manifest_trimming};
 
 /// The path of the list of handed-out files in a student's workspace.
@@ -27,10 +27,10 @@ const HEADER: &str = "# The files that `lab starter` has written, for `--update`
 /// The list of handed-out files that is assumed for old workspaces, which have no list of their own. Do not update it.
 const FORMER: &str = include_str!("former.txt");
 
-/// Returns true for the GitHub workflow and dev container files. An update leaves these files alone once the student
-/// has changed or removed them.
+/// Returns true for the GitHub workflow, the dev container files and the changelog. An update leaves these files alone
+/// once the student has changed or removed them.
 pub(crate) fn is_editable(path: &Path) -> bool {
-    path.starts_with(".github") || path.starts_with(".devcontainer")
+    path.starts_with(".github") || path.starts_with(".devcontainer") || path == Path::new(CHANGELOG)
 }
 
 /// Returns the FNV-1a hash of a file. Unlike std's hash, it is the same in every release of Rust.

@@ -39,6 +39,6 @@ pub use self::optional_crates::SolutionPiece;
 pub use self::package::Package;
 pub use self::package_command::PackageArguments;
 pub use self::page_index::{INDEX, fit_index, index_row, is_page, linked_file};
-pub use self::sources::{Files, Sources, collect};
+pub use self::sources::{CHANGELOG, Files, Sources, collect};
 pub use self::test_list_codegen::outdated_files;
 pub use self::write::write_over;

@@ -76,6 +76,13 @@ pub(crate) fn shown_by(pieces: &[SolutionPiece]) -> String {
     format!("parts of the {solutions} to {} (in {})", with_and(&parts), with_and(&folders))
 }
 
+/// Describes what the `solved` crates and the `pieces` reveal together. Returns `None` if there are none.
+pub(crate) fn readable_solutions(solved: &[String], pieces: &[SolutionPiece]) -> Option<String> {
+    let whole = (!solved.is_empty()).then(|| format!("the solution to {}", solved.join(" and ")));
+    let partial = (!pieces.is_empty()).then(|| shown_by(pieces));
+    whole.into_iter().chain(partial).reduce(|whole, partial| format!("{whole}, and {partial}"))
+}
+
 /// Returns the value of `key` in `[package.metadata.raftlab]`, if it is a string.
 pub(crate) fn setting(manifest: &DocumentMut, key: &str) -> Option<String> {
     metadata(manifest, key)?.as_str().map(str::to_owned)

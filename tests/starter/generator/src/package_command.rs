@@ -7,7 +7,7 @@ use clap::Args;
 use plumbing::output_file::{FileKind, OutputFile};
 
 use crate::command::{print, shell_word, warn_of_untracked};
-use crate::optional_crates::shown_by;
+use crate::optional_crates::readable_solutions;
 use crate::write::write_new;
 use crate::{Package, Sources};
 
@@ -54,12 +54,9 @@ impl PackageArguments {
         };
         warn_of_untracked(sources, clone);
         let steps = self.write(&package)?;
-        let crates = Some(package.solved_crates()).filter(|crates| !crates.is_empty());
-        let pieces = Some(&package.pieces[..]).filter(|pieces| !pieces.is_empty());
-        let carried = crates.map(|crates| format!("the solution to {}", crates.join(" and ")));
-        let solution = match &Vec::from_iter(carried.into_iter().chain(pieces.map(shown_by)))[..] {
-            [] => "It contains no solutions.".to_owned(),
-            carried => format!("Anyone who has this package can read {}.", carried.join(", and ")),
+        let solution = match readable_solutions(package.solved_crates(), &package.pieces) {
+            Some(solutions) => format!("Anyone who has this package can read {solutions}."),
+            None => "It contains no solutions.".to_owned(),
         };
         let shown = shell_word(&self.place);
         print(&format!(

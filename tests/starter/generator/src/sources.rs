@@ -24,6 +24,9 @@ const GRADER_TESTS: [&str; 2] = ["tests/tools/grader/browser", "tests/tools/grad
 /// The file that lists the parts of a course package, one per line. It exists only in a course package's sources.
 pub(crate) const COURSE_PARTS: &str = "tests/starter/course-parts.txt";
 
+/// The page that says what each release changes. Every starter includes it, whichever files the course lists.
+pub const CHANGELOG: &str = "CHANGELOG.md";
+
 /// The files from which student workspaces and packages of the `lab` command are generated.
 #[derive(Clone, Debug, Default)]
 pub struct Sources {
@@ -65,7 +68,7 @@ impl Sources {
         }
         let left_out = Vec::from_iter(left_out.iter().chain(of_labs.map(|(_, name)| name)));
         let copied = copied.iter().map(String::as_str).filter(|name| *name != LABS || root.join(LABS).is_dir());
-        let mut files = collect(root, copied)?;
+        let mut files = collect(root, copied.chain(root.join(CHANGELOG).exists().then_some(CHANGELOG)))?;
         files.retain(|path, _| !layout::is_kept_back(path) && !left_out.iter().any(|name| path.starts_with(name)));
         files.extend(collect(root, [PROGRAM, GRADER].into_iter().filter(|folder| root.join(folder).is_dir()))?);
         files.retain(|path, _| !GRADER_TESTS.iter().any(|folder| path.starts_with(folder)));

@@ -1,9 +1,9 @@
 //! Updates the tests, simulator and documentation in a student's workspace while preserving the student's work.
 //!
-//! An update keeps the sources of the student's crates, editor settings, any workflow or container configuration that
-//! the student has edited, and all files that were not handed out. Additions to manifests are also preserved.
-//! Everything else is replaced. If a file that would be replaced or deleted cannot be restored from git, the update
-//! makes no changes.
+//! An update keeps the sources of the student's crates, editor settings, any workflow, container configuration or
+//! changelog that the student has edited, and all files that were not handed out. Additions to manifests are also
+//! preserved. Everything else is replaced. If a file that would be replaced or deleted cannot be restored from git, the
+//! update makes no changes.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -16,7 +16,7 @@ use crate::file_list::{FILE_LIST, FileList, digest, is_editable};
 use crate::git::git;
 use crate::path_dependencies::CrateChanges;
 use crate::prerequisites::MissingParts;
-use crate::sources::with_lf;
+use crate::sources::{CHANGELOG, with_lf};
 use crate::{Files, SolutionPiece, Sources, Starter, manifest_merge, manifest_trimming, write_over};
 
 /// The Rust files in which earlier releases listed a workspace's lab parts, for workspaces whose `Cargo.toml` has no
@@ -31,6 +31,9 @@ const FORMER_PARTS_FILES: [&str; 4] = [
 /// A file that every workspace of the current release contains.
 const REGISTRY_FILE: &str = "tests/framework/grading/src/suites/mod.rs";
 
+/// Where the release's changelog goes if the student has a file of that name.
+const CHANGELOG_ASIDE: &str = "tests/CHANGELOG.md";
+
 /// The changes that bring a student's workspace up to the current release.
 #[derive(Debug)]
 pub(crate) struct Update {
@@ -42,6 +45,8 @@ pub(crate) struct Update {
     pub(crate) added_parts: Vec<Part>,
     /// The solution pieces that the workspace did not have before.
     pub(crate) added_pieces: Vec<SolutionPiece>,
+    /// The path of the release's changelog in the workspace.
+    pub(crate) changelog: &'static str,
     /// Everything that the student has to do before the update can be applied.
     pub(crate) obstacles: Vec<String>,
 }
@@ -128,7 +133,14 @@ impl Update {
             }
         }
         written.extend(crate_changes.repair_own_files(folder));
-        let mut update = Self { folder: folder.to_owned(), written, removed, added_parts, added_pieces, obstacles };
+        let changelog = if is_students(Path::new(CHANGELOG)) { CHANGELOG_ASIDE } else { CHANGELOG };
+        if let Some(newer) = starter.files().get(Path::new(CHANGELOG))
+            && read(Path::new(changelog)).ok().as_ref() != Some(newer)
+        {
+            written.insert(changelog.into(), newer.clone());
+        }
+        let folder = folder.to_owned();
+        let mut update = Self { folder, written, removed, added_parts, added_pieces, changelog, obstacles };
         update.obstacles.extend(update.check_git().err());
         Ok(update)
     }

@@ -257,6 +257,15 @@ fn other_starters_come_with_a_warning_only_if_they_show_a_solution() {
     assert_warning("mr,1a,1b,2a,2b,2c,2d,rsm,vkv", None);
 }
 
+#[test]
+fn a_new_starter_names_the_solutions_that_it_includes() {
+    let created = |parts: &str| succeeds(Workspace::empty().command().args(["--parts", parts]));
+    let of_lab_3 = created("3a,3b");
+    assert!(of_lab_3.contains("Anyone who has this starter can read the solution to raft."), "{of_lab_3}");
+    let of_lab_2 = created("2a");
+    assert!(!of_lab_2.contains("can read"), "{of_lab_2}");
+}
+
 #[track_caller]
 fn assert_warning(parts: &str, warning: Option<&str>) {
     let workspace = Workspace::empty();

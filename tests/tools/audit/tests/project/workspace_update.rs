@@ -345,6 +345,38 @@ fn an_update_removes_only_what_the_workspace_was_given() {
 
 #[test]
 #[ignore = "takes several seconds"]
+fn an_update_names_the_changelog_and_keeps_the_students_own() {
+    let workspace = Workspace::new();
+    let changelog = super::project_file("CHANGELOG.md");
+    assert_eq!(workspace.read("CHANGELOG.md"), changelog);
+    let update = || {
+        workspace.remove("Makefile");
+        workspace.commit();
+        succeeds(&mut workspace.update())
+    };
+    assert!(update().contains("Read CHANGELOG.md "));
+
+    // Imitate a release without a changelog, where the student has written one.
+    let list = workspace.read(FILE_LIST);
+    let line = list.split_inclusive('\n').find(|line| line.starts_with("CHANGELOG.md")).expect("it is listed");
+    workspace.replace(FILE_LIST, line, "");
+    workspace.write("CHANGELOG.md", "mine");
+    for _ in 0..2 {
+        assert!(update().contains("Read tests/CHANGELOG.md "));
+        assert_eq!(workspace.read("CHANGELOG.md"), "mine");
+        assert_eq!(workspace.read("tests/CHANGELOG.md"), changelog);
+        workspace.write("tests/CHANGELOG.md", "that of an earlier release");
+    }
+}
+
+#[test]
+fn a_course_file_need_not_name_the_changelog() {
+    assert!(!super::project_file("tests/course.toml").contains("CHANGELOG"));
+    assert_eq!(text(&starter(""), "CHANGELOG.md"), super::project_file("CHANGELOG.md"));
+}
+
+#[test]
+#[ignore = "takes several seconds"]
 fn a_workflow_or_a_container_is_updated_unless_the_student_has_edited_it() {
     let (workflow, container) = (".github/workflows/labs.yml", ".devcontainer/devcontainer.json");
     let workspace = Workspace::new();
