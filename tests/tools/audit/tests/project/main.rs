@@ -11,6 +11,7 @@ mod changed_paths;
 mod copied_file_freshness;
 mod course_file;
 mod crate_graph;
+mod debug_assertions;
 mod debug_command;
 mod dependencies;
 mod entry_lives;
