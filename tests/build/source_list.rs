@@ -1,7 +1,7 @@
 // Code shared by the build scripts. See `main.rs` for an overview.
 
 use std::fs;
-use std::hash::{DefaultHasher, Hasher};
+use std::hash::Hasher;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
@@ -86,7 +86,8 @@ fn read(root: &Path, path: &str, files: &mut SortedMap<Vec<u8>>) {
 
 /// Hashes a file's bytes without carriage returns, since line endings make no difference to the compiler.
 fn digest(bytes: &[u8]) -> u64 {
-    let mut hasher = DefaultHasher::new();
+    #[expect(deprecated, reason = "this is std's only hash with a fixed algorithm, and the script has no dependencies")]
+    let mut hasher = std::hash::SipHasher::new();
     hasher.write(&bytes.iter().copied().filter(|byte| *byte != b'\r').collect::<Vec<_>>());
     hasher.finish()
 }

@@ -163,10 +163,11 @@ pub enum Contents {
     InstallSnapshotReply(InstallSnapshotReply),
 }
 
-/// Hashes the bytes of a source file, ignoring carriage returns as the compiler does.
+/// Hashes the bytes of a source file, ignoring carriage returns as the compiler does. Sweeps store these
+/// digests, so the algorithm is fixed. The build script in `tests/build/source_list.rs` computes the same value.
 pub fn digest_of(bytes: &[u8]) -> u64 {
-    use std::hash::{DefaultHasher, Hasher};
-    let mut hasher = DefaultHasher::new();
+    use std::hash::Hasher;
+    let mut hasher = siphasher::sip::SipHasher24::new();
     let mut begin = 0;
     for end in memchr::memchr_iter(b'\r', bytes).chain([bytes.len()]) {
         hasher.write(&bytes[begin..end]);

@@ -3,12 +3,12 @@
 //! The configuration is read once per process. If it is invalid, the registry falls back to the default course and
 //! [`check_course`] returns the error. A command must report that error before it grades anything.
 
-use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use course_config::layout::{LAB_FILE, LABS};
 use course_config::{COURSE_FILE, Course, Metadata, Weights, progress, workspace_around};
+use siphasher::sip::SipHasher13;
 use testbed::check::RuleBook;
 
 use super::handout_step::compiled_steps;
@@ -64,14 +64,22 @@ pub fn points_digest() -> String {
 
 /// Hashes the points and weights of `course`. Optional and on-request parts are included only if they are in `chosen`,
 /// so that an update that adds such a part does not change the digest.
+///
+/// Sweeps store the digest, so neither the algorithm nor the hashed bytes may change.
 fn digest_of(course: &Course, chosen: &[Part]) -> String {
-    let mut hasher = DefaultHasher::new();
+    const END_OF_TEXT: u8 = 0xff;
     let counts = |part: &&course_config::Part| {
         !(part.optional || part.on_request) || chosen.iter().any(|own| own.name == part.name)
     };
-    course.parts.iter().filter(counts).for_each(|part| part.tests.hash(&mut hasher));
-    weights_text(course.weights).hash(&mut hasher);
-    format!("{:016x}", hasher.finish())
+    let mut bytes = Vec::new();
+    for part in course.parts.iter().filter(counts) {
+        bytes.extend((part.tests.len() as u64).to_le_bytes());
+        for (name, points) in &part.tests {
+            bytes.extend(name.bytes().chain([END_OF_TEXT]).chain(points.to_le_bytes()));
+        }
+    }
+    bytes.extend(weights_text(course.weights).bytes().chain([END_OF_TEXT]));
+    format!("{:016x}", SipHasher13::new().hash(&bytes))
 }
 
 /// Serializes the weights for the digest. Stored sweeps contain the digest, so the text must stay stable.

@@ -12,7 +12,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::hash::{DefaultHasher, Hasher};
 use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
@@ -272,11 +271,8 @@ fn digest_of_packages<'a>(packages: impl Iterator<Item = &'a Package<'a>>) -> u6
 
 fn digest_of_files(mut files: Vec<&(u64, &str)>) -> u64 {
     files.sort_by_key(|(_, name)| *name);
-    let mut hasher = DefaultHasher::new();
-    for (digest, name) in files {
-        hasher.write(format!("{digest:016x} {name}\n").as_bytes());
-    }
-    hasher.finish()
+    let list = String::from_iter(files.iter().map(|(digest, name)| format!("{digest:016x} {name}\n")));
+    digest_of(list.as_bytes())
 }
 
 /// Returns a checksum of this program's executable, which changes whenever the build differs in any way.
@@ -390,6 +386,16 @@ fn compare(root: &Path, packages: &[Package]) -> Option<Difference> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_stored_digest_of_sources_does_not_depend_on_the_compiler() {
+        // This is SipHash 2-4 of no bytes, with a key of zeros.
+        assert_eq!(digest_of(b"\r"), 0x1e92_4b9d_7377_00d7);
+        assert_eq!(
+            digest_of_files(vec![&(2, "b.rs"), &(1, "a.rs")]),
+            digest_of(b"0000000000000001 a.rs\n0000000000000002 b.rs\n")
+        );
+    }
 
     const HOUR: Duration = Duration::from_secs(3600);
 
