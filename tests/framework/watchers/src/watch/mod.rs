@@ -36,6 +36,7 @@
 //! | `send_deadline.rs` | a leader is slow to send its first heartbeat or a new command | Leaders.1, Economy |
 //! | `batch_limit.rs` | an AppendEntries request contains too many entries | Economy |
 //! | `slow_backtracking.rs` | a leader backs up by only one entry per rejection | Economy |
+//! | `needless_snapshots.rs` | a new leader begins by sending a snapshot that is not needed | none |
 //! | `ignored_snapshots.rs` | a server keeps entries covered by its service's snapshot | Economy |
 //! | `election_timeout.rs` | a server becomes a candidate too early or too late | Followers.2 |
 //! | `fixed_timeouts.rs` | each server keeps its first election timeout | Candidates.1 |
@@ -101,6 +102,7 @@ mod membership;
 mod message_event;
 mod message_rules;
 mod message_terms;
+mod needless_snapshots;
 mod needless_step_down;
 mod one_vote_per_term;
 mod outside_witness;

@@ -15,8 +15,8 @@ use super::{
     ApplyProgress, ClusterModel, Committed, ElectionSafety, ElectionTimeout, LogMatching, MessageEvent, OneVotePerTerm,
     Persisted, Quorum, RecoveryCheck, SendDeadline, StepDown, Terms, ViewDiff, applied_terms, batch_limit,
     commit_durability, fixed_timeouts, heartbeats, ignored_snapshots, leader_completeness, log_rules, match_index,
-    membership, message_rules, needless_step_down, overdue_elections, restored_log, slow_backtracking,
-    term_and_index_regression, unjustified_rejections, without_views,
+    membership, message_rules, needless_snapshots, needless_step_down, overdue_elections, restored_log,
+    slow_backtracking, term_and_index_regression, unjustified_rejections, without_views,
 };
 use testbed::check::Finding;
 
@@ -167,6 +167,7 @@ all_watchers! {
     apply_progress: ApplyProgress where judges_time,
     batch_limit: batch_limit::BatchLimit where is_intact,
     backtracking: slow_backtracking::Backtracking where judges_script,
+    needless_snapshots: needless_snapshots::NeedlessSnapshots where is_intact,
     ignored_snapshots: ignored_snapshots::IgnoredSnapshots where judges_script,
 }
 

@@ -15,6 +15,7 @@ mod alternative {
     mod origins;
     mod sentences;
     mod slow_programs;
+    mod snapshot_waste;
     mod stalls;
     mod statements;
     mod without_views;

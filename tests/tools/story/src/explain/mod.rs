@@ -49,6 +49,7 @@ pub(crate) fn explainers(code: Code) -> &'static [Explainer] {
         TimeoutNotRedrawn => &[timers::repeated_elections],
         FirstHeartbeatLate | HeartbeatLate => &[|run| Some(about(run, &[Subject::Office]))],
         LostRequestNotResent | CommandSentLate | RetryLate | SlowBacktracking => &[traffic::exchange],
+        NeedlessSnapshot => &[traffic::exchange],
         BatchTooLong => &[traffic::long_batch],
         MessageStorm | MachineLimit => &[traffic::too_much, traffic::storm],
         LimitExceeded | SoftLimitExceeded => &[traffic::too_much, waste::longest_log],

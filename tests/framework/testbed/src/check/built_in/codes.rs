@@ -419,6 +419,9 @@ codes! {
     SnapshotIgnored = "snapshot-ignored", Some(Rule::Economy), Warning, Limit,
         "{node} was given a snapshot up to entry {index}[ at {since}]|, but [at {at} ]|its log still started at \
          entry {actual}";
+    NeedlessSnapshot = "needless-snapshot", None, Warning, Limit,
+        "{node}'s first request to {peer} in term {term} was its snapshot up to entry {index}[, at {at}]|, but |{peer} \
+         already had that entry";
     Thrift = "thrift", Some(Rule::Economy), Warning, Limit,
         "{actual} {figure}|; |an efficient solution needs at most {expected}";
     NotLinearizable = "not-linearizable", Some(Rule::Linearizable), Safety, NotLinearizable,

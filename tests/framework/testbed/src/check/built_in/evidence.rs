@@ -67,6 +67,7 @@ impl Code {
             | SnapshotSentWithOtherTerm
             | SnapshotHasOtherTerm
             | SnapshotIgnored
+            | NeedlessSnapshot
             | WrongMajority
             | NewcomerBehind
             | ChangeOutOfTurn
