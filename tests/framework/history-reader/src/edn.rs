@@ -252,6 +252,12 @@ impl<'a> Reader<'a> {
     fn text(&mut self) -> Result<Cow<'a, str>, String> {
         let end = closing_quote(self.rest())?;
         let raw = &self.rest()[1..end];
+        // Clojure and JSON libraries escape line breaks, so this one was probably added later and changes a value.
+        if raw.contains('\n') {
+            return Err("a string continues on the next line; if mail or an editor has wrapped the file, use the \
+                        original, and otherwise write the line break as \\n"
+                .to_owned());
+        }
         self.at += end + 1;
         if raw.contains('\\') { unescaped(raw).map(Cow::Owned) } else { Ok(Cow::Borrowed(raw)) }
     }

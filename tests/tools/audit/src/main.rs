@@ -71,14 +71,14 @@ fn generate() -> Result<ExitCode, String> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Validates the course, warns about outdated copies, and calls `write` with this workspace's sources and root.
+/// Validates the course and its copied files, and calls `write` with this workspace's sources and root.
 fn hand_out(write: impl FnOnce(&Sources, &Path) -> Result<(), String>) -> ExitCode {
     cli::finish(cli::workspace().and_then(|root| {
         grading::suites::check_course()?;
         let sources = Sources::read(&root)?;
-        // Outdated files in `tests` need no warning, because each starter regenerates them.
-        for copy in starter::outdated_files(&root)?.keys().filter(|path| !path.starts_with("tests")) {
-            eprintln!("warning: students will get an outdated copy of {}; run `cargo lab generate`", copy.display());
+        // Outdated files in `tests` do no harm, because each starter regenerates them.
+        if let Some(copy) = starter::outdated_files(&root)?.keys().find(|path| !path.starts_with("tests")) {
+            return Err(format!("{} is out of date; run `cargo lab generate`", copy.display()));
         }
         write(&sources, &root)?;
         Ok(ExitCode::SUCCESS)

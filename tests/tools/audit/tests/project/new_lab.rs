@@ -45,6 +45,19 @@ fn contents(root: &Path) -> Files {
 }
 
 #[test]
+fn an_outdated_copy_of_a_provided_file_is_not_handed_out() {
+    let copy = copy_of_repository();
+    let provided = copy.path().join("raft/src/view.rs");
+    fs::write(&provided, fs::read_to_string(&provided).unwrap() + "// A correction.\n").unwrap();
+    let folder = tempfile::tempdir().unwrap();
+    for command in ["starter", "package"] {
+        let mut lab = Command::new(env!("CARGO_BIN_EXE_course"));
+        lab.arg(command).arg(folder.path()).current_dir(&copy);
+        super::starter::rejects(&mut lab, "raft/skeleton/src/view.rs is out of date; run `cargo lab generate`");
+    }
+}
+
+#[test]
 #[ignore = "takes more than a second"]
 fn new_labs_are_registered_formatted_and_ready_to_hand_out() {
     const LONGEST: &str = "abcdefghijklmnopqrst";

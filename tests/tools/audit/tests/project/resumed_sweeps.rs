@@ -245,6 +245,21 @@ fn the_record_of_an_earlier_release_is_read() {
 }
 
 #[test]
+fn a_report_does_not_pass_if_runs_are_missing() {
+    let cli = hostile();
+    let printed = cli.run("run innocent_first --seeds 3 --json").exits(0).stdout;
+    for whole in [printed, cli.read("target/lab/1.ndjson")] {
+        let lines = Vec::from_iter(whole.split_inclusive('\n'));
+        cli.write("whole", &whole);
+        cli.run("report whole").exits(0);
+        for damaged in [lines[..2].concat(), whole.replacen(lines[1], "{\"test\":\n", 1)] {
+            cli.write("damaged", damaged);
+            cli.run("report damaged").exits(2).prints(&["innocent_first"]).warns(&["the report card is incomplete"]);
+        }
+    }
+}
+
+#[test]
 fn a_folder_that_cannot_be_written_is_named() {
     let cli = hostile();
     cli.write("target", "");

@@ -160,7 +160,7 @@ fn a_scenario_and_a_history_survive_mail_and_word_processors() {
         lab.run("history --model kv a.edn").exits(0).prints(&["linearizable, 1 operation"]);
     }
     lab.write("a.edn", HISTORY.replace(":value \"\"", ":value \"x \ny\""));
-    lab.run("history --model kv a.edn").warns(&["a string continues after line 2"]);
+    lab.run("history --model kv a.edn").rejects("line 2: a string continues on the next line");
     lab.write("a.edn", format!("My history\n{HISTORY}"));
     lab.run("history --model kv a.edn").rejects("line 1: expected an operation").warns(&["if it is a title"]);
 }

@@ -30,6 +30,7 @@ mod stub_notice;
 
 use std::sync::{LazyLock, Once};
 
+use course_config::TestList;
 use grading::suites::{self, LabTest, Registry};
 
 use self::execution::Execution;
@@ -58,8 +59,7 @@ pub const CARGO_TEST_SEEDS: SeedRange = SeedRange { first: 0, end: 3 };
 pub fn cargo_test(name: &str) {
     match (suites::find(name), suites::part_of_compiled(name)) {
         (Some(test), _) => {
-            static WARNED: Once = Once::new();
-            WARNED.call_once(warn_of_unlisted_tests);
+            assert_part_is_listed(test);
             run_test(test);
         }
         (None, Some(part)) => {
@@ -73,19 +73,17 @@ pub fn cargo_test(name: &str) {
     }
 }
 
-/// Warns if a registered test has no `#[test]`, since `cargo test` would pass without it.
-fn warn_of_unlisted_tests() {
-    if std::env::var_os(AS_WORKER).is_some() {
-        return;
-    }
-    let Some(list) = sources::root().and_then(|root| course_config::TestList::read(&root)) else { return };
-    let listed = Vec::from_iter(list.names());
-    if let Some(test) = Registry::labs().with_steps().find(|test| !listed.contains(&test.name)) {
-        let name = test.name;
-        report::to_stderr(&format!(
-            "warning: {name} will not run because it is missing from {}; run `cargo lab generate`\n",
-            course_config::TestList::FILE
-        ));
+/// Panics if another test of the same part has no `#[test]`, since `cargo test` would pass the part without it.
+fn assert_part_is_listed(test: &LabTest) {
+    static UNLISTED: LazyLock<Vec<&LabTest>> = LazyLock::new(|| {
+        let Some(list) = sources::root().and_then(|root| TestList::read(&root)) else { return Vec::new() };
+        let listed = Vec::from_iter(list.names());
+        Registry::labs().with_steps().filter(|test| !listed.contains(&test.name)).collect()
+    });
+    if std::env::var_os(AS_WORKER).is_none()
+        && let Some(LabTest { name, .. }) = UNLISTED.iter().find(|other| other.part == test.part)
+    {
+        panic!("{name} cannot run because {} lacks it; add its line, or run `cargo lab generate`", TestList::FILE);
     }
 }
 

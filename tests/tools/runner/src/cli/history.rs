@@ -183,13 +183,7 @@ impl History {
     }
 
     fn read(&self, bytes: Vec<u8>) -> Result<history_reader::History, String> {
-        let text = history_reader::decode(bytes);
-        if let Some(line) = text.as_deref().ok().and_then(first_broken_string) {
-            eprintln!(
-                "note: a string continues after line {line}; if mail has wrapped the file, its values have changed"
-            );
-        }
-        let history = text.and_then(|text| history_reader::read(&text, !self.no_keys));
+        let history = history_reader::decode(bytes).and_then(|text| history_reader::read(&text, !self.no_keys));
         let history = history.map_err(|malformed| match malformed.line {
             0 => format!(" {malformed}"),
             _ => format!(", {malformed}"),
@@ -205,20 +199,6 @@ impl History {
         }
         Ok(history)
     }
-}
-
-/// Returns the number of the first line of an EDN or JSON history that ends inside a string.
-fn first_broken_string(text: &str) -> Option<usize> {
-    let is_broken = |line: &str| {
-        let (mut is_inside, mut is_escaped) = (false, false);
-        for byte in line.bytes() {
-            is_inside ^= byte == b'"' && !is_escaped;
-            is_escaped = byte == b'\\' && !is_escaped;
-        }
-        is_inside && !line.trim_start().starts_with(';')
-    };
-    let lines = text.trim_start().starts_with(['{', '[']).then(|| text.lines());
-    Some(lines?.position(is_broken)? + 1)
 }
 
 impl Line<'_> {

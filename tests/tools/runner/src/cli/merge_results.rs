@@ -39,6 +39,7 @@ impl ReportCommand {
         let scoring = Scoring::of_workspace()?;
         let mut results = SweepResults::default();
         let (mut plan, mut shards) = (RunSet::default(), ShardList::default());
+        let mut gaps = Vec::new();
         let mut first: Option<(&str, SweepFile)> = None;
         for word in &self.files {
             let path = SweepStore::here().map_or_else(|_| Ok(PathBuf::from(word)), |store| store.find(word))?;
@@ -51,12 +52,12 @@ impl ReportCommand {
             match (&file.plan, file.summed) {
                 (Some(theirs), _) => plan = plan.and(&theirs.runs),
                 (None, None) => {
-                    eprintln!(
-                        "note: {word} does not end with a summary; the sweep was interrupted or the file is truncated"
-                    );
+                    gaps.push(format!(
+                        "{word} does not end with a summary; the sweep was interrupted or the file is truncated"
+                    ));
                 }
                 (None, Some(runs)) if runs > file.runs => {
-                    eprintln!("note: {word} contains {} runs, but its summary reports {runs}", file.runs);
+                    gaps.push(format!("{word} contains {} runs, but its summary reports {runs}", file.runs));
                 }
                 _ => {}
             }
@@ -79,8 +80,9 @@ impl ReportCommand {
         }
         let missing = plan.without(&results.runs).len();
         if missing > 0 {
-            eprintln!("note: {missing} planned runs are missing; the sweep was interrupted or is still running");
+            gaps.push(format!("{missing} planned runs are missing; the sweep was interrupted or is still running"));
         }
+        gaps.iter().for_each(|gap| eprintln!("note: {gap}"));
         let file = first.map(|(_, file)| file).unwrap_or_default();
         let files = Vec::from_iter(self.files.iter().map(|file| quoted_path(file))).join(" ");
         results.card.settled_by = Some(format!("cargo lab report {files} --search-harm"));
@@ -96,7 +98,13 @@ impl ReportCommand {
         } else {
             results.card.short(registry, scoring, results.wall) + &results.bugs.render(None, Style::for_stdout(false))
         });
-        are_shards_whole.map(|()| exit_code(results.card.worst()))
+        are_shards_whole?;
+        if !gaps.is_empty() && results.card.worst().is_none() {
+            return Err("the report card is incomplete, and a missing run may have failed; finish the sweep with \
+                        `cargo lab run --resume`, or repeat it"
+                .to_owned());
+        }
+        Ok(exit_code(results.card.worst()))
     }
 
     /// Runs the harm searches that are missing from `card`. `file` is the first of the card's results files.
