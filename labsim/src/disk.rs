@@ -32,9 +32,11 @@ mod journal_writer;
 mod large_files;
 mod permissions;
 mod retry;
+mod syncing;
 
 pub use self::durable_images::{image_of, last_sync_of, version_of};
 pub use self::error::OpenError;
+pub use self::syncing::{sync_file, sync_folder};
 pub use crate::world::disk_image::Image;
 pub use crate::world::watchers::{Change, Written};
 

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use kvraft::Clerk;
+use labsim::disk::{sync_file, sync_folder};
 
 use crate::backup_format::{self, Files};
 use crate::discovery::{self, ANSWER_TIME, Survey};
@@ -66,9 +67,9 @@ impl Backup {
         let folder = parent(&self.file)?;
         let mut file = tempfile::Builder::new().prefix(".backup-").tempfile_in(&folder)?;
         backup_format::write(files, &mut file)?;
-        file.as_file().sync_all()?;
+        sync_file(file.as_file())?;
         file.persist_noclobber(&self.file)?;
-        sync_folder(&folder)
+        Ok(sync_folder(&folder)?)
     }
 }
 
@@ -119,12 +120,4 @@ fn retry<T>(patience: Duration, attempt: impl Fn() -> Result<T>) -> Result<T> {
 /// Returns the folder that contains `path`.
 pub(crate) fn parent(path: &Path) -> Result<PathBuf> {
     Ok(std::path::absolute(path)?.parent().context("the path is the root of the file system")?.to_owned())
-}
-
-/// Syncs a directory, so that its file names survive a crash. Does nothing on systems other than Unix.
-pub(crate) fn sync_folder(folder: &Path) -> Result<()> {
-    if cfg!(unix) {
-        std::fs::File::open(folder)?.sync_all()?;
-    }
-    Ok(())
 }

@@ -167,6 +167,6 @@ mod folder {
             std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
         }
         let mut file = options.write(true).create_new(true).open(path)?;
-        file.write_all(text.as_bytes()).and_then(|()| file.sync_all())
+        file.write_all(text.as_bytes()).and_then(|()| labsim::disk::sync_file(&file))
     }
 }

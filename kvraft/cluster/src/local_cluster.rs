@@ -6,7 +6,7 @@
 //! The interactive shell is implemented in `shell.rs`.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::{self, File, TryLockError};
 use std::io::Write;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use clap::{Args, value_parser};
 
 use crate::client::{Client, Options};
@@ -135,10 +135,13 @@ impl Up {
 
         // Lock the plan to keep other `up` processes out, then check that it matches the flags.
         let file = File::options().read(true).write(true).open(&path)?;
-        file.try_lock()
-            .ok()
-            .context("another `up` is using this folder; use its shell, or choose a different --dir and --port")?;
-        file.sync_all()?;
+        labsim::disk::sync_file(&file)?;
+        file.try_lock().map_err(|error| match error {
+            TryLockError::WouldBlock => {
+                anyhow!("another `up` is using this folder; use its shell, or choose a different --dir and --port")
+            }
+            TryLockError::Error(error) => anyhow!("cannot lock {PLAN}: {error}; use a folder on a local disk"),
+        })?;
         let (text, _) = labsim::text::reader(&file)?;
         let plan: serde_json::Value = serde_json::from_reader(text)
             .context("the folder's up.json is damaged; correct it, or start each server with `serve --dir`")?;

@@ -11,10 +11,10 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use labsim::disk::Disk;
+use labsim::disk::{Disk, sync_folder};
 use raft_config::{Configuration, Servers};
 
-use crate::backup::{parent, sync_folder};
+use crate::backup::parent;
 use crate::backup_format::{self, Files};
 use crate::identity_file::{Identity, StoredIdentity};
 use crate::{offline_data_access, raft_feature_probe, say};

@@ -14,9 +14,10 @@ use std::time::Instant;
 use parking_lot::Mutex;
 
 use super::journal_format::{self, Edit, End, Unreadable};
-use super::journal_writer::{JOURNAL, NEXT_JOURNAL, Writer, save_truncated_bytes, sync_folder};
+use super::journal_writer::{JOURNAL, NEXT_JOURNAL, Writer, save_truncated_bytes};
 use super::large_files::Blob;
 use super::retry::DiskOperation;
+use super::syncing::{sync_folder, with_advice};
 use super::{Activity, OpenError, permissions};
 use crate::{note, watch};
 
@@ -273,7 +274,7 @@ fn lock(path: &Path) -> Result<FolderLock, OpenError> {
     let mut file = permissions::writing().create(true).truncate(false).open(path).map_err(io_error_at(path))?;
     match file.try_lock() {
         Ok(()) => {}
-        Err(TryLockError::Error(error)) => return Err(io_error_at(path)(error)),
+        Err(TryLockError::Error(error)) => return Err(io_error_at(path)(with_advice(error))),
         Err(TryLockError::WouldBlock) => {
             let process = fs::read_to_string(path).ok().and_then(|text| text.trim().parse().ok());
             return Err(OpenError::InUse { file: path.to_owned(), process });

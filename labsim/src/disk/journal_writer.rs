@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use super::journal_format::{self, End};
 use super::permissions;
 use super::retry::DiskOperation;
+use super::syncing::{sync_contents, sync_file, sync_folder};
 
 pub(super) const JOURNAL: &str = "journal";
 /// The file name of a new journal while it is being written.
@@ -37,7 +38,7 @@ impl Writer {
         DiskOperation::Sync.retry(folder, || {
             file.seek(SeekFrom::Start(end.last_at as u64)).and_then(|_| file.write_all(&journal[end.last_at..end.at]))
         });
-        file.sync_all()?;
+        sync_file(&file)?;
         sync_folder(folder)?;
         Ok(Self { file, end, len: end.at })
     }
@@ -48,7 +49,7 @@ impl Writer {
         let mut file = permissions::writing().create(true).truncate(true).open(folder.join(NEXT_JOURNAL))?;
         let written = file.write_all(&header).and_then(|()| file.write_all(&end.record(changes)));
         // On failure, empty the file, so that a partial journal does not use up the remaining disk space.
-        written.and_then(|()| file.sync_all()).inspect_err(|_| _ = file.set_len(0))?;
+        written.and_then(|()| sync_file(&file)).inspect_err(|_| _ = file.set_len(0))?;
         fs::rename(folder.join(NEXT_JOURNAL), folder.join(JOURNAL))?;
         sync_folder(folder)?;
         Ok(Self { file, end, len: end.at })
@@ -73,16 +74,11 @@ impl Writer {
         }
         self.file.seek(SeekFrom::Start(self.end.at as u64))?;
         self.file.write_all(&bytes)?;
-        self.file.sync_data()?;
+        sync_contents(&self.file)?;
         self.len = self.len.max(self.end.at + bytes.len());
         self.end = end;
         Ok(())
     }
-}
-
-/// Syncs a folder, so that the files created or renamed in it are durable. This is a no-op on non-Unix platforms.
-pub(super) fn sync_folder(folder: &Path) -> io::Result<()> {
-    if cfg!(unix) { File::open(folder)?.sync_all() } else { Ok(()) }
 }
 
 /// Durably saves bytes that are about to be truncated from the journal to a new file, and returns its path.
@@ -96,7 +92,7 @@ pub(super) fn save_truncated_bytes(folder: &Path, bytes: &[u8]) -> PathBuf {
     }
     DiskOperation::Sync.retry(folder, || {
         let mut file = permissions::writing().create_new(true).open(&path)?;
-        let written = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| sync_folder(folder));
+        let written = file.write_all(bytes).and_then(|()| sync_file(&file)).and_then(|()| sync_folder(folder));
         written.inspect_err(|_| _ = fs::remove_file(&path))
     });
     path

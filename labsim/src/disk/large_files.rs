@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::permissions;
 use super::retry::DiskOperation;
+use super::syncing::sync_contents;
 
 /// A large file ("blob") is written and synced in chunks of this size. That keeps the disk's other syncs quick, because
 /// a file system may make a sync wait for all unwritten data.
@@ -54,7 +55,7 @@ impl Blob {
         let mut hasher = crc32fast::Hasher::new();
         for chunk in parts.iter().flat_map(|part| part.chunks(CHUNK_BYTES)) {
             file.write_all(chunk)?;
-            file.sync_data()?;
+            sync_contents(&file)?;
             hasher.update(chunk);
             blob.id.len += chunk.len();
         }

@@ -86,6 +86,31 @@ fn a_full_disk_blocks_writes_without_stopping_the_process() {
     eventually("the log", || machines.log(leader).contains("is available again").then_some(()));
 }
 
+#[test]
+fn a_file_system_that_cannot_sync_gets_the_advice_to_use_a_local_folder() {
+    for fault in ["no-folder-sync", "no-sync"] {
+        let mut machines = Machines::unstarted();
+        let flags = ["--id=0", &machines.cluster(1)];
+        let expect_advice = |machines: &mut Machines| {
+            machines.set_disk(0, fault, true);
+            let output = machines.try_start(0, &flags).unwrap_err();
+            has(&output, "exit status: 1:");
+            has(&output, "use a folder on a local disk");
+            machines.set_disk(0, fault, false);
+        };
+        fs::create_dir(machines.path(0, "")).unwrap();
+        expect_advice(&mut machines);
+
+        // A folder that was moved to such a file system gets the same advice, and keeps its data.
+        machines.start(0, &flags);
+        machines.ask("put key value").unwrap();
+        machines.kill(&[0]);
+        expect_advice(&mut machines);
+        machines.start(0, &flags);
+        assert_eq!(machines.ask("get key").unwrap(), "value\n");
+    }
+}
+
 /// The current server can still open a data folder that was written in version 1 of the storage format. The stored test
 /// folder, which is never regenerated, has a snapshot in a separate file, log entries after it, and a cluster
 /// configuration in both.

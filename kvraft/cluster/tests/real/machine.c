@@ -1,6 +1,7 @@
 // A faulty machine for one server, loaded with LD_PRELOAD: so the program under test is the one that users run.
 //
 //   MACHINE          a folder. While it has a file `full`, no file grows; while it has `slow`, a sync takes 0.3 s.
+//                    `no-folder-sync` and `no-sync` make it a file system that rejects a folder's sync, or every sync.
 //                    `synced` has the inode and the position of the journal's last sync: a loss of power keeps no more.
 //   MACHINE_RATE     how fast its clocks run, in percent. Its time of day is off by as many hours.
 //   MACHINE_PROXIES  "port:proxy port:proxy ..": where its connections go instead.
@@ -71,8 +72,17 @@ ssize_t write(int file, const void *bytes, size_t count) {
     return -1;
 }
 
+int fsync(int file) {
+    REAL(fsync);
+    struct stat own;
+    if (is("no-sync")) return errno = ENOTSUP, -1;
+    if (is("no-folder-sync") && fstat(file, &own) == 0 && S_ISDIR(own.st_mode)) return errno = EINVAL, -1;
+    return real(file);
+}
+
 int fdatasync(int file) {
     REAL(fdatasync);
+    if (is("no-sync")) return errno = ENOTSUP, -1;
     if (is("slow")) usleep(300000);
     int result = real(file);
     struct stat own, journal;
