@@ -1,7 +1,7 @@
 //! Accepts TCP connections, and serves each one on its own thread.
 
 use std::io;
-use std::net::{SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::JoinHandle;
@@ -94,6 +94,12 @@ impl Server {
         self.address
     }
 
+    /// Returns an address at which this machine can connect to the server. It differs from [`address`](Self::address)
+    /// only for a wildcard address, such as `0.0.0.0`, which Windows rejects as a destination.
+    pub fn reachable_address(&self) -> SocketAddr {
+        reachable(self.address)
+    }
+
     /// Starts serving calls on background threads.
     ///
     /// # Panics
@@ -130,7 +136,7 @@ impl Serving {
     pub fn stop(self) {
         self.shared.is_stopped.store(true, Ordering::SeqCst);
         // The listener is blocked in `accept`, so connect to it to wake it up.
-        while !self.acceptor.is_finished() && TcpStream::connect(self.address).is_err() {
+        while !self.acceptor.is_finished() && TcpStream::connect(reachable(self.address)).is_err() {
             std::thread::sleep(ACCEPT_PAUSE);
         }
         let _ = self.acceptor.join(); // Any panic has already been reported by the panic hook.
@@ -143,6 +149,16 @@ impl std::fmt::Debug for Serving {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Serving").field("address", &self.address).finish_non_exhaustive()
     }
+}
+
+/// Replaces a wildcard IP with the loopback IP of the same family.
+fn reachable(mut bound: SocketAddr) -> SocketAddr {
+    match bound.ip().to_canonical() {
+        ip if !ip.is_unspecified() => {}
+        IpAddr::V4(_) => bound.set_ip(Ipv4Addr::LOCALHOST.into()),
+        IpAddr::V6(_) => bound.set_ip(Ipv6Addr::LOCALHOST.into()),
+    }
+    bound
 }
 
 impl Shared {
@@ -191,6 +207,22 @@ impl Shared {
             );
             self.host.reports.reached_limit(&line);
             self.connections.close_longest_idle(kind);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_wildcard_address_is_reached_through_loopback() {
+        for (bound, expected) in [
+            ("0.0.0.0:7", "127.0.0.1:7"),
+            ("[::]:7", "[::1]:7"),
+            ("[::ffff:0.0.0.0]:7", "127.0.0.1:7"),
+            ("192.0.2.1:7", "192.0.2.1:7"),
+            ("[fe80::1%2]:7", "[fe80::1%2]:7"),
+        ] {
+            assert_eq!(super::reachable(bound.parse().unwrap()).to_string(), expected);
         }
     }
 }
