@@ -4,7 +4,7 @@
 //! | Files | Purpose |
 //! |---|---|
 //! | `serve.rs`, `identity_file.rs` | running one server |
-//! | `tuning_flags.rs`, `connection_limits.rs`, `listen_warning.rs` | server settings |
+//! | `tuning_flags.rs`, `connection_limits.rs`, `listen_address.rs` | server settings |
 //! | `metrics.rs`, `metrics_exporter.rs` | server metrics |
 //! | `shutdown.rs`, `removal_detection.rs` | stopping a server |
 //! | `backup.rs`, `restore.rs`, `backup_format.rs`, `offline_data_access.rs` | backups |
@@ -28,7 +28,7 @@ mod connection_limits;
 mod discovery;
 mod history_recorder;
 mod identity_file;
-mod listen_warning;
+mod listen_address;
 mod load_generator;
 mod local_cluster;
 mod membership_commands;

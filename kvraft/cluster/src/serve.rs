@@ -5,7 +5,6 @@
 //! `cluster.Change`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,12 +20,13 @@ use raft_config::{Configuration, Latest};
 use crate::access_control::{CHANGE, RESERVE, ServerGate};
 use crate::discovery::{self, Survey};
 use crate::identity_file::{Identity, REPLACE, StoredIdentity, open_disk};
+use crate::listen_address::{self, ListenAddress};
 use crate::metrics::Metrics;
 use crate::removal_detection::{self, Removal};
 use crate::shutdown::Shutdown;
 use crate::status::Status;
 use crate::tuning_flags::Tuning;
-use crate::{client_connection, connection_limits, listen_warning, metrics_exporter, raft_feature_probe};
+use crate::{client_connection, connection_limits, metrics_exporter, raft_feature_probe};
 
 /// How often the server checks whether it is the leader, and whether it has to exit.
 const POLL: Duration = Duration::from_millis(100);
@@ -48,6 +48,10 @@ pub(crate) struct Serve {
     /// The address to listen on, if the others reach this server through a proxy or NAT
     #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     listen: Option<String>,
+    /// Allow a non-loopback address without --tls. Anyone who can connect can then read data, write data and
+    /// impersonate a server
+    #[arg(long)]
+    insecure: bool,
     /// Serve Prometheus metrics over HTTP on this address, at /metrics
     #[arg(long, value_name = "ADDRESS", value_parser = discovery::address)]
     metrics: Option<String>,
@@ -78,11 +82,11 @@ impl Serve {
             Some(stored) => self.check(stored.get(), cluster)?,
             None => self.new_identity(cluster)?,
         };
-        let address = &self.listen.clone().unwrap_or(identity.address.clone());
-        let bind = || tcp::Server::bind(address).with_context(|| format!("cannot listen on {address}"));
+        let address = self.listen.as_ref().unwrap_or(&identity.address);
+        let address = ListenAddress::check(address, has_tls || self.insecure)?;
         // Test the address now, so that an invalid one is never stored. Then close the port again, so that callers fail
         // fast instead of waiting while the data loads.
-        drop(bind()?);
+        drop(address.bind()?);
         if let Some(address) = &self.metrics {
             metrics_exporter::serve(address, Arc::clone(&metrics))?;
         }
@@ -121,13 +125,14 @@ impl Serve {
         metrics.watch(Arc::clone(server.raft()), first);
         gate.set_status(server.raft().status());
         gate.protect(server.raft());
-        let port = bind()?.named(identity.name_of(identity.id)).on(host.clone()).limited(limits);
+        let port = address.bind()?.named(identity.name_of(identity.id)).on(host.clone()).limited(limits);
         let bound = port.address();
+        let own_end = host.end(port.reachable_address().to_string());
         metrics.watch_requests(port.serve(service(&server, &stored, &metrics, &gate)));
-        shutdown.set_running(host.end(reachable(bound).to_string()), Arc::clone(&metrics));
+        shutdown.set_running(own_end, Arc::clone(&metrics));
         let members = metrics.members().configuration;
         let others = members.members().filter(|(id, _)| *id != identity.id).map(|(_, named)| tcp::split(named).1);
-        if let Some(warning) = listen_warning::warning(bound, has_tls, &Vec::from_iter(others)) {
+        if let Some(warning) = listen_address::warning(bound, &Vec::from_iter(others)) {
             note!("start", "warning: {warning}");
         }
         note!("start", "S{} is listening on {bound}, with its data in {folder}", identity.id);
@@ -187,15 +192,6 @@ impl Serve {
         ensure!(BTreeSet::from_iter(cluster).len() == cluster.len(), "--cluster lists the same address twice");
         Ok(Identity { id, address: address.clone(), first: cluster.to_vec(), tokens: BTreeMap::new() })
     }
-}
-
-/// Returns the address at which this process can connect to itself. A wildcard IP is replaced with the loopback
-/// address.
-fn reachable(mut bound: SocketAddr) -> SocketAddr {
-    if bound.ip().is_unspecified() {
-        bound.set_ip(if bound.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
-    }
-    bound
 }
 
 fn status(stored: &StoredIdentity, metrics: &Metrics, gate: &ServerGate) -> Status {

@@ -49,6 +49,13 @@ fn invalid_input_is_rejected_with_advice() {
 }
 
 #[test]
+fn a_server_accepts_the_insecure_flag() {
+    let mut machines = Machines::unstarted();
+    machines.start(0, &["--id=0", &machines.cluster(1), "--insecure"]);
+    machines.ask("put key value").unwrap();
+}
+
+#[test]
 fn metrics_show_what_has_happened() {
     let mut machines = Machines::new();
     assert!(!machines.log(0).contains("its own timeouts"));
