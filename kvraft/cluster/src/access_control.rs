@@ -3,7 +3,8 @@
 //! When a connection opens between two servers, they compare cluster ids, and each saves any new data folder tokens
 //! (see `cluster_id.rs`). Raft RPCs are allowed only after this handshake. A server that learns more tokens later sends
 //! them to each peer before its next RPC to that peer. As a result, a server whose data folder was wiped cannot deliver
-//! a vote or an acknowledgment to any server that knew its previous folder.
+//! a vote or an acknowledgment to any server that knew its previous folder. A server that is still waiting
+//! for an initial server's token saves what it learns from a handshake, and then closes the connection.
 //!
 //! | Caller | Allowed methods |
 //! |---|---|
@@ -20,7 +21,7 @@ use labsim::note;
 use parking_lot::Mutex;
 use raft::Raft;
 
-use crate::cluster_id::{ClusterId, Introduction};
+use crate::cluster_id::{ClusterId, Introduction, names};
 use crate::identity_file::{LearnError, REPLACE, StoredIdentity};
 
 /// The name of the RPC method that proposes a new configuration to the leader.
@@ -113,8 +114,8 @@ impl ServerGate {
     /// Checks whether this server has lost its data. That is the case if `other`, the cluster id sent by `peer`,
     /// records a different data folder for this server's id.
     ///
-    /// If so, the server is marked for exit, unless a majority of the initial servers have accepted its folder and an
-    /// election has started. If both have happened, there are two clusters. Only the operator knows which is the right
+    /// If so, the server is marked for exit, unless its own cluster has formed and an election has
+    /// started. If both have happened, there are two clusters. Only the operator knows which is the right
     /// one, so the two keep running separately.
     pub(crate) fn hear_of(&self, peer: u32, other: &ClusterId) {
         let id = self.id;
@@ -122,15 +123,20 @@ impl ServerGate {
         // Query Raft directly, because `set_status` lags and the server may have acknowledged writes in the meantime.
         let has_term = || self.raft.get().and_then(Weak::upgrade).is_some_and(|raft| raft.status().0 > 0);
         if own.first == other.first && own.disputed(other).contains(&id) && !(own.is_formed() && has_term()) {
+            // Only a cluster that has formed can replace a server.
+            let first_step = match &other.waits_for()[..] {
+                [] => ":".to_owned(),
+                missing => format!(", first start {}, so that the cluster can form.", names(missing)),
+            };
             let _ = self.fatal_error.set(format!(
                 "S{peer} reports that S{id} used to have another data folder, so the current one lacks votes and log \
-                 entries. If the original folder is lost: {REPLACE}"
+                 entries. If the original folder is lost{first_step} {REPLACE}"
             ));
         }
     }
 
     /// Checks that a peer belongs to this cluster by comparing its cluster id, `other`, with this server's. Saves any
-    /// data folder tokens that this server did not already know.
+    /// data folder tokens that this server did not already know. Fails while this server is waiting for others.
     fn verify_peer(&self, peer: u32, other: &ClusterId) -> Result<(), String> {
         self.hear_of(peer, other);
         let id = self.id;
@@ -148,7 +154,13 @@ impl ServerGate {
             LearnError::Differs(own) => {
                 format!("S{id} and S{peer} belong to different clusters: {}", own.difference(other).unwrap_or_default())
             }
-        })
+        })?;
+        // A server may always call itself, as it does during a shutdown.
+        let missing = self.stored.get().cluster().waits_for();
+        if peer != id && !missing.is_empty() {
+            return Err(format!("S{id} is waiting for {} before it forms a new cluster", names(&missing)));
+        }
+        Ok(())
     }
 
     /// Returns a pass that allows every RPC. If the peer claims to be the leader, its calls update `last_contact`.

@@ -145,11 +145,13 @@ impl Client {
                 // Wait for the cluster to form. Until then, its servers cannot serve requests and could still join any
                 // cluster.
                 Ok(survey) if known.ends.is_empty() && !survey.is_formed() => {
-                    ensure!(
-                        started.elapsed() < self.shared.timeout,
-                        "the cluster has not formed yet: a majority of its servers must connect to each other first. \
-                         Run `status` to check the servers"
-                    );
+                    if started.elapsed() >= self.shared.timeout {
+                        survey.check_not_waiting()?;
+                        bail!(
+                            "the cluster has not formed yet: a majority of its servers must connect to each other \
+                             first. Run `status` to check the servers"
+                        );
+                    }
                     std::thread::sleep(MEMBER_CACHE_TTL / 10);
                     continue;
                 }

@@ -64,11 +64,15 @@ pub(crate) fn pin(cluster: &ClusterId) {
 impl Pin {
     fn hold(&self, other: &ClusterId) -> Result<(), String> {
         let mut cluster = self.cluster.lock();
-        let own = cluster.get_or_insert_with(|| ClusterId { first: other.first.clone(), tokens: [].into() });
+        let own = cluster.get_or_insert_with(|| ClusterId {
+            first: other.first.clone(),
+            tokens: [].into(),
+            waits_for_all: false,
+        });
         if let Some(why) = own.difference(other) {
             return Err(format!("the client and the server belong to different clusters: {why}"));
         }
-        // Ignore tokens from a server that has not yet reached a majority, because its folder may have been wiped.
+        // Ignore tokens from a server whose cluster has not formed, because its folder may have been wiped.
         if !other.is_formed() {
             return Ok(());
         }

@@ -9,6 +9,10 @@
 //! clusters were started on the same addresses with different folders. Because any two majorities overlap, a server
 //! with entries in one cluster always disagrees about some token with a server with entries in the other.
 //!
+//! Overlap does not help while the servers that remember are down, because a majority with wiped folders would look
+//! like a new cluster. A new folder therefore *waits*: its server exchanges no Raft RPCs until it knows the token of
+//! every initial server.
+//!
 //! The tokens of servers that joined later are not compared. Such a server's token is part of its name, so a server
 //! with a different folder cannot answer in its place. If it joins again, it gets a new id.
 //!
@@ -26,13 +30,21 @@ pub(crate) struct ClusterId {
     /// The token of each known server's data folder, keyed by server id. A wiped folder gets a new random token, which
     /// reveals the data loss.
     pub(crate) tokens: BTreeMap<u32, u32>,
+    /// True if the holder of this id must know every initial server's token before it takes part in Raft.
+    #[serde(default)]
+    pub(crate) waits_for_all: bool,
 }
 
 impl ClusterId {
-    /// Returns true if this cluster id holds tokens for a majority of the initial servers, which means that those
-    /// servers have exchanged tokens, directly or through a peer. No log entry can exist before then.
+    /// Returns true if enough of the initial servers have exchanged tokens, directly or through a peer: all of them
+    /// for a folder that waits, and otherwise a majority. The holder of this id has no log entry before then.
     pub(crate) fn is_formed(&self) -> bool {
-        2 * self.first_tokens().count() > self.first.len()
+        2 * self.first_tokens().count() > self.first.len() && self.waits_for().is_empty()
+    }
+
+    /// Returns the initial servers whose tokens the holder of this id is still waiting for.
+    pub(crate) fn waits_for(&self) -> Vec<u32> {
+        (0..self.first.len() as u32).filter(|id| self.waits_for_all && !self.tokens.contains_key(id)).collect()
     }
 
     /// Returns the ids of the initial servers for which this cluster id and `other` record different data folders, as
@@ -66,6 +78,11 @@ impl ClusterId {
     fn first_tokens(&self) -> impl Iterator<Item = (&u32, &u32)> {
         self.tokens.range(..self.first.len() as u32)
     }
+}
+
+/// Formats server ids as a list, such as `S1, S2`.
+pub(crate) fn names(ids: &[u32]) -> String {
+    Vec::from_iter(ids.iter().map(|id| format!("S{id}"))).join(", ")
 }
 
 /// The handshake message in which each side of a new connection identifies itself. It is JSON, so that later releases

@@ -127,7 +127,7 @@ impl Survey {
                 Err(why) => survey.refusals.extend(why.map(|why| (address, why))),
             }
         }
-        // The first reply may select the cluster, so put servers that have not reached a majority last. Their folders
+        // The first reply may select the cluster, so put servers whose cluster has not formed last. Their folders
         // may have been wiped, and they must not prevent clients from using the other servers.
         found.sort_by_key(|(cluster, address, _)| (!cluster.is_formed(), !named.contains(address)));
         let is_pinned = pinned.is_some();
@@ -163,6 +163,28 @@ impl Survey {
     /// Returns true once enough of the cluster's initial servers have connected to each other to elect a leader.
     pub(crate) fn is_formed(&self) -> bool {
         self.answers.iter().any(|status| status.figures.is_leader || status.identity.cluster().is_formed())
+    }
+
+    /// Fails if the servers are still waiting for each other to form a new cluster. The error names the missing ones.
+    pub(crate) fn check_not_waiting(&self) -> Result<()> {
+        let awaited = BTreeSet::from_iter(self.answers.iter().flat_map(|status| status.identity.cluster().waits_for()));
+        if awaited.is_empty() || self.is_formed() {
+            return Ok(());
+        }
+        let first = &self.answers[0].identity.first;
+        let absent = awaited.into_iter().filter(|id| self.of(*id).is_none());
+        let absent = Vec::from_iter(absent.map(|id| format!("S{id} ({})", first[id as usize])));
+        ensure!(
+            !absent.is_empty(),
+            "the cluster has not formed yet: its initial servers are running, but have not all met. If the problem \
+             persists, check the server logs"
+        );
+        bail!(
+            "the cluster has not formed yet: it is waiting for {}, because all initial servers must meet once. If this \
+             cluster has run before, the waiting servers have the wrong data folders; see \
+             kvraft/cluster/docs/identity.md",
+            absent.join(", ")
+        )
     }
 
     pub(crate) fn of(&self, id: u32) -> Option<&Status> {

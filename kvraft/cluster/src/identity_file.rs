@@ -40,6 +40,11 @@ pub(crate) struct Identity {
     /// The token of each known server's data folder, including this server's own, keyed by server id. A wiped folder
     /// gets a new random token, which reveals the data loss.
     pub(crate) tokens: BTreeMap<u32, u32>,
+    /// True for a folder that `serve --id` created. Its server waits until `tokens` covers every initial server. The
+    /// mark is saved in the same record as the rest of the identity and never changes, so a crash cannot lose it.
+    /// Folders of earlier releases lack it, and need only a majority.
+    #[serde(default)]
+    pub(crate) waits_for_all: bool,
 }
 
 impl Identity {
@@ -50,7 +55,13 @@ impl Identity {
         // those ids.
         let tokens: BTreeMap<u32, u32> =
             [0, min_id].into_iter().flat_map(|id| (id..).zip(tokens.iter().copied())).collect();
-        let new = |(id, address)| Self { id, address, first: addresses.to_vec(), tokens: tokens.clone() };
+        let new = |(id, address)| Self {
+            id,
+            address,
+            first: addresses.to_vec(),
+            tokens: tokens.clone(),
+            waits_for_all: false,
+        };
         (min_id..).zip(addresses.iter().cloned()).map(new).collect()
     }
 
@@ -84,7 +95,7 @@ impl Identity {
     }
 
     pub(crate) fn cluster(&self) -> ClusterId {
-        ClusterId { first: self.first.clone(), tokens: self.tokens.clone() }
+        ClusterId { first: self.first.clone(), tokens: self.tokens.clone(), waits_for_all: self.waits_for_all }
     }
 
     /// Returns the name that identifies server `id` in RPCs. Each call includes the name of its intended receiver, so a

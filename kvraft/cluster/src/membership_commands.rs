@@ -51,6 +51,7 @@ impl Member {
     pub(crate) fn run(self, cluster: &[String]) -> Result<()> {
         raft_feature_probe::changes_members()?;
         let survey = Survey::all(cluster)?;
+        survey.check_not_waiting()?;
         let change = match self {
             Self::Add { address } => {
                 let added = find(&address.context("specify the new server's address: member add HOST:PORT")?, &survey)?;

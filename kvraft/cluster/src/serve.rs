@@ -12,12 +12,13 @@ use std::time::Duration;
 use anyhow::{Context, Error, Result, bail, ensure};
 use clap::Args;
 use kvraft::KvServer;
-use labrpc::{CallError, Service, tcp};
+use labrpc::{CallError, ClientEnd, Service, tcp};
 use labsim::note;
 use raft::ServerId;
 use raft_config::{Configuration, Latest};
 
 use crate::access_control::{CHANGE, RESERVE, ServerGate};
+use crate::cluster_id::names;
 use crate::discovery::{self, Survey};
 use crate::identity_file::{Identity, REPLACE, StoredIdentity, open_disk};
 use crate::listen_address::{self, ListenAddress};
@@ -32,7 +33,7 @@ use crate::{client_connection, connection_limits, metrics_exporter, raft_feature
 const POLL: Duration = Duration::from_millis(100);
 
 #[derive(Args)]
-#[command(after_help = "A new cluster:  serve --id 0 --cluster A,B,C --dir D
+#[command(after_help = "A new cluster:  serve --id 0 --cluster A,B,C --dir D, and likewise for B and C
 A new member:   serve --join ADDRESS --cluster A,B,C --dir D, and then: member add ADDRESS
 Any restart:    serve --dir D")]
 pub(crate) struct Serve {
@@ -104,8 +105,8 @@ impl Serve {
         );
 
         let gate = Arc::new(ServerGate::new(Arc::clone(&stored), self.tuning.election()));
-        // Check whether a peer remembers an earlier folder for this server. This must happen before listening, or wiped
-        // servers that start together could form a new cluster with each other.
+        // Check whether a peer remembers an earlier folder for this server. This happens before listening, so that a
+        // wiped server does not pass its new token to a peer that has not learned the old one.
         if !identity.cluster().is_formed() {
             for Status { identity: other, .. } in discovery::probe(&identity.first).into_iter().flatten() {
                 gate.hear_of(other.id, &other.cluster());
@@ -121,7 +122,7 @@ impl Serve {
         let first = Latest { index: 0, configuration: Configuration::first(&ends) };
 
         let removal = Removal::listen(identity.id);
-        let server = KvServer::new(ends, ServerId(identity.id), disk, self.tuning.apply());
+        let server = KvServer::new(ends.clone(), ServerId(identity.id), disk, self.tuning.apply());
         metrics.watch(Arc::clone(server.raft()), first);
         gate.set_status(server.raft().status());
         gate.protect(server.raft());
@@ -136,6 +137,7 @@ impl Serve {
             note!("start", "warning: {warning}");
         }
         note!("start", "S{} is listening on {bound}, with its data in {folder}", identity.id);
+        meet_initial_servers(&identity, &ends);
         let status_identity = Arc::clone(&stored);
         let status_metrics = Arc::clone(&metrics);
         let status_gate = Arc::clone(&gate);
@@ -173,10 +175,11 @@ impl Serve {
         if let Some(address) = self.join.clone() {
             raft_feature_probe::changes_members()?;
             let survey = Survey::all(cluster)?;
+            survey.check_not_waiting()?;
             let id = survey.next_id()?;
             let first = survey.answers[0].identity.first.clone();
             let tokens = survey.answers.iter().flat_map(|status| status.identity.tokens.clone()).collect();
-            return Ok(Identity { id, address, first, tokens });
+            return Ok(Identity { id, address, first, tokens, waits_for_all: false });
         }
         let Some(id) = self.id.filter(|_| !cluster.is_empty()) else {
             bail!(
@@ -190,7 +193,26 @@ impl Serve {
             .get(id as usize)
             .with_context(|| format!("--id must be an index into the --cluster list, from 0 to {last}"))?;
         ensure!(BTreeSet::from_iter(cluster).len() == cluster.len(), "--cluster lists the same address twice");
-        Ok(Identity { id, address: address.clone(), first: cluster.to_vec(), tokens: BTreeMap::new() })
+        Ok(Identity {
+            id,
+            address: address.clone(),
+            first: cluster.to_vec(),
+            tokens: BTreeMap::new(),
+            waits_for_all: true,
+        })
+    }
+}
+
+/// If this server is waiting for other initial servers, connects to those that are running. The handshake exchanges
+/// the tokens, so the reply does not matter. Raft's own calls repeat the attempt after every election timeout.
+fn meet_initial_servers(identity: &Identity, ends: &[ClientEnd]) {
+    let missing = identity.cluster().waits_for();
+    if missing.is_empty() {
+        return;
+    }
+    note!("start", "a new cluster forms once all its initial servers have met; waiting for {}", names(&missing));
+    for id in missing {
+        ends[id as usize].call_then("meet", "cluster.Status", (), |(), _: Result<String, _>| {});
     }
 }
 

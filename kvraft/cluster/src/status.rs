@@ -10,6 +10,7 @@ use raft_config::{Latest, Servers};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::cluster_id::names;
 use crate::discovery::Survey;
 use crate::identity_file::Identity;
 use crate::say;
@@ -82,8 +83,10 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
         let figures = survey.of(id).map(|status| &status.figures);
         let address = tcp::split(named).1;
         let refusal = survey.refusal(named).filter(|_| figures.is_none());
+        let waits_for = survey.of(id).map(|status| status.identity.cluster().waits_for()).unwrap_or_default();
         let role = match figures {
             None => "no answer",
+            Some(_) if !waits_for.is_empty() => "waiting",
             Some(figures) if figures.is_leader && is_deposed(survey, figures.term) => "old leader",
             Some(figures) if figures.is_leader => "leader",
             Some(figures) if figures.is_candidate && configuration.is_member(id) => "candidate",
@@ -96,9 +99,12 @@ pub(crate) fn show(survey: &Survey, is_json: bool) -> Result<()> {
             .and_then(|leader| leader.figures.lag.iter().find(|(peer, _)| *peer == id))
             .map(|(_, lag)| lag);
         if is_json {
-            say(
-                json!({"version": 1, "id": id, "address": address, "role": role, "lag": lag, "figures": figures, "refusal": refusal}),
-            )?;
+            say(json!({
+                "version": 1, "id": id, "address": address, "role": role, "lag": lag, "figures": figures,
+                "refusal": refusal, "waits_for": waits_for,
+            }))?;
+        } else if !waits_for.is_empty() {
+            say(format!("S{id} {address} {role} for {}", names(&waits_for)))?;
         } else {
             let rest: Vec<_> = [
                 figures.map(ToString::to_string),
@@ -128,8 +134,8 @@ fn is_deposed(survey: &Survey, term: u64) -> bool {
         || survey.configuration().voters().any(has_later_majority)
 }
 
-/// Returns a descriptive error if the statuses show that the cluster is unusable: it has no leader, an unreachable
-/// leader, two leaders in one term, or no working majority.
+/// Returns a descriptive error if the statuses show that the cluster is unusable: it has not formed, or it has no
+/// leader, an unreachable leader, two leaders in one term, or no working majority.
 fn check_health(survey: &Survey) -> Result<()> {
     let configuration = survey.configuration();
     let leaders = survey.answers.iter().filter(|status| status.figures.is_leader);
@@ -137,6 +143,13 @@ fn check_health(survey: &Survey) -> Result<()> {
     leaders.sort_unstable();
     if let Some([(term, one), (_, other)]) = leaders.windows(2).find(|pair| pair[0].0 == pair[1].0) {
         bail!("S{one} and S{other} are both leaders in term {term}, which Raft must never allow; stop the clients");
+    }
+
+    if let Err(error) = survey.check_not_waiting() {
+        match advice(survey).as_str() {
+            "" => return Err(error),
+            advice => bail!("{error}\nhelp: {advice}"),
+        }
     }
 
     // The followers may be in contact with a leader that this client cannot reach.

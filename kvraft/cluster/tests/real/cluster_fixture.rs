@@ -34,6 +34,9 @@ pub(crate) struct Machines {
     /// The speed of each machine's clock, as a percentage of real time. A change takes effect when the server next
     /// starts.
     pub(crate) rates: [u64; MACHINES],
+    /// The first of the consecutive ports that stored data folders name. The servers' connections to these ports are
+    /// redirected to the machines.
+    pub(crate) stored_port: Option<u16>,
     processes: [Option<Child>; MACHINES],
 }
 
@@ -48,7 +51,7 @@ impl Machines {
     pub(crate) fn unstarted() -> Self {
         let (folder, port) = (tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap(), ports());
         let links = [(); MACHINES].map(|()| std::array::from_fn(|to| Proxy::to(port + to as u16)));
-        Self { folder, port, links, rates: [100; MACHINES], processes: Default::default() }
+        Self { folder, port, links, rates: [100; MACHINES], stored_port: None, processes: Default::default() }
     }
 
     /// Cuts the network link from machine `from` to machine `to` wherever `is_cut(from, to)` is true, and repairs all
@@ -86,8 +89,9 @@ impl Machines {
     pub(crate) fn try_start(&mut self, machine: usize, flags: &[&str]) -> Result<String, String> {
         fs::create_dir_all(self.path(machine, "")).unwrap();
         let before = self.log(machine).len();
+        let first_port = self.stored_port.unwrap_or(self.port);
         let proxies: String =
-            (self.port..).zip(&self.links[machine]).map(|(port, proxy)| format!(" {port}:{}", proxy.port)).collect();
+            (first_port..).zip(&self.links[machine]).map(|(port, proxy)| format!(" {port}:{}", proxy.port)).collect();
         let mut serve = Command::new(PROGRAM);
         serve.args([
             "serve",
@@ -147,7 +151,7 @@ impl Machines {
         }
     }
 
-    /// Switches the disk fault `full` or `slow` on or off for a machine.
+    /// Switches one of the disk faults that `machine.c` lists on or off for a machine.
     pub(crate) fn set_disk(&self, machine: usize, fault: &str, is_on: bool) {
         let path = self.path(machine, fault);
         if is_on { fs::write(path, "") } else { fs::remove_file(path) }.unwrap();

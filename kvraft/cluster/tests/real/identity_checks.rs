@@ -48,11 +48,11 @@ pub(crate) fn rejection_reason(end: &ClientEnd, method: &'static str) -> String 
     })
 }
 
-fn start_empty(machines: &mut Machines, machine: usize) -> Result<String, String> {
+pub(crate) fn start_empty(machines: &mut Machines, machine: usize) -> Result<String, String> {
     machines.try_start(machine, &[&format!("--id={machine}"), &machines.cluster(3)])
 }
 
-fn wait_for_line(machines: &Machines, machine: usize, part: &str) {
+pub(crate) fn wait_for_line(machines: &Machines, machine: usize, part: &str) {
     eventually(part, || machines.log(machine).contains(part).then_some(()));
 }
 
@@ -99,9 +99,8 @@ fn a_wiped_server_cannot_elect_a_stale_server() {
 fn a_server_learns_tokens_from_its_leader() {
     let mut machines = Machines::unstarted();
     machines.cut(|from, _| from != 0);
-    [0, 2].into_iter().for_each(|machine| _ = start_empty(&mut machines, machine).unwrap());
+    [0, 2, 1].into_iter().for_each(|machine| _ = start_empty(&mut machines, machine).unwrap());
     machines.ask("put x 1").unwrap();
-    start_empty(&mut machines, 1).unwrap();
     let end = tcp::end(machines.address(2));
     eventually("the token of S1 at S2", || identity(&end)["tokens"]["1"].as_u64());
 
@@ -136,16 +135,19 @@ fn a_survivor_keeps_its_data_when_the_cluster_is_recreated() {
     let mut machines = Machines::new();
     machines.ask("put x first").unwrap();
     machines.leader();
-    machines.cut(|from, to| from == 2 || to == 2);
-    machines.kill(&[0, 1]);
-    for machine in 0..2 {
+    machines.kill(&[0, 1, 2]);
+    for machine in 0..3 {
         fs::rename(machines.path(machine, "data"), machines.path(machine, "aside")).unwrap();
         start_empty(&mut machines, machine).unwrap();
     }
     for _ in 0..3 {
-        eventually("a put", || run(&["put", "x", "second", &machines.cluster(2)], "").ok());
+        machines.ask("put x second").unwrap();
     }
-    machines.cut(|_, _| false);
+    machines.leader();
+    machines.kill(&[2]);
+    fs::remove_dir_all(machines.path(2, "data")).unwrap();
+    fs::rename(machines.path(2, "aside"), machines.path(2, "data")).unwrap();
+    machines.start(2, &[]);
     wait_for_line(&machines, 2, "is not using the data folder that S2 expects");
     eventually("a refusal", || {
         machines.ask("get x").err().filter(|output| output.contains("belong to different clusters"))

@@ -11,6 +11,7 @@ mod commands;
 mod connection_limits;
 mod cuttable_proxy;
 mod data_folders;
+mod forming;
 mod full_disks;
 mod identity_checks;
 mod linearizability_under_faults;
