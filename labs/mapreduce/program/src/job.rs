@@ -11,6 +11,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use labrpc::tcp;
 use mapreduce::Coordinator;
 use plumbing::signals::{STOP_OR_HANG_UP, Signals};
+use tempfile::TempDir;
 
 use crate::folder::Folder;
 use crate::workers::Workers;
@@ -43,8 +44,8 @@ pub(crate) struct Options {
 pub(crate) fn run(options: Options) -> Result<ExitCode> {
     ensure!(options.workers > 0 || !options.kill, "--kill needs a worker; remove `--workers 0`");
     let signals = Arc::new(Signals::noting(STOP_OR_HANG_UP).map_err(|error| anyhow!(error))?);
-    let folder = tempfile::Builder::new().prefix("wordcount-").tempdir();
-    let folder = folder.context("cannot create the job's folder; set TMPDIR to a folder that you can write to")?;
+    let folder =
+        private_folder().context("cannot create the job's folder; set TMPDIR to a folder that you can write to")?;
     // The workers use a subfolder. Once it is renamed, they cannot add files while the outer folder is being deleted.
     let shared = folder.path().join("files");
     std::fs::create_dir(&shared)?;
@@ -62,6 +63,14 @@ pub(crate) fn run(options: Options) -> Result<ExitCode> {
         return Ok(code.into());
     }
     job.join().map_err(|_| anyhow!("the coordinator panicked; {ADVICE}"))?.map(|()| ExitCode::SUCCESS)
+}
+
+/// Creates a temporary folder that only this user can open, because it will hold copies of the inputs.
+fn private_folder() -> io::Result<TempDir> {
+    let mut builder = tempfile::Builder::new();
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+    builder.prefix("wordcount-").tempdir()
 }
 
 fn count_words(options: &Options, folder: &Path, signals: &Signals) -> Result<()> {

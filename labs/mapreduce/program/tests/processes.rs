@@ -70,6 +70,20 @@ fn a_worker_joins_with_the_command_that_the_coordinator_prints() {
 }
 
 #[test]
+#[cfg(unix)]
+fn other_users_cannot_read_the_copies_of_the_inputs() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("text"), "secret").unwrap();
+    let mut job = coordinator(folder.path()).args(["--workers", "0", "text"]).stderr(Stdio::piped()).spawn().unwrap();
+    BufReader::new(job.stderr.take().unwrap()).lines().next();
+    job.kill().and_then(|()| job.wait()).unwrap();
+    let left_behind = fs::read_dir(folder.path().join("tmp")).unwrap().next().unwrap().unwrap();
+    assert_eq!(left_behind.metadata().unwrap().permissions().mode() & 0o777, 0o700);
+}
+
+#[test]
 fn invalid_input_is_rejected_before_any_worker_starts() {
     let folder = tempfile::tempdir().unwrap();
     let endless = vec![b'a'; 2 << 20];
